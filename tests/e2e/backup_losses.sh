@@ -20,7 +20,8 @@ kube create quota all --hard requests.cpu=1,requests.memory=1Gi,limits.memory=2G
 echo 'resources: {requests: {cpu: 10m, memory: 128Mi}, limits: {memory: 1Gi}}' >"$scratch/values.yaml"
 deploy() { deploy_ours --replicas 1 --acls --values "$scratch/values.yaml" --yes; }
 check 'a server under a quota' deploy
-jq -n '[range(100) | {key: "app/\(.)", value: ("value \(.)" | @base64)}]' | consul kv import - >/dev/null
+write_keys() { jq -n '[range(100) | {key: "app/\(.)", value: ("value \(.)" | @base64)}]' | consul kv import - >/dev/null; }
+write_keys
 consul services register -name web >/dev/null
 snapshot schedule --schedule '0 0 1 1 *' --keep 1 --storage-size 1Gi
 expect 'a schedule under the quota' 0 'consul-snapshot created'
@@ -42,6 +43,11 @@ read_token
 api() { curl -fsSk --noproxy '*' -H @<(echo "X-Consul-Token: $token") "https://$(kube get pod consul-0 -o 'jsonpath={.status.podIP}'):8501/v1/$1" "${@:2}"; }
 api 'kv/app/[0-99]' -X DELETE >/dev/null
 check 'so does one after all keys are deleted' job_ends Complete empty
+write_keys
+snapshot schedule --release --yes
+expect 'the keys are back, and a user releases the copy' 0 'now contains: keys 100,' 'configured'
+consul kv delete -recurse app/ >/dev/null
+check 'they are deleted again before the next job' job_ends Complete again
 jq -n '[range(200) | {key: "new/\(.)"}]' | consul kv import - >/dev/null
 check 'and one after other keys were written' job_ends Complete grown
 check 'the copy from before is held in both places' listed 'map(select(.held) | .keys) == [100, 100]'
@@ -93,6 +99,10 @@ check 'health says that the schedule is gone' has_finding 'CON548 .*uninstall'
 snapshot schedule --skip-preflight
 check 'it comes back as it was, and its job succeeds' job_ends Complete rebuilt
 check 'all snapshots of the lost cluster are held' listed 'map(.held) == [true, true, true, true, false, false] and .[0].clusterId != .[5].clusterId'
+snapshot schedule --max-holds 0 --skip-preflight
+expect 'disabling holds warns of the consequence' 0 'Warning: holds are disabled'
+check 'the list then shows no hold' listed 'length == 6 and all(.held | not)'
+check 'and health reports none' lacks_finding CON547
 
 # ----------------------------------------------------------------------------------------------- buckets
 
@@ -107,6 +117,11 @@ check 'its job succeeds' job_ends Complete writer
 check 'without a warning' until_true 120 lacks_finding CON546
 snapshot fetch "$scratch/dropped.snap" --from backup:bucket/drop --remote-secret backup
 expect 'and another key fetches the file' 0 '^snapshot saved'
+# Earlier releases named a file after the end of its download.
+saved_at=$("$KUBECTL_CONSUL" snapshot inspect "$scratch/dropped.snap" -o json | jq -r .savedAt)
+bucket copyto "$scratch/dropped.snap" "backup:bucket/earlier/consul-$(date -u -d "$saved_at + 7 seconds" +%FT%H%M%SZ)-1a2b3c4d.snap"
+snapshot fetch "$scratch/earlier.snap" --from backup:bucket/earlier --remote-secret backup --saved "$saved_at"
+expect '--saved finds a file of an earlier release by the time that inspect shows' 0 "^saved +$saved_at "
 snapshot schedule --to secret: --prune-remote --skip-preflight
 for name in folder-1 folder-2; do check 'a key for one folder, with encryption: a job succeeds' job_ends Complete $name; done
 check 'and the older file is removed' listed 'length == 1'

@@ -11,7 +11,8 @@ deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 plugin snapshot schedule -n "$namespace" --schedule 'at noon'
 expect 'a wrong schedule is refused' 1 '--schedule'
 plugin snapshot schedule -n "$namespace" --keep 2 --storage-size 100Mi
-expect 'schedule makes a CronJob' 0 '^cronjob.batch/consul-snapshot created$' '^persistentvolumeclaim/consul-snapshots created$'
+expect 'schedule makes a CronJob' 0 '^cronjob.batch/consul-snapshot created$' '^persistentvolumeclaim/consul-snapshots created$' \
+	'^No backup exists yet'
 job() { # NAME: one of the schedule, at once
 	kubectl -n "$namespace" create job --from=cronjob/consul-snapshot "$1" >/dev/null
 	kubectl -n "$namespace" wait --for=condition=complete --timeout=120s "job/$1"
@@ -20,13 +21,33 @@ check 'its job saves a snapshot' job first
 plugin_until 0 snapshot schedule -n "$namespace" --show
 saved() { plugin health -n "$namespace" -o wide; [[ $out == *'the last scheduled snapshot was saved '* ]]; }
 check 'health tells its age' until_true 60 saved
-check 'further ones as well' job second
-check 'and one more' job third
-check 'the newest two are kept' test "$(kubectl -n "$namespace" logs job/third | grep -c '^-.*\.snap$')" = 2
+kubectl -n "$namespace" create job --from=cronjob/consul-snapshot second >/dev/null
+check 'two jobs that start together both succeed' eval 'job third && kubectl -n "$namespace" wait --for=condition=complete --timeout=120s job/second'
+check 'and so does the next one' job fourth
+check 'the newest two are kept' test "$(kubectl -n "$namespace" logs job/fourth | grep -c '^-.*\.snap$')" = 2
 plugin snapshot fetch -n "$namespace" "$scratch/last.snap"
 expect 'fetch copies the newest one' 0 '^snapshot saved: .*last.snap$' '^keys +1$'
-plugin snapshot list -n "$namespace"
+plugin snapshot inspect "$scratch/last.snap" -o json
+saved_at=$(jq -r .savedAt <<<"$out")
+plugin snapshot list -n "$namespace" -o wide
 expect 'list says that the jobs have verified them' 0 ' claim +yes +consul '
+expect 'the list and the name have the time that inspect shows' 0 "^$saved_at .* consul-${saved_at//:/}\."
+plugin snapshot schedule -n "$namespace" --show
+expect '--show has that time' 0 "^last saved +$saved_at " '^holds +at most 4$'
+plugin health -n "$namespace" -o json
+check 'health has that time' test "$(jq -r .snapshots.lastSavedAt <<<"$out")" = "$saved_at"
+
+# Earlier releases named a file after the end of its download.
+named_at=$(date -u -d "$saved_at + 7 seconds" +%FT%TZ)
+kubectl -n "$namespace" create job --from=cronjob/consul-snapshot rename --dry-run=client -o json |
+	jq --arg script "cd /snapshots && mv consul-${saved_at//:/}.* consul-${named_at//:/}.snap" \
+		'del(.metadata.ownerReferences) | .spec.template.spec.containers[0].command[2] = $script' | kubectl -n "$namespace" create -f - >/dev/null
+check 'a file gets the name of an earlier release' kubectl -n "$namespace" wait --for=condition=complete --timeout=120s job/rename
+kubectl -n "$namespace" delete job rename --cascade=foreground >/dev/null
+plugin snapshot list -n "$namespace" -o wide
+expect 'list shows the time in that file' 0 "^$saved_at .* consul-${named_at//:/}\.snap"
+plugin snapshot fetch -n "$namespace" "$scratch/renamed.snap" --saved "$named_at"
+expect '--saved still accepts the time in its name' 0 "^saved +$saved_at "
 plugin snapshot verify -n "$namespace" "$scratch/last.snap"
 expect 'verify restores it into a throwaway server' 0 'has restored' '^keys +1 +1$'
 tests/e2e/backup/spoil.py record <"$scratch/last.snap" >"$scratch/spoiled.snap"
