@@ -151,6 +151,18 @@ Test(gitops, diff_lists_what_the_cluster_keeps_after_a_revert)
 	          "%s", reverted);
 }
 
+Test(gitops, the_values_file_can_disable_holds)
+{
+	static const char disabled[] = "snapshotSchedule: {maxHolds: 0}";
+	_cleanup_free_ char *render = kept_output(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "-o", "json"),
+	                                          "snapshotSchedule: {keep: 7}", 0, "");
+
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
+	expect_unchanged(DIFF, disabled, 1, "snapshotSchedule.maxHolds: 4 -> 0");
+	expect_unchanged(DIFF, disabled, 1, "may delete snapshots that are held now");
+	expect_unchanged(RUN_ARGV("deploy", "--show-values=all"), NULL, 0, "maxHolds: 4");
+}
+
 Test(gitops, only_braces_remove_the_stored_values)
 {
 	kept_expect(kept.kubeconfig, APPLY, "service: {type: NodePort}", 0, "created");
