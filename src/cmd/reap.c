@@ -29,14 +29,15 @@ static const struct option reap_option_table[] = {
 	            .help = "You confirm that no other Kubernetes cluster uses this datacenter."),
 	REAP_OPTION(word.ranges, OPTION_LIST, "pod-cidr", .value_name = "RANGE",
 	            .help = "You confirm that only pods of this cluster have addresses in this range, such as "
-	                    "10.244.0.0/16. Can be repeated."),
+	                    "10.244.0.0/16, and that no proxy hides pods from you. Can be repeated."),
 	REAP_OPTION(word.methods, OPTION_LIST, "auth-method", .value_name = "NAME",
 	            .help =
 	                "You confirm that only pods of this cluster log in with this auth method. Can be repeated."),
 	REAP_OPTION(word.names, OPTION_LIST, "dead", .value_name = "NAME",
 	            .help = "You confirm that this unknown entry is dead, as -o wide names it. A node without a live "
 	                    "agent includes its "
-	                    "unknown instances; a service means those with a critical check. Can be repeated."),
+	                    "unknown instances; a service means those with a failing check, unless they are in "
+	                    "maintenance. Can be repeated."),
 	REAP_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "table",
 	            .wrong_choice = CMD_WRONG_OUTPUT("json,table,wide"),
 	            .help = "Output format, with --services, --agents or --tokens. One of: (table, wide, json)."),

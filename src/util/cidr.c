@@ -36,6 +36,13 @@ static bool read_range(const char *text, struct prefix *ret)
 	return true;
 }
 
+bool cidr_is_address(const char *text)
+{
+	struct prefix prefix = { 0 };
+
+	return text && read_address(text, &prefix);
+}
+
 bool cidr_is_valid(const char *range)
 {
 	struct prefix prefix = { 0 };
@@ -53,6 +60,14 @@ bool cidr_contains(const char *range, const char *address)
 		if ((all.bytes[bit / 8] ^ one.bytes[bit / 8]) & (0x80 >> bit % 8))
 			return false;
 	return true;
+}
+
+bool cidr_any_contains(const struct strv *ranges, const char *address)
+{
+	for (size_t i = 0; i < ranges->count; i++)
+		if (cidr_contains(ranges->items[i], address))
+			return true;
+	return false;
 }
 
 char *cidr_canonical(const char *address)

@@ -10,6 +10,31 @@
 
 #define REAP "reap", "--services", "--tokens", "--only-cluster", "--yes"
 
+#define SHOP_POD   "/api/v1/namespaces/shop/pods/*"
+#define EMPTY_LIST "{\"items\":[]}"
+#define FORBIDDEN                                                                                                      \
+	{                                                                                                              \
+		.status = 403, .body = STATUS_FAILURE(403, "Forbidden", "access denied")                               \
+	}
+
+/* A catalog with one node that has no agent, and one instance. */
+#define ONE_INSTANCE(node_meta, address, meta, checks)                                                                 \
+	{                                                                                                              \
+		.pod = "*", .path = "/v1/internal/ui/nodes",                                                           \
+		.answer.body =                                                                                         \
+		    "[{\"Node\":\"x\",\"Meta\":{" node_meta "},\"Services\":[{\"ID\":\"db-1\",\"Service\":\"db\","     \
+		    "\"Address\":\"" address "\",\"Meta\":{" meta "}}],\"Checks\":[" checks "]}]"                      \
+	}
+#define CRITICAL(id, service) "{\"CheckID\":\"" id "\",\"ServiceID\":\"" service "\",\"Status\":\"critical\"}"
+#define SYNCED_POD                                                                                                     \
+	"\"external-k8s-ns\":\"shop\",\"external-k8s-ref-kind\":\"Pod\",\"external-k8s-ref-name\":\"web-1\","          \
+	"\"external-k8s-node-name\":\"n0\""
+#define INGRESSES "/apis/networking.k8s.io/v1/ingresses"
+
+/* In the network of the scripted pods, but no pod has it. */
+#define FREE_ADDRESS "10.100.9.9"
+#define REAP_RANGE   "reap", "--services", "--pod-cidr", "10.100.0.0/16", "--yes"
+
 static struct catalog_script script;
 static struct cluster *cluster;
 static struct cluster_changes changes;
@@ -34,6 +59,18 @@ static void run(const struct apiserver_route *routes, const char *const *words, 
 	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
 	cli_assert_says(&result, text);
 	cr_expect(!strstr(result.output, CATALOG_SECRET) && !strstr(result.error_output, CATALOG_SECRET));
+}
+
+/* Answers that a pod of shop does not exist, also one with an even number. */
+static void answer_gone(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	(void)context;
+	answer->status = 404;
+	answer->scratch.max = 1024;
+	buf_addf(&answer->scratch,
+	         "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"details\":{\"kind\":\"pods\",\"name\":\"%s\"}}",
+	         strrchr(request->path, '/') + 1);
+	answer->body = buf_text(&answer->scratch);
 }
 
 static size_t count_writes(void)
@@ -103,7 +140,9 @@ Test(reap_catalog, a_list_of_tokens_that_is_cut_short_is_an_error_without_its_te
 Test(reap_catalog, pods_that_are_back_at_the_second_read_keep_their_entries)
 {
 	static const struct apiserver_route routes[] = {
-		{ .path = "/api/v1/pods", .answer.body = "{\"items\":[]}", .times = 1 }, { 0 }
+		{ .path = "/api/v1/pods", .answer.body = EMPTY_LIST, .times = 1 },
+		{ .path = SHOP_POD, .make = answer_gone, .times = 300 },
+		{ 0 },
 	};
 
 	run(routes, RUN_ARGV(REAP), 0, "in the plan: 150 service instances, 10 virtual nodes and 150 login tokens");
@@ -130,7 +169,8 @@ Test(reap_catalog, a_changed_or_refused_entry_does_not_stop_the_others)
 Test(reap_catalog, a_node_that_has_got_a_service_stays)
 {
 	static const struct apiserver_route routes[] = {
-		{ .path = "/api/v1/pods", .answer.body = "{\"items\":[]}" },
+		{ .path = "/api/v1/pods", .answer.body = EMPTY_LIST },
+		{ .path = SHOP_POD, .make = answer_gone },
 		{ .pod = "*",
 		  .path = "/v1/catalog/node/n0-*",
 		  .answer.body = "{\"Node\":{\"ModifyIndex\":1},\"Services\":{\"a\":{}}}" },
@@ -179,4 +219,239 @@ Test(reap_catalog, a_run_that_ends_early_prints_the_command_that_goes_on)
 
 	run(routes, RUN_ARGV(REAP), 1, "not known to be removed: 86 service instances and 150 login tokens");
 	cli_assert_says(&result, "kubectl consul reap --services --tokens --only-cluster --yes");
+}
+
+/* ------------------------------------------------------------------------------------- filtered lists */
+
+Test(reap_catalog, each_missing_pod_is_requested_once)
+{
+	run(NULL, RUN_ARGV(REAP, "--dry-run"), 0, "150 service instances and 150 login tokens");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", SHOP_POD), 150);
+}
+
+Test(reap_catalog, keeps_the_entries_of_unlisted_pods_that_a_get_finds)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/api/v1/pods", .answer.body = EMPTY_LIST },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "tokens removed: 150 service instances and 150 login tokens");
+	cli_assert_says(&result, "pod shop/web-0 exists but was not listed");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
+}
+
+Test(reap_catalog, a_forbidden_get_proves_nothing)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = SHOP_POD, .answer = FORBIDDEN },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "150 unlisted pods: cannot get pod shop/web-1: access denied");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, a_404_page_of_a_proxy_proves_nothing)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = SHOP_POD, .answer = { .status = 404, .body = "404 page not found" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "its absence was not confirmed");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, a_404_for_another_object_proves_nothing)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = SHOP_POD,
+		  .answer = { .status = 404,
+		              .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\","
+		                      "\"details\":{\"kind\":\"namespaces\",\"name\":\"shop\"}}" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "its absence was not confirmed");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, a_server_error_proves_nothing)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = SHOP_POD, .answer.status = 500 },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "its absence was not confirmed");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, deep_health_does_not_count_hidden_pods_as_dead)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = SHOP_POD, .answer = FORBIDDEN },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV("health", "--deep", "-o", "wide"), 0, "cannot get pod shop/web-1");
+	cr_expect_null(strstr(result.output, "reap --services"), "%s", result.output);
+}
+
+Test(reap_catalog, keeps_the_virtual_node_of_a_hidden_node)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/api/v1/pods", .answer.body = EMPTY_LIST },
+		{ .path = SHOP_POD, .make = answer_gone },
+		{ .path = "/api/v1/nodes/*", .answer = FORBIDDEN },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "10 unknown: the node is not listed");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/catalog/node/*"), 0);
+}
+
+Test(reap_catalog, the_plan_says_that_a_bare_address_needs_a_complete_list)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "1 entry counts as dead only if the list of pods is complete");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/txn"), 1);
+}
+
+Test(reap_catalog, keeps_a_bare_address_if_a_namespace_is_refused)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ .path = "/api/v1/namespaces", .answer.body = "{\"items\":[{\"metadata\":{\"name\":\"team\"}}]}" },
+		{ .path = "/api/v1/namespaces/team/pods", .answer = FORBIDDEN },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "the pods of namespace team cannot be listed");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, keeps_a_bare_address_if_a_namespace_has_unlisted_pods)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = "{\"items\":[{}]}" },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "namespace kube-system has a pod that was not listed");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, keeps_a_bare_address_if_the_list_should_have_been_forbidden)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ .path = "*/selfsubjectaccessreviews", .answer.body = "{\"status\":{\"allowed\":false}}" },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "although you may not list them");
+	cr_expect_eq(count_writes(), 0);
+}
+
+/* --------------------------------------------------------------------------- entries that are not pods */
+
+Test(reap_catalog, no_option_removes_an_instance_of_an_external_node)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("\"external-node\":\"true\"", FREE_ADDRESS, "", CRITICAL("c", "db-1")),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE, "--only-cluster", "--dead", "x", "--dead", "x/db-1", "--dead", "db"), 0,
+	    "registered as an external service");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, no_option_removes_a_synced_host_name)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", "shop.example.test", SYNCED_POD, ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ .path = INGRESSES, .answer.body = EMPTY_LIST },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE, "--only-cluster", "--dead", "x", "--dead", "x/db-1", "--dead", "db"), 0,
+	    "not a pod's");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, no_option_removes_the_synced_address_of_an_ingress)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, SYNCED_POD, ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ .path = INGRESSES,
+		  .answer.body =
+		      "{\"items\":[{\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"" FREE_ADDRESS "\"}]}}}]}" },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_RANGE, "--only-cluster", "--dead", "x", "--dead", "x/db-1", "--dead", "db"), 0,
+	    "not a pod's");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, keeps_a_synced_address_if_ingresses_cannot_be_listed)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, SYNCED_POD, ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ .path = INGRESSES, .answer = FORBIDDEN },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV("reap", "--services", "--only-cluster", "--yes"), 0, "not checked: Ingresses");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, removes_a_synced_pod_of_this_cluster_without_an_option)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, SYNCED_POD, ""),
+		{ .path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST },
+		{ .path = INGRESSES, .answer.body = EMPTY_LIST },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV("reap", "--services", "--yes"), 0, "dead: pod is gone");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/txn"), 1);
+}
+
+Test(reap_catalog, the_name_of_a_service_removes_a_failing_instance)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", CRITICAL("c", "db-1")),
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV("reap", "--services", "--dead", "db", "--yes"), 0, "named by --dead");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/txn"), 1);
+}
+
+Test(reap_catalog, the_name_of_a_service_keeps_a_failing_instance_in_maintenance)
+{
+	static const struct apiserver_route routes[] = {
+		ONE_INSTANCE("", FREE_ADDRESS, "", CRITICAL("c", "db-1") "," CRITICAL("_node_maintenance", "")),
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV("reap", "--services", "--dead", "db", "--yes"), 0, "--dead has no effect for db");
+	cr_expect_eq(count_writes(), 0);
 }

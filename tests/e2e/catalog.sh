@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # reap --services, --agents and --tokens. Each entry named gone-* is removed in the end, and each keep-* stays all the time.
-# consul-k8s does not run: its registrations are written from its source. The logins are real.
+# consul-k8s and consul-esm do not run: their registrations are written from their source and documentation. The logins are
+# real. hide_pod.py stands in for an access proxy.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'what dead pods have left'
@@ -38,6 +39,24 @@ method() { # NAME HOST
 		put acl/binding-rule <<<"{\"AuthMethod\": \"$1\", \"BindType\": \"service\", \"BindName\": \"web\"}"
 }
 own() { put agent/service/register "$3" <<<"{\"ID\": \"$1\", \"Name\": \"orders\", \"Address\": \"$2\", \"Port\": 80${4:-}}"; } # ID ADDRESS AGENT [MORE]
+synced() { # ID ADDRESS: an instance of catalog sync that names gone-pod
+	jq -n --arg space "$namespace" --arg node "$(field gone-pod .spec.nodeName)" --arg id "$1" --arg address "$2" \
+		'{Node: "k8s-sync", Address: "127.0.0.1", Service: {ID: $id, Service: "shop", Address: $address, Port: 80,
+		Meta: {"external-k8s-ns": $space, "external-k8s-ref-kind": "Pod", "external-k8s-ref-name": "gone-pod",
+		"external-k8s-node-name": $node}}}' | put catalog/register
+}
+
+# Their IP addresses are in the range that is given to --pod-cidr.
+register_what_is_no_pod() {
+	kube create ingress shop --rule 'shop.example.test/*=shop:80'
+	kube patch ingress shop --subresource status --type merge -p '{"status": {"loadBalancer": {"ingress": [{"ip": "10.244.250.1"}]}}}'
+	synced keep-ingress-address 10.244.250.1
+	synced keep-ingress-host shop.example.test
+	put catalog/register <<<'{"Node": "keep-external", "Address": "10.244.250.2", "NodeMeta": {"external-node": "true"},
+		"Service": {"ID": "keep-database", "Service": "database"}}'
+	put catalog/register <<<'{"Node": "keep-monitored", "Address": "10.244.250.3", "Service": {"ID": "keep-queue", "Service": "queue"},
+		"Check": {"Name": "queue", "ServiceID": "keep-queue", "Status": "passing", "Definition": {"TCP": "10.244.250.3:5672"}}}'
+}
 
 # An agent as `client agent` makes it, but alone, and with a name that is no node's.
 agent() { # NAME
@@ -68,6 +87,10 @@ set_up() (
 	own gone-failing "$(field keep-live .status.podIP)" consul-0 ', "Check": {"TTL": "10s"}'
 	own 'gone-own/a b' "$(field gone-pod .status.podIP)" consul-0
 	own gone-at-agent "$(field gone-pod .status.podIP)" keep-agent
+	own keep-in-maintenance "$(field keep-live .status.podIP)" consul-0 ', "Check": {"TTL": "10s"}'
+	put 'agent/service/maintenance/keep-in-maintenance?enable=true' </dev/null
+	synced gone-synced "$(field gone-pod .status.podIP)"
+	register_what_is_no_pod
 	crash gone-agent || true
 	kube wait --for 'jsonpath={.status.phase}=Failed' --timeout 10m pod gone-agent
 	kube delete pod gone-pod gone-with-node gone-agent keep-raced
@@ -93,7 +116,7 @@ check 'an agent has failed' until_true 300 has_failed
 kept=$(entries keep-) gone=$(entries gone-)
 
 plugin health -n "$namespace" --deep
-expect 'health --deep warns' 0 'CON603 lookups still return 4 of 4 dead' 'reap --services'
+expect 'health --deep warns' 0 'CON603 lookups still return 5 of 5 dead' 'reap --services'
 reap --yes
 expect 'plain reap names the options' 0 'add --services, --agents or --tokens'
 reap --services --tokens --agents --only-cluster --dry-run
@@ -116,11 +139,24 @@ answered come_back reap --services --tokens --agents -n "$namespace" --as tenant
 expect 'with a Role, while a pod comes back during the question' 0 'removed: 2 service instances and 4 login tokens' \
 	'skipped.*: 1 service instance' 'not checked: pods in all namespaces' 'snapshot saved'
 check 'only what is known is gone' left_are gone-agent gone-at-agent gone-elsewhere-web gone-failing 'gone-own/a b' \
-	gone-spot-virtual gone-with-node-web
+	gone-spot-virtual gone-synced gone-with-node-web
 check 'the new pod has its token' eval "token=$(tail -n 1 "$scratch/secrets") at consul-0 acl/token/self"
 
+# The proxy hides keep-live, which has a mesh instance, a token, and instances with only its address.
+kubectl proxy --unix-socket "$scratch/api" >/dev/null &
+proxies=("$!")
+python3 "$(dirname "$0")/hide_pod.py" "$scratch/api" keep-live >"$scratch/filtered" &
+proxies+=("$!")
+until_true 120 test -S "$scratch/api" -a -s "$scratch/filtered"
+reap --kubeconfig "$scratch/filtered" --services --tokens --pod-cidr "$(field keep-live .status.podIP)/32" --yes
+expect 'behind a proxy that hides a running pod' 0 '2 unknown: the pod is not listed' 'lists appear to be filtered'
+check 'its entries stay, and those of a pod with NotFound go' left_are gone-agent gone-at-agent gone-failing 'gone-own/a b' \
+	gone-spot-virtual gone-synced gone-with-node-web
+kill "${proxies[@]}"
+
 # A pod of another test that is starting leaves bare addresses undecided.
-reaps_rest() { reap --services --agents --tokens --pod-cidr 10.244.0.0/16 --dead orders --yes -o json -v 9 && left_are ''; }
+reaps_rest() { reap --services --agents --tokens --pod-cidr 10.244.0.0/16 --dead orders --dead keep-external \
+	--dead keep-ingress-host --yes -o json -v 9 && left_are ''; }
 check 'the rest goes on the word of the user' eval 'until_true 1200 reaps_rest || { show_last; left_are; }'
 check 'no agent has any that could come back' eval '! { at consul-0 agent/services; at keep-agent agent/services; } | grep gone-'
 check 'gossip has forgotten the agent' eval '! consul_in consul-0 members | grep gone-'
@@ -129,7 +165,7 @@ plugin client dns -n "$namespace"
 check 'DNS has the living addresses' diff <(in_pod consul-0 nslookup -type=a orders.service.consul 127.0.0.1:8600 | sed -n 's/^Address: //p' | sort) \
 	<(printf '%s\n' "$(field keep-live .status.podIP)" 203.0.113.6 | sort)
 plugin health -n "$namespace" -o openmetrics
-expect 'the metrics count none' 0 'consul_service_instances.*state="dead"\} 0' 'consul_service_instances.*state="alive"\} 4'
+expect 'the metrics count none' 0 'consul_service_instances.*state="dead"\} 0' 'consul_service_instances.*state="alive"\} 5'
 plugin snapshot restore -n "$namespace" "$scratch/before.snap" --yes
 reap --services --dead gone-at-agent --yes
 check 'after a restore, what only the catalog has goes, too' eval '[[ $code = 0 && $(entries gone-) != *gone-at-agent* ]]'

@@ -1,7 +1,8 @@
 /*
  * Pods of two Kubernetes clusters, of another datacenter, and machines come and go, and reuse few names and addresses:
  * also between the read of Consul and that of the pods, and between the plan and its second read. Lists are forbidden,
- * cut short or filtered. What the user confirms is true, but for names of entries that can be seen to live.
+ * cut short or filtered, by Consul's ACLs and by a proxy in front of Kubernetes. What the user confirms is true, except
+ * for entries that show that they are alive or are not pods.
  */
 #include "catalog.h"
 
@@ -12,13 +13,49 @@
 #include "random.h"
 #include "util/json.h"
 
-enum { NAMES = 3, ADDRESSES = 6, HOSTS = 3, OWNERS_MAX = 128, TEXT_MAX = 64 };
+#define INGRESS_ADDRESS "10.0.3.1"
+
+enum { NAMES = 3, ADDRESSES = 6, HOSTS = 3, OWNERS_MAX = 160, TEXT_MAX = 64 };
 enum place { HERE, EAST, OTHER_DATACENTER, MACHINE };
 
-/* Consul's nodes: a virtual one for each host of here and of east, a server, and failed agents. */
-enum { SERVER = 2 * HOSTS, FIRST_AGENT, NODES = FIRST_AGENT + 2, TOKENS = NODES };
+/* Consul's nodes: a virtual one for each host of here and of east, a server, failed agents, and two without an agent.
+ */
+enum { SERVER = 2 * HOSTS, FIRST_AGENT, AGENTS = 2, SYNC = FIRST_AGENT + AGENTS, OUTSIDE, NODES, TOKENS = NODES };
 
-enum style { MESH, WITHOUT_UID, WRONG_NAME, WRONG_NAMESPACE, BARE, SECOND_NETWORK, ON_HOST, STYLES };
+enum style {
+	MESH,
+	WITHOUT_UID,
+	WRONG_NAME,
+	WRONG_NAMESPACE,
+	BARE,
+	SECOND_NETWORK,
+	ON_HOST,
+
+	/* Rarer ones. */
+	PROBED,       /* names a pod that does not exist, but its probe passes */
+	PROXY_OF_POD, /* names its pod, and is the proxy of a bare instance */
+	SYNCED,
+	NODE_PORT, /* works as long as its host exists */
+
+	/* These work for ever, whatever happens to their owner. */
+	INGRESS_HOST,
+	INGRESS_NEAR, /* in the pods' network, and in the status of an Ingress */
+	INGRESS_FAR,  /* in another network, and its Ingress is hidden */
+	BALANCER,
+	MONITORED, /* by consul-esm */
+	NOMAD,
+	ON_SERVER, /* has the address of its live agent */
+	STYLES,
+};
+
+/* The styles that the records of one world have. */
+enum mix { MIX_ALL, MIX_COMMON, MIX_MESH, MIX_PROXIES, MIX_SYNCED, MIXES };
+
+/* How the node OUTSIDE shows that it is external. */
+enum mark { MARK_META, MARK_NODE_CHECK, MARK_PROBE, MARKS };
+
+/* A critical check of the node SERVER. */
+enum server_check { SERVER_FINE, SERVER_IN_MAINTENANCE, SERVER_DISK_FULL, SERVER_CHECKS };
 
 /* A pod or a machine. */
 struct owner {
@@ -32,12 +69,17 @@ struct record {
 	char id[TEXT_MAX], destination[TEXT_MAX];
 	enum style style;
 	int64_t index;
-	bool is_critical, is_hidden, is_named;
+	bool is_critical, is_in_maintenance, is_hidden, is_named;
 };
 
 struct world {
 	struct random random;
 	bool has_east, lists_all_pods, lists_nodes, filters, has_chart, agents_have_failed;
+	bool lists_ingresses;
+	int hidden_name, hidden_host; /* a proxy hides these pods and this node; -1: none */
+	enum mix mix;
+	enum mark mark;
+	enum server_check server_check;
 	bool host_exists[2][HOSTS];
 	struct owner owners[OWNERS_MAX];
 	struct record records[OWNERS_MAX];
@@ -49,6 +91,30 @@ struct world {
 static int below(struct world *world, int bound)
 {
 	return random_int(&world->random, 0, bound - 1);
+}
+
+static bool sees_all_pods(const struct world *world)
+{
+	return world->lists_all_pods && world->hidden_name < 0;
+}
+
+static bool sees_all_nodes(const struct world *world)
+{
+	return world->lists_nodes && world->hidden_host < 0;
+}
+
+static bool is_agent(int node)
+{
+	return node >= FIRST_AGENT && node < SYNC;
+}
+
+static bool record_lives(const struct world *world, const struct record *record)
+{
+	const struct owner *owner = &world->owners[record->owner];
+
+	if (record->style == NODE_PORT)
+		return world->host_exists[HERE][owner->host];
+	return record->style >= INGRESS_HOST || owner->lives;
 }
 
 /* ---------------------------------------------------------------------------------------------- events */
@@ -91,9 +157,50 @@ static struct record *find_record(struct world *world, int node, const char *id)
 	return NULL;
 }
 
+static void make_proxy(struct world *world, struct record *record)
+{
+	int address = below(world, ADDRESSES);
+
+	ARRAY_FOR_EACH (other, world->records, (size_t)world->record_count)
+		if (other->node == record->node && other->style == BARE && !*other->destination && below(world, 2))
+			address = world->owners[other->owner].address;
+	snprintf(record->destination, TEXT_MAX, "web-0-%d-%d", address, BARE);
+	snprintf(record->id, TEXT_MAX, "web-0-%d-%d-%s", address, BARE, below(world, 2) ? "sidecar-proxy" : "proxy");
+}
+
+/* False: this owner cannot have such a record. */
+static bool fill_rare_record(struct world *world, const struct owner *owner, struct record *record)
+{
+	const bool has_range = world->word.ranges.count > 0;
+
+	if (owner->place > EAST || (owner->place == EAST && record->style != SYNCED) || !owner->has_reported)
+		return false;
+	snprintf(record->id, TEXT_MAX, "rare-%d", (int)record->index);
+	record->node = record->style >= SYNCED && record->style <= BALANCER ? SYNC : SERVER;
+	record->is_critical &= record->node == SYNC && record->style != NODE_PORT;
+	if (record->style == MONITORED)
+		record->node = OUTSIDE;
+	if (record->style == NOMAD && !world->agents_have_failed)
+		record->node = FIRST_AGENT + below(world, AGENTS);
+	if (record->style == PROBED)
+		snprintf(record->id, TEXT_MAX, "p%d-web", NAMES);
+	if (record->style == PROXY_OF_POD) {
+		make_proxy(world, record);
+		return world->lists_all_pods && !world->agents_have_failed;
+	}
+	/* The range is wrong for these addresses, and only the list of Ingresses or nodes shows that. */
+	if (record->style == INGRESS_NEAR)
+		return !has_range || world->lists_ingresses;
+	if (record->style == NODE_PORT)
+		return !has_range || sees_all_nodes(world);
+	return owner->place == HERE || !has_range;
+}
+
 /* False: this owner cannot have such a record. */
 static bool fill_record(struct world *world, const struct owner *owner, struct record *record)
 {
+	if (record->style >= PROBED)
+		return fill_rare_record(world, owner, record);
 	if (owner->place == OTHER_DATACENTER || (owner->place != MACHINE && below(world, 4) == 0)) {
 		record->node = TOKENS;
 		record->style = (enum style)below(world, WRONG_NAMESPACE);
@@ -108,27 +215,35 @@ static bool fill_record(struct world *world, const struct owner *owner, struct r
 		record->is_critical &= record->style != SECOND_NETWORK;
 		snprintf(record->id, TEXT_MAX, "web-%d-%d-%d", owner->place, owner->address, record->style);
 		/* A proxy in another pod than its instance. */
-		if (owner->place == HERE && owner->has_reported && world->lists_all_pods && !record->is_critical &&
-		    !world->agents_have_failed && below(world, 2)) {
-			const int address = below(world, ADDRESSES);
-
-			snprintf(record->destination, TEXT_MAX, "web-0-%d-%d", address, BARE);
-			snprintf(record->id, TEXT_MAX, "web-0-%d-%d-%s", address, BARE,
-			         below(world, 2) ? "sidecar-proxy" : "proxy");
-		}
-		return record->style != ON_HOST || world->lists_nodes;
+		if (owner->place == HERE && owner->has_reported && sees_all_pods(world) && !record->is_critical &&
+		    !world->agents_have_failed && below(world, 2))
+			make_proxy(world, record);
+		return record->style != ON_HOST || sees_all_nodes(world);
 	}
 	record->node = (int)owner->place * HOSTS + owner->host;
 	snprintf(record->id, TEXT_MAX, "p%d-web", owner->name);
-	return owner->has_reported && (record->style != WRONG_NAMESPACE || world->lists_all_pods);
+	return owner->has_reported && (record->style != WRONG_NAMESPACE || sees_all_pods(world));
+}
+
+/* Some faults show only if a few styles meet often, or if no other style is present. */
+static enum style choose_style(struct world *world)
+{
+	if (world->mix == MIX_MESH)
+		return MESH;
+	if (world->mix == MIX_PROXIES)
+		return below(world, 2) ? BARE : PROXY_OF_POD;
+	if (world->mix == MIX_SYNCED)
+		return below(world, 2) ? SYNCED : NODE_PORT;
+	return (enum style)below(world, world->mix == MIX_COMMON ? PROBED : STYLES);
 }
 
 static void add_record(struct world *world, int number)
 {
 	const struct owner *owner = &world->owners[number];
-	struct record record = { .owner = number, .style = (enum style)below(world, STYLES), .index = ++world->index },
-	              *old;
+	struct record record = { .owner = number, .index = ++world->index }, *old;
 
+	record.style = choose_style(world);
+	record.is_in_maintenance = record.style == BARE && below(world, 4) == 0;
 	record.is_critical = below(world, 3) == 0;
 	record.is_hidden = world->filters && below(world, 2);
 	if (!owner->lives || !fill_record(world, owner, &record))
@@ -196,8 +311,9 @@ static void take(int (*function)(void *, const cJSON *, struct err *), struct ca
 	cJSON_Delete(json);
 }
 
-static void read_token(const struct owner *owner, const struct record *record, struct catalog *catalog)
+static void read_token(const struct world *world, const struct record *record, struct catalog *catalog)
 {
+	const struct owner *owner = &world->owners[record->owner];
 	_cleanup_free_ char *meta = json_text_take(
 	    json_object("pod",
 	                record->style == WRONG_NAME ? json_string("s0/$(POD_NAME)")
@@ -211,45 +327,98 @@ static void read_token(const struct owner *owner, const struct record *record, s
 	                 "Local", json_bool(owner->place != OTHER_DATACENTER), NULL));
 }
 
-static void read_instance(const struct owner *owner, const struct record *record, struct catalog *catalog)
+static cJSON *instance_address(const struct owner *owner, const struct record *record)
 {
-	const bool is_probed = record->style == SECOND_NETWORK && owner->lives;
-	cJSON *json = json_object("ID", json_string(record->id), "Service", json_string("web"), "Address",
-	                          address_of(owner), "ModifyIndex", json_int(record->index), "Proxy",
-	                          json_object("DestinationServiceID", json_string(record->destination), NULL), NULL);
+	if (record->style == ON_HOST || record->style == NODE_PORT)
+		return host_address(HERE, owner->host);
+	if (record->style == ON_SERVER)
+		return host_address(SERVER / HOSTS, 0);
+	if (record->style == INGRESS_HOST)
+		return json_string("shop.example.test");
+	if (record->style == INGRESS_NEAR)
+		return json_string(INGRESS_ADDRESS);
+	if (record->style == INGRESS_FAR)
+		return json_string("192.0.2.1");
+	if (record->style == SECOND_NETWORK || record->style == PROBED || record->style >= BALANCER)
+		return json_stringf("10.0.2.%d", record->owner);
+	/* Most pods of east use the same network as the pods of here. */
+	if (record->style == SYNCED && owner->place == EAST && owner->host > 0)
+		return json_stringf("10.0.4.%d", owner->address);
+	return address_of(owner);
+}
 
-	if (record->style > BARE)
-		json_set(json, "Address",
-		         record->style == ON_HOST ? host_address(HERE, owner->host)
-		                                  : json_stringf("10.0.2.%d", record->owner));
-	if (record->style < BARE)
-		json_set(json, "Meta",
-		         json_object("pod-name", json_stringf("p%d", record->style == WRONG_NAME ? NAMES : owner->name),
-		                     "k8s-namespace",
-		                     json_stringf("s%d", record->style == WRONG_NAMESPACE ? 2 : owner->space),
-		                     "pod-uid",
-		                     record->style == WITHOUT_UID ? NULL : json_stringf("u%d", record->owner), NULL));
-	take(catalog_take_part, catalog, json);
+static cJSON *synced_meta(const struct owner *owner, const struct record *record)
+{
+	cJSON *meta = json_object("external-k8s-ns", json_stringf("s%d", owner->space), NULL);
+
+	if (record->style == BALANCER)
+		return meta;
+	json_set(meta, "external-k8s-ref-kind", json_string("Pod"));
+	json_set(meta, "external-k8s-ref-name", json_stringf("p%d", owner->name));
+	json_set(meta, "external-k8s-node-name", json_stringf("host%d", (int)owner->place * HOSTS + owner->host));
+	return meta;
+}
+
+static cJSON *instance_meta(const struct owner *owner, const struct record *record)
+{
+	const bool has_wrong_name = record->style == WRONG_NAME || record->style == PROBED;
+
+	if (record->node == SYNC)
+		return synced_meta(owner, record);
+	if (record->style == NOMAD)
+		return json_object("external-source", json_string("nomad"), NULL);
+	if (record->style >= BARE && record->style != PROBED && record->style != PROXY_OF_POD)
+		return cJSON_CreateObject();
+	return json_object("pod-name", json_stringf("p%d", has_wrong_name ? NAMES : owner->name), "k8s-namespace",
+	                   json_stringf("s%d", record->style == WRONG_NAMESPACE ? 2 : owner->space), "pod-uid",
+	                   record->style == WITHOUT_UID ? NULL : json_stringf("u%d", record->owner), NULL);
+}
+
+static void read_check(struct catalog *catalog, const char *id, const char *service, const char *type, bool is_critical)
+{
 	take(catalog_take_part, catalog,
-	     json_object("CheckID", json_string("c"), "ServiceID", json_string(record->id), "Type",
-	                 json_string(is_probed ? "tcp" : "kubernetes-readiness"), "Status",
-	                 json_string(record->is_critical ? "critical" : "passing"), NULL));
+	     json_object("CheckID", json_string(id), "ServiceID", json_string(service), "Type", json_string(type),
+	                 "Status", json_string(is_critical ? "critical" : "passing"), NULL));
+}
+
+static void read_instance(const struct world *world, const struct record *record, struct catalog *catalog)
+{
+	const struct owner *owner = &world->owners[record->owner];
+	const bool is_probed = ((record->style == SECOND_NETWORK || record->style == PROBED) && owner->lives) ||
+	                       (record->style == MONITORED && world->mark == MARK_PROBE);
+	const char *probe = record->style == SECOND_NETWORK && record->index % 2 ? "ttl" : "tcp";
+
+	take(catalog_take_part, catalog,
+	     json_object("ID", json_string(record->id), "Service", json_string("web"), "Address",
+	                 instance_address(owner, record), "Meta", instance_meta(owner, record), "ModifyIndex",
+	                 json_int(record->index), "Proxy",
+	                 json_object("DestinationServiceID", json_string(record->destination), NULL), NULL));
+	read_check(catalog, "c", record->id, is_probed ? probe : "kubernetes-readiness", record->is_critical);
+	if (record->is_in_maintenance)
+		read_check(catalog, "_service_maintenance:web", record->id, "maintenance", true);
 }
 
 static void read_node(const struct world *world, int node, struct catalog *catalog, struct agent_view *view)
 {
 	_cleanup_free_ char *name = node_name(node);
-	const struct owner *agent = node > SERVER ? agent_of(world, node) : NULL;
+	const struct owner *agent = is_agent(node) ? agent_of(world, node) : NULL;
 	cJSON *meta = json_object("synthetic-node", node < SERVER ? json_string("true") : NULL, NULL);
 
 	if (agent && agent->place <= EAST && world->has_chart) {
 		json_set(meta, "pod-name", json_string("agent"));
 		json_set(meta, "host-ip", host_address((int)agent->place, agent->host));
 	}
+	if (node == OUTSIDE && world->mark == MARK_META)
+		json_set(meta, "external-node", json_string("true"));
+	if (node == OUTSIDE && world->mark == MARK_NODE_CHECK)
+		read_check(catalog, "externalNodeHealth", "", "", false);
+	if (node == SERVER && world->server_check != SERVER_FINE)
+		read_check(catalog, world->server_check == SERVER_IN_MAINTENANCE ? "_node_maintenance" : "disk", "", "",
+		           true);
 	take(catalog_take_node, catalog,
 	     json_object("Node", json_string(name), "Meta", meta, "Address",
 	                 agent ? address_of(agent) : host_address(node / HOSTS, node % HOSTS), NULL));
-	if (node >= SERVER)
+	if (node == SERVER || agent)
 		*ARRAY_PUSH(view->members, view->member_count) = (struct member){
 			.name = TAKE(name), .status = agent ? MEMBER_FAILED : MEMBER_ALIVE, .is_server = !agent
 		};
@@ -262,8 +431,7 @@ static void read_consul(const struct world *world, struct catalog *catalog)
 	for (int node = 0; node <= TOKENS; node++) {
 		ARRAY_FOR_EACH (record, world->records, (size_t)world->record_count)
 			if (record->node == node && !record->is_hidden)
-				(node == TOKENS ? read_token : read_instance)(&world->owners[record->owner], record,
-				                                              catalog);
+				(node == TOKENS ? read_token : read_instance)(world, record, catalog);
 		if (node < NODES)
 			read_node(world, node, catalog, &view);
 	}
@@ -271,6 +439,38 @@ static void read_consul(const struct world *world, struct catalog *catalog)
 	strv_add(&catalog->own_methods, "here");
 	if (world->filters)
 		err_set(&catalog->hidden, ERR_FORBIDDEN, "filtered");
+}
+
+static bool pod_exists(const struct world *world, int space, int name)
+{
+	ARRAY_FOR_EACH (owner, world->owners, (size_t)world->owner_count)
+		if (owner->place == HERE && owner->exists && owner->space == space && owner->name == name)
+			return true;
+	return false;
+}
+
+/* The proxy refuses the GET of what it hides. Any other GET of a missing object is answered with NotFound. */
+static void confirm_missing(const struct world *world, struct pod_index *index)
+{
+	for (int space = 0; space <= 2; space++)
+		for (int name = 0; name <= NAMES; name++)
+			if (name != world->hidden_name && !pod_exists(world, space, name))
+				strv_addf(&index->gone_pods, "s%d/p%d", space, name);
+	strv_add(&index->gone_pods, "s0/$(POD_NAME)");
+	for (int host = 0; host < 2 * HOSTS; host++)
+		if (host != world->hidden_host && (host < HOSTS ? !world->host_exists[HERE][host] : host > HOSTS))
+			strv_addf(&index->gone_nodes, "host%d", host);
+	for (int node = FIRST_AGENT; node < SYNC; node++)
+		strv_take(&index->gone_nodes, node_name(node));
+}
+
+static void read_ingresses(struct pod_index *index)
+{
+	_cleanup_json_ cJSON *ingress =
+	    cJSON_Parse("{\"status\":{\"loadBalancer\":{\"ingress\":[{\"ip\":\"" INGRESS_ADDRESS "\"}]}}}");
+
+	pod_index_add_ingress(index, ingress);
+	index->has_all_ingresses = true;
 }
 
 /* The last host of here has no pods, and the name of the first of east. */
@@ -290,7 +490,7 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 		                            host_address(HERE, owner->host), NULL),
 		                NULL);
 
-		if (owner->place == HERE && owner->exists &&
+		if (owner->place == HERE && owner->exists && owner->name != world->hidden_name &&
 		    (world->lists_all_pods || owner->space == 0 || below(world, 4) == 0))
 			pod_index_add_pod(index, pod);
 	}
@@ -300,9 +500,12 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 		    json_object("addresses", json_array(json_object("address", host_address(HERE, host), NULL)), NULL),
 		    NULL);
 
-		if (host == HOSTS || world->host_exists[HERE][host])
+		if (host == HOSTS || (world->host_exists[HERE][host] && host != world->hidden_host))
 			pod_index_add_node(index, node);
 	}
+	if (world->lists_ingresses)
+		read_ingresses(index);
+	confirm_missing(world, index);
 	pod_index_sort(index);
 }
 
@@ -314,9 +517,40 @@ static void survey(struct world *world, struct catalog *catalog)
 	run_events(world, 8);
 	read_kubernetes(world, &index);
 	catalog_judge(catalog, &index, &world->word, NULL);
+	/* Like the plugin, look for a filter only if a result depends on it. This proxy's filter can be detected. */
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		index.is_filtered |= world->hidden_name >= 0 && catalog_relies_on_list(entry);
+	if (index.is_filtered)
+		catalog_judge(catalog, &index, &world->word, NULL);
 }
 
 /* ------------------------------------------------------------------------------------------- the truth */
+
+/* Whether the plugin can see that the record is alive or is not a pod, so that a wrong name must not remove it. */
+static bool is_evident(const struct world *world, const struct record *record)
+{
+	if (record->style == INGRESS_NEAR)
+		return world->lists_ingresses;
+	if (record->style >= INGRESS_HOST)
+		return record->style != INGRESS_FAR;
+	return world->owners[record->owner].place == HERE && sees_all_pods(world) && record->style == MESH;
+}
+
+/* Whether the name of its service or node must not remove the record. */
+static bool is_spared_in_group(const struct world *world, const struct record *record)
+{
+	return is_evident(world, record) ||
+	       (world->owners[record->owner].place == HERE && world->lists_all_pods && record->style == MESH);
+}
+
+/* The name of a node includes its instances. */
+static void name_node(struct world *world, int node)
+{
+	ARRAY_FOR_EACH (record, world->records, (size_t)world->record_count)
+		if (record->node == node && record_lives(world, record) && !is_spared_in_group(world, record))
+			return;
+	strv_take(&world->word.names, node_name(node));
+}
 
 static void give_names(struct world *world)
 {
@@ -324,11 +558,17 @@ static void give_names(struct world *world)
 
 	ARRAY_FOR_EACH (record, world->records, (size_t)world->record_count) {
 		const struct owner *owner = &world->owners[record->owner];
-		const bool is_seen = owner->place == HERE && world->lists_all_pods && record->style == MESH;
+		const bool lives = record_lives(world, record);
+		const bool is_in_maintenance = record->is_in_maintenance ||
+		                               (record->node == SERVER && world->server_check == SERVER_IN_MAINTENANCE);
 		_cleanup_free_ char *node = node_name(record->node);
 
-		critical_lives |= owner->lives && record->is_critical;
-		if (record->is_hidden || (owner->lives && !is_seen) || below(world, 4) > 0)
+		critical_lives |=
+		    lives && record->is_critical && !is_in_maintenance && !is_spared_in_group(world, record);
+		/* A host can return after the user has named its NodePort instance. */
+		if (record->style == NODE_PORT)
+			continue;
+		if (record->is_hidden || (lives && !is_evident(world, record)) || below(world, 4) > 0)
 			continue;
 		record->is_named = true;
 		if (record->node == TOKENS || (owner->place == EAST && record->style == MESH))
@@ -337,6 +577,10 @@ static void give_names(struct world *world)
 			strv_addf(&world->word.names, "%s/%s", node, record->id);
 	}
 	strv_take(&world->word.names, node_name(SERVER));
+	if (!agent_of(world, FIRST_AGENT)->lives && below(world, 2))
+		name_node(world, FIRST_AGENT);
+	if (sees_all_nodes(world) && below(world, 2))
+		name_node(world, 0);
 	if (critical_lives)
 		return;
 	strv_add(&world->word.names, "web");
@@ -355,12 +599,12 @@ static bool is_harmed(struct world *world, const struct catalog_entry *entry)
 		_cleanup_free_ char *id = xasprintf("%s-sidecar-proxy", entry->id);
 		const struct record *sidecar = find_record(world, node, id);
 
-		if (node == SERVER && sidecar && !sidecar->is_hidden && world->owners[sidecar->owner].lives)
+		if (node == SERVER && sidecar && !sidecar->is_hidden && record_lives(world, sidecar))
 			return true;
-		return record && record->index == entry->index && world->owners[record->owner].lives;
+		return record && record->index == entry->index && record_lives(world, record);
 	}
 	ARRAY_FOR_EACH (record, world->records, (size_t)world->record_count)
-		if (record->node == node && world->owners[record->owner].lives)
+		if (record->node == node && record_lives(world, record))
 			return true;
 	return node < SERVER ? world->host_exists[node / HOSTS][node % HOSTS] : agent_of(world, node)->lives;
 }
@@ -372,16 +616,25 @@ static void begin(struct world *world)
 	world->lists_nodes = below(world, 3);
 	world->filters = below(world, 5) == 0;
 	world->has_chart = below(world, 2);
+	world->lists_ingresses = below(world, 3);
+	world->hidden_name = below(world, 3) == 0 ? below(world, NAMES) : -1;
+	world->hidden_host = below(world, 3) == 0 ? below(world, HOSTS) : -1;
+	world->mix = (enum mix)below(world, MIXES);
+	world->mark = (enum mark)below(world, MARKS);
+	world->server_check = (enum server_check)below(world, SERVER_CHECKS);
 	for (int host = 0; host < HOSTS; host++) {
 		world->host_exists[HERE][host] = true;
 		world->host_exists[EAST][host] = world->has_east;
 	}
-	while (world->owner_count < NODES - FIRST_AGENT)
+	while (world->owner_count < AGENTS)
 		add_owner(world);
 	world->word.is_only_cluster = !world->has_east && below(world, 2);
-	if (below(world, 2))
+	if (below(world, 2)) {
 		strv_add(&world->word.ranges, "10.0.0.0/16");
-	run_events(world, 60);
+		strv_add(&world->word.ranges, "10.2.1.0/24"); /* wrongly: the server has such an address */
+	}
+	/* After few events, the pods of failed agents are often still running. */
+	run_events(world, world->mix == MIX_MESH && world->has_chart && world->word.is_only_cluster ? 5 : 80);
 	world->agents_have_failed = true;
 	if (below(world, 2))
 		give_names(world);

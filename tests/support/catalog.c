@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/str.h"
+
 #define UID                   "00000000-0000-4000-8000-%012zu"
 #define IP                    "10.%zu.%zu.%zu"
 #define IP_OF(base_, number_) (size_t)(base_) + ((number_) >> 16), ((number_) >> 8) & 255, (number_)&255
@@ -74,6 +76,17 @@ static void answer_tokens(void *context, const struct apiserver_request *request
 }
 
 /* The padding stands for the rest of a pod. */
+static void add_pod(const struct catalog_script *script, size_t i, struct buf *out)
+{
+	buf_addf(out,
+	         "{\"kind\":\"Pod\",\"metadata\":{\"namespace\":\"shop\",\"name\":\"%s-%zu\",\"uid\":\"" UID
+	         "\",\"annotations\":{\"a\":\"%*s\"}},"
+	         "\"spec\":{\"nodeName\":\"n%zu\"},\"status\":{\"phase\":\"Running\",\"podIP\":\"" IP
+	         "\",\"hostIP\":\"" IP "\"}}",
+	         i % 2 ? "other" : "web", i, i % 2 ? script->count + i : i, POD_PADDING, "", i / script->per_node,
+	         IP_OF(PODS, i), IP_OF(HOSTS, i / script->per_node));
+}
+
 static void answer_pods(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	const struct catalog_script *script = context;
@@ -85,15 +98,32 @@ static void answer_pods(void *context, const struct apiserver_request *request, 
 	if (first + PAGE < script->count)
 		buf_addf(out, "\"continue\":\"%zu\"", first + PAGE);
 	buf_adds(out, "},\"items\":");
-	for (size_t i = first; i < first + PAGE && i < script->count; i++)
-		buf_addf(out,
-		         "%c{\"metadata\":{\"namespace\":\"shop\",\"name\":\"%s-%zu\",\"uid\":\"" UID
-		         "\",\"annotations\":{\"a\":\"%*s\"}},"
-		         "\"spec\":{\"nodeName\":\"n%zu\"},\"status\":{\"phase\":\"Running\",\"podIP\":\"" IP
-		         "\",\"hostIP\":\"" IP "\"}}",
-		         i > first ? ',' : '[', i % 2 ? "other" : "web", i, i % 2 ? script->count + i : i, POD_PADDING,
-		         "", i / script->per_node, IP_OF(PODS, i), IP_OF(HOSTS, i / script->per_node));
+	for (size_t i = first; i < first + PAGE && i < script->count; i++) {
+		buf_addc(out, i > first ? ',' : '[');
+		add_pod(script, i, out);
+	}
 	buf_adds(out, "]}");
+	answer->body = buf_text(out);
+}
+
+/* Answers the GET of one pod or node. Pods with even numbers exist; nodes do not. */
+static void answer_object(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct catalog_script *script = context;
+	const char *name = strrchr(request->path, '/') + 1,
+	           *plural = strstr(request->path, "/pods/") ? "pods" : "nodes";
+	const size_t i = str_starts_with(name, "web-") ? strtoul(name + strlen("web-"), NULL, 10) : 1;
+	struct buf *out = begin(answer);
+
+	if (i % 2 == 0) {
+		add_pod(script, i, out);
+	} else {
+		answer->status = 404;
+		buf_addf(out,
+		         "{\"kind\":\"Status\",\"status\":\"Failure\",\"message\":\"%s \\\"%s\\\" not found\","
+		         "\"reason\":\"NotFound\",\"details\":{\"name\":\"%s\",\"kind\":\"%s\"},\"code\":404}",
+		         plural, name, name, plural);
+	}
 	answer->body = buf_text(out);
 }
 
@@ -106,6 +136,8 @@ struct cluster *catalog_start(struct catalog_script *script, const struct apiser
 		{ .pod = "*", .path = "/v1/txn", .answer.body = "{}" },
 		{ .path = "/api/v1/pods", .make = answer_pods, .context = script },
 		{ .path = "/api/v1/nodes", .answer.body = "{\"items\":[]}" },
+		{ .path = "/api/v1/namespaces/shop/pods/*", .make = answer_object, .context = script },
+		{ .path = "/api/v1/nodes/n*", .make = answer_object, .context = script },
 	};
 	size_t count = 0;
 

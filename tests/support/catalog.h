@@ -12,10 +12,10 @@
 struct catalog_script {
 	size_t count;
 	size_t per_node; /* instances */
-	struct apiserver_route routes[12];
+	struct apiserver_route routes[17];
 };
 
-/* first has at most five routes, which take precedence; may be NULL. script must outlive the cluster. */
+/* first has at most eight routes, which take precedence; may be NULL. script must outlive the cluster. */
 struct cluster *catalog_start(struct catalog_script *script, const struct apiserver_route *first);
 
 #endif

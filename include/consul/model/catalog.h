@@ -2,7 +2,8 @@
  * consul/model/catalog.h - what pods leave behind in Consul: service instances, virtual nodes, failed client agents and login
  * tokens. Plain data, without secrets: consul/observe/catalog.h fills it, and consul/model/catalog_judge.h judges it.
  *
- * Source: consul-k8s' endpoints controller, API gateway, catalog sync and client DaemonSet, for the meta that names a pod.
+ * Source: consul-k8s' endpoints controller, API gateway, catalog sync and client DaemonSet, for the meta that names a pod;
+ * consul-esm's README, for external nodes.
  */
 #ifndef CONSUL_MODEL_CATALOG_H
 #define CONSUL_MODEL_CATALOG_H
@@ -23,6 +24,12 @@ enum entry_verdict { ENTRY_UNKNOWN, ENTRY_ALIVE, ENTRY_DEAD, ENTRY_VERDICTS };
 /* Each belongs to one verdict: see entry_reason. */
 enum entry_reason {
 	REASON_NOT_LISTED,
+	REASON_POD_UNCONFIRMED,
+	REASON_NODE_UNCONFIRMED,
+	REASON_LIST_FILTERED,
+	REASON_EXTERNAL,
+	REASON_NOT_POD_ADDRESS,
+	REASON_SYNCED_ADDRESS,
 	REASON_OTHER_CLUSTER,
 	REASON_OTHER_METHOD,
 	REASON_NAMES_NO_POD,
@@ -38,6 +45,7 @@ enum entry_reason {
 	REASON_POD_EXISTS,
 	REASON_ADDRESS_IN_USE,
 	REASON_CHECK_PASSES,
+	REASON_AGENT_LIVES,
 	REASON_NODE_EXISTS,
 	REASON_HAS_LIVING,
 
@@ -68,6 +76,7 @@ struct catalog_node {
 	char *pod;     /* of a client agent of HashiCorp's chart, with */
 	char *host_ip; /* the address of its Kubernetes node */
 	bool is_virtual;
+	bool has_agent; /* it is a gossip member, in any state */
 	bool has_live_agent;
 	char *agent_pod; /* in the servers' namespace, where that agent is reached; NULL: nowhere */
 	size_t first, count; /* its instances among the entries, sorted by id */
@@ -82,14 +91,22 @@ struct catalog_entry {
 	char *address;
 	char *namespace_name, *pod, *uid; /* that the entry names */
 	char *destination;                /* of a sidecar proxy: the id of its instance */
+	char *synced_node;                /* the Kubernetes node that catalog sync recorded for the pod */
 	int64_t index;                    /* ModifyIndex */
+	bool is_synced;                   /* catalog sync registered it for a Kubernetes Service */
+	bool is_external;                 /* its meta or its node says that it runs outside Kubernetes */
 	bool is_critical;                 /* a check of it or of its node is, so that lookups leave it out */
-	bool is_probed;                   /* it has a passing check that an agent runs */
+	bool is_failing;                  /* its own check or its agent has failed, and it is not in maintenance */
+	bool is_probed;                   /* it has a passing check that connects to it or runs a command */
+	bool has_heartbeat;               /* it has a passing TTL check */
 	bool is_shared;                   /* a global token of several datacenters */
 
 	enum entry_reason reason;
 	enum entry_outcome outcome;
 };
+
+/* What a health check says about an instance or a node. A check can have several signs. */
+enum check_sign { SIGN_CRITICAL, SIGN_FAILING, SIGN_MAINTENANCE, SIGN_PROBED, SIGN_HEARTBEAT, SIGN_EXTERNAL, SIGNS };
 
 struct catalog {
 	struct catalog_entry *entries;
@@ -101,9 +118,10 @@ struct catalog {
 	struct err hidden;       /* why nodes may have more instances than are listed */
 	struct strv unchecked;   /* what could not be read, each with the reason */
 
-	/* Of the node that is being decoded: the ids of instances with such checks, and how many instances it has so far. */
-	struct strv critical, probed;
-	size_t pending;
+	/* The node that is being decoded. */
+	struct strv signs[SIGNS]; /* the ids of the instances with each sign; "" stands for all instances */
+	size_t pending;           /* the number of its instances so far */
+	size_t pending_checks;
 };
 
 /* For `health`. */
@@ -123,6 +141,9 @@ const char *entry_verdict_name(enum entry_verdict verdict); /* "dead" */
 
 /* Orders by kind, node and id: 0 for the same entry of two reads. */
 int entry_compare(const struct catalog_entry *a, const struct catalog_entry *b);
+
+/* Returns the name of the Kubernetes node that a node of Consul stands for, as a new string. */
+char *catalog_kubernetes_name(const struct catalog_node *node) __attribute__((warn_unused_result));
 
 /* The instance of a node with this id; NULL: none. */
 const struct catalog_entry *catalog_instance(const struct catalog *catalog, const struct catalog_node *node, const char *id);

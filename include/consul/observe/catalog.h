@@ -1,9 +1,9 @@
 /*
  * consul/observe/catalog.h - reads the entries of consul/model/catalog.h from the leader, then Kubernetes' pods and nodes in
- * pages, and judges the entries. Blocks.
+ * pages, confirms what those lists lack (consul/observe/catalog_proof.h), and judges the entries. Blocks.
  *
- * RBAC: as consul/agent/http.h; optional: list on pods in all namespaces, or in those that entries name; list on nodes; get on
- * the ConfigMap kube-root-ca.crt. ACLs: read on all services and nodes; for tokens acl:read.
+ * RBAC: as consul/agent/http.h; optional: list on pods in all namespaces, or in those that entries name; list on nodes and
+ * ingresses; get on the ConfigMap kube-root-ca.crt. ACLs: read on all services and nodes; for tokens acl:read.
  */
 #ifndef CONSUL_OBSERVE_CATALOG_H
 #define CONSUL_OBSERVE_CATALOG_H

@@ -35,6 +35,12 @@ int kube_status_error(const struct connection_flags *connection, long http_statu
 int kube_status_upgrade_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,
 			      const char *path, struct err *err) __attribute__((nonnull(5, 6)));
 
+/*
+ * Returns whether err is the API server's NotFound for exactly this object, for example "pods" and "web-1". Any other 404,
+ * such as a proxy's error page, does not prove that the object is absent.
+ */
+bool kube_status_is_missing(const struct err *err, const char *plural, const char *name) __attribute__((nonnull));
+
 /* Whether a proxy before the API server refused an upgrade, dropped its headers, or closed the connection. */
 bool kube_status_is_of_proxy(const struct err *err) __attribute__((nonnull(1)));
 

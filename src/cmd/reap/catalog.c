@@ -126,7 +126,7 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 	const struct survey *plan = &run->plan;
 	_cleanup_strv_ struct strv agents = STRV_INIT;
 	_cleanup_free_ char *agent_names = NULL, *unused = names_text(&plan->unused);
-	size_t with_agents = 0;
+	size_t with_agents = 0, by_address = 0;
 
 	for (size_t i = 0; i < plan->wanted.count; i++) {
 		struct catalog_entry *entry = plan->wanted.items[i];
@@ -139,6 +139,7 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 		}
 		entry->outcome = OUTCOME_PLANNED;
 		run->planned++;
+		by_address += catalog_relies_on_list(entry);
 		with_agents += entry->kind == ENTRY_AGENT && !run->options->services ? entry->node->count : 0;
 	}
 	agent_names = list_names(&agents);
@@ -150,10 +151,18 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 	if (with_agents > 0)
 		strv_addf(notes, "Consul removes %zu dead service instance%s with these agents", with_agents,
 		          PLURAL(with_agents));
-	if (plan->unused.count > 0)
+	if (by_address > 0)
 		strv_addf(notes,
-		          "--dead decides nothing for %s: give the name of an unknown entry, as -o wide shows it",
-		          unused);
+		          "%zu %s as dead only if the list of pods is complete: no listed pod has %s. A proxy that "
+		          "filters lists can hide a running pod; no filter was detected, but not every filter can be",
+		          by_address, by_address == 1 ? "entry counts" : "entries count",
+		          by_address == 1 ? "its address" : "their addresses");
+	if (plan->unused.count > 0)
+		strv_addf(
+		    notes,
+		    "--dead has no effect for %s: give the name of an unknown entry, as -o wide shows it. Entries "
+		    "that are alive or are not pods are never removed",
+		    unused);
 	for (size_t i = 0; i < plan->catalog.unchecked.count; i++)
 		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);
 }

@@ -49,38 +49,77 @@ static void set_pod(struct catalog_entry *entry, const char *namespace_name, con
 /* ------------------------------------------------------------------------------------------- instances */
 
 /* The checks of consul-k8s have other types: they keep their last status for ever. */
+static bool is_probe(const cJSON *check)
+{
+	static const char *const probes[] = { "http", "tcp", "udp", "grpc", "h2ping", "script", "docker", NULL };
+	const char *type = json_string_at(check, "Type");
+
+	if (!str_is_empty(type))
+		return str_is_one_of(type, probes);
+	return !str_is_empty(json_string_at(check, "Definition.HTTP")) ||
+	       !str_is_empty(json_string_at(check, "Definition.TCP"));
+}
+
+/* Consul shows maintenance mode as a critical check. */
+static bool is_maintenance(const char *check_id)
+{
+	return check_id &&
+	       (str_starts_with(check_id, "_service_maintenance") || str_equal(check_id, "_node_maintenance"));
+}
+
+/* Among a node's checks, only serfHealth says something about the instances: their agent has failed. */
 static void take_check(struct catalog *catalog, const cJSON *json)
 {
-	static const char *const probes[] = { "http", "tcp", "udp", "grpc", "h2ping", "ttl", "script", "docker", NULL };
-	const char *service = json_string_at(json, "ServiceID"), *status = json_string_at(json, "Status"),
-	           *type = json_string_at(json, "Type");
+	const char *id = json_string_at(json, "CheckID"), *service = json_string_at(json, "ServiceID");
+	const bool is_critical = str_equal(json_string_at(json, "Status"), "critical");
+	const bool is_of_service = !str_is_empty(service);
+	const bool signs[SIGNS] = {
+		[SIGN_CRITICAL] = is_critical,
+		[SIGN_FAILING] = is_critical && (is_of_service || str_equal(id, "serfHealth")),
+		[SIGN_MAINTENANCE] = is_maintenance(id),
+		[SIGN_PROBED] = !is_critical && is_of_service && is_probe(json),
+		[SIGN_HEARTBEAT] = !is_critical && is_of_service && str_equal(json_string_at(json, "Type"), "ttl"),
+		[SIGN_EXTERNAL] = str_equal(id, "externalNodeHealth"),
+	};
 
-	if (str_equal(status, "critical"))
-		strv_add(&catalog->critical, service ? service : "");
-	else if (service && type && str_is_one_of(type, probes))
-		strv_add(&catalog->probed, service);
+	for (size_t sign = 0; sign < SIGNS; sign++)
+		if (signs[sign])
+			strv_add(&catalog->signs[sign], is_of_service ? service : "");
+}
+
+/* Catalog sync names a pod only in the instances that it creates from endpoints. */
+static void take_meta(struct catalog_entry *entry, const cJSON *meta)
+{
+	static const char *const outside[] = { "nomad", "aws", "terraform", NULL };
+	const char *source = json_string_at(meta, "external-source"), *uid = json_string_at(meta, "pod-uid");
+
+	entry->is_external = source && str_is_one_of(source, outside);
+	entry->is_synced = json_get(meta, "external-k8s-ns") != NULL;
+	entry->synced_node = text_at(meta, "external-k8s-node-name");
+	if (!entry->is_synced)
+		set_pod(entry, json_string_at(meta, "k8s-namespace"), json_string_at(meta, "pod-name"), uid);
+	else if (str_equal(json_string_at(meta, "external-k8s-ref-kind"), "Pod"))
+		set_pod(entry, json_string_at(meta, "external-k8s-ns"), json_string_at(meta, "external-k8s-ref-name"),
+		        uid);
 }
 
 int catalog_take_part(void *context, const cJSON *json, struct err *err)
 {
 	struct catalog *catalog = context;
 	const char *id = json_string_at(json, "ID"), *service = json_string_at(json, "Service");
-	const bool is_synced = str_equal(json_string_at(json, "Meta|external-k8s-ref-kind"), "Pod");
 	struct catalog_entry *entry;
 
 	if (!str_is_empty(json_string_at(json, "PeerName")))
 		return 0;
 	if (json_get(json, "CheckID")) {
 		take_check(catalog, json);
-		return check_count(catalog->critical.count + catalog->probed.count, "checks on one node", err);
+		return check_count(++catalog->pending_checks, "checks on one node", err);
 	}
 	if (str_is_empty(id) || !service || str_equal(id, "consul"))
 		return 0;
 	entry = add_entry(catalog, ENTRY_INSTANCE, id, service);
 	entry->address = cidr_canonical(json_string_at(json, "Address"));
-	set_pod(entry, json_string_at(json, is_synced ? "Meta|external-k8s-ns" : "Meta|k8s-namespace"),
-	        json_string_at(json, is_synced ? "Meta|external-k8s-ref-name" : "Meta|pod-name"),
-	        json_string_at(json, "Meta|pod-uid"));
+	take_meta(entry, json_get(json, "Meta"));
 	entry->destination = text_at(json, "Proxy.DestinationServiceID");
 	entry->index = json_int_at(json, "ModifyIndex", 0);
 	catalog->pending++;
@@ -94,26 +133,35 @@ static int compare_entries(const void *a, const void *b)
 	return entry_compare(a, b);
 }
 
+static bool has_sign(const struct catalog *catalog, const struct catalog_entry *entry, enum check_sign sign)
+{
+	return strv_search(&catalog->signs[sign], entry->id) || strv_search(&catalog->signs[sign], "");
+}
+
 static void adopt_instances(struct catalog *catalog, struct catalog_node *node)
 {
 	node->count = catalog->pending;
 	node->first = catalog->count - node->count;
-	strv_sort(&catalog->critical);
-	strv_sort(&catalog->probed);
+	for (size_t sign = 0; sign < SIGNS; sign++)
+		strv_sort(&catalog->signs[sign]);
 	if (node->count > 1)
 		qsort(catalog->entries + node->first, node->count, sizeof(*catalog->entries), compare_entries);
 	for (size_t i = node->first; i < catalog->count; i++) {
 		struct catalog_entry *entry = &catalog->entries[i];
 
 		entry->node = node;
-		entry->is_critical = strv_search(&catalog->critical, entry->id) || strv_search(&catalog->critical, "");
-		entry->is_probed = strv_search(&catalog->probed, entry->id);
+		entry->is_external |= has_sign(catalog, entry, SIGN_EXTERNAL);
+		entry->is_critical = has_sign(catalog, entry, SIGN_CRITICAL);
+		entry->is_failing =
+		    has_sign(catalog, entry, SIGN_FAILING) && !has_sign(catalog, entry, SIGN_MAINTENANCE);
+		entry->is_probed = has_sign(catalog, entry, SIGN_PROBED);
+		entry->has_heartbeat = has_sign(catalog, entry, SIGN_HEARTBEAT);
 		if (!entry->address)
 			entry->address = xstrdup_null(node->address);
 	}
-	catalog->pending = 0;
-	strv_release(&catalog->critical);
-	strv_release(&catalog->probed);
+	catalog->pending = catalog->pending_checks = 0;
+	for (size_t sign = 0; sign < SIGNS; sign++)
+		strv_release(&catalog->signs[sign]);
 }
 
 static void add_node_entry(struct catalog *catalog, enum entry_kind kind, struct catalog_node *node)
@@ -143,6 +191,8 @@ int catalog_take_node(void *context, const cJSON *json, struct err *err)
 	node->host_ip = cidr_canonical(json_string_at(json, "Meta|host-ip"));
 	node->is_virtual = str_equal(json_string_at(json, "Meta|synthetic-node"), "true") &&
 	                   str_is_empty(json_string_at(json, "ID")) && str_ends_with(name, CATALOG_VIRTUAL_SUFFIX);
+	if (str_equal(json_string_at(json, "Meta|external-node"), "true"))
+		strv_add(&catalog->signs[SIGN_EXTERNAL], "");
 	adopt_instances(catalog, node);
 	if (node->is_virtual)
 		add_node_entry(catalog, ENTRY_NODE, node);
@@ -155,6 +205,7 @@ void catalog_take_members(struct catalog *catalog, const struct agent_view *view
 		struct catalog_node *node = catalog->nodes[i];
 		const struct member *member = node->is_virtual ? NULL : agent_view_member_by_name(view, node->name);
 
+		node->has_agent = member != NULL;
 		node->has_live_agent = member && member->status == MEMBER_ALIVE;
 		if (member && member->status == MEMBER_FAILED && !member->is_server)
 			add_node_entry(catalog, ENTRY_AGENT, node);

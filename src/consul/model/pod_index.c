@@ -5,6 +5,15 @@
 #include "util/cidr.h"
 #include "util/json.h"
 
+/* Addresses in further networks are not recognized as pod addresses, which only keeps more entries. */
+enum { NETWORKS_MAX = 256 };
+
+static void add_network(struct pod_index *index, const char *ip)
+{
+	if (index->networks.count < NETWORKS_MAX && cidr_is_address(ip) && !cidr_any_contains(&index->networks, ip))
+		strv_addf(&index->networks, "%s/%d", ip, strchr(ip, ':') ? 48 : 16);
+}
+
 static void add_address(struct pod_index *index, const char *address, const char *pod)
 {
 	char *ip = cidr_canonical(address);
@@ -51,6 +60,8 @@ void pod_index_add_pod(struct pod_index *index, const cJSON *json)
 	JSON_FOR_EACH (item, json_at(json, "status.podIPs"))
 		if (!str_equal(json_string_at(item, "ip"), pod->ip))
 			add_address(index, json_string_at(item, "ip"), name);
+	if (!str_equal(pod->ip, pod->host_ip))
+		add_network(index, pod->ip);
 	if (!pod->ip)
 		replace_string(&index->starting, xstrdup(pod->key));
 }
@@ -66,6 +77,16 @@ void pod_index_add_node(struct pod_index *index, const cJSON *json)
 		add_node(index, name, json_string_at(item, "address"));
 }
 
+void pod_index_add_ingress(struct pod_index *index, const cJSON *json)
+{
+	JSON_FOR_EACH (item, json_at(json, "status.loadBalancer.ingress")) {
+		char *ip = cidr_canonical(json_string_at(item, "ip"));
+
+		if (ip)
+			strv_take(&index->ingresses, ip);
+	}
+}
+
 static int compare_pods(const void *a, const void *b)
 {
 	return strcmp(((const struct indexed_pod *)a)->key, ((const struct indexed_pod *)b)->key);
@@ -78,6 +99,9 @@ void pod_index_sort(struct pod_index *index)
 	strv_sort(&index->namespaces);
 	strv_sort(&index->addresses);
 	strv_sort(&index->nodes);
+	strv_sort(&index->ingresses);
+	strv_sort(&index->gone_pods);
+	strv_sort(&index->gone_nodes);
 }
 
 const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name)
@@ -87,6 +111,13 @@ const struct indexed_pod *pod_index_find(const struct pod_index *index, const ch
 
 	return index->count > 0 ? bsearch(&wanted, index->pods, index->count, sizeof(*index->pods), compare_pods)
 	                        : NULL;
+}
+
+bool pod_index_is_gone(const struct pod_index *index, const char *namespace_name, const char *name)
+{
+	_cleanup_free_ char *key = xasprintf("%s/%s", namespace_name, name);
+
+	return strv_search(&index->gone_pods, key);
 }
 
 bool pod_index_has_pair(const struct strv *list, const char *first, const char *second)
@@ -110,5 +141,9 @@ void pod_index_release(struct pod_index *index)
 	strv_release(&index->namespaces);
 	strv_release(&index->addresses);
 	strv_release(&index->nodes);
+	strv_release(&index->ingresses);
+	strv_release(&index->networks);
+	strv_release(&index->gone_pods);
+	strv_release(&index->gone_nodes);
 	*index = (struct pod_index){ 0 };
 }

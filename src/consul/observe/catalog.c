@@ -1,7 +1,9 @@
 #include "consul/observe/catalog.h"
 
 #include "consul/observe/applications.h"
+#include "consul/observe/catalog_proof.h"
 #include "kube/rest/resource.h"
+#include "util/cidr.h"
 #include "util/json_stream.h"
 
 /* A page of large pods takes some 30 MiB. */
@@ -120,6 +122,16 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 
 /* ------------------------------------------------------------------------------------------ Kubernetes */
 
+static void add_item(struct pod_index *index, enum kube_resource resource, const cJSON *item)
+{
+	if (resource == KUBE_PODS)
+		pod_index_add_pod(index, item);
+	else if (resource == KUBE_NODES)
+		pod_index_add_node(index, item);
+	else
+		pod_index_add_ingress(index, item);
+}
+
 /* All pages of a list are of the moment of its first one. */
 static int read_pages(const struct catalog_request *request, enum kube_resource resource, const char *namespace_name,
                       struct pod_index *index, struct err *err)
@@ -143,7 +155,7 @@ static int read_pages(const struct catalog_request *request, enum kube_resource 
 			return err_set(err, ERR_TOO_LARGE, "there are more than %d %s, which is the limit", CATALOG_MAX,
 			               kube_resource_type(resource)->plural);
 		JSON_FOR_EACH (item, json_get(page, "items"))
-			(resource == KUBE_PODS ? pod_index_add_pod : pod_index_add_node)(index, item);
+			add_item(index, resource, item);
 		replace_string(&next, xstrdup_null(json_string_at(page, "metadata.continue")));
 	} while (!str_is_empty(next));
 	return 0;
@@ -188,6 +200,35 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 	return 0;
 }
 
+/* Returns whether a synced instance names a pod, but has an IP address that no pod or node has. */
+static bool needs_ingresses(const struct catalog *catalog, const struct pod_index *index)
+{
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->is_synced && entry->pod && cidr_is_address(entry->address) &&
+		    !strv_search(&index->addresses, entry->address) && !strv_search(&index->nodes, entry->address))
+			return true;
+	return false;
+}
+
+static int read_kubernetes(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
+                           struct err *err)
+{
+	if (read_pods(request, catalog, index, err) < 0)
+		return -1;
+	if (catalog->count > catalog->counts[ENTRY_TOKEN]) {
+		index->has_all_nodes = read_pages(request, KUBE_NODES, NULL, index, err) == 0;
+		if (!index->has_all_nodes && go_without(catalog, "Kubernetes' nodes", err) < 0)
+			return -1;
+	}
+	pod_index_sort(index);
+	if (needs_ingresses(catalog, index)) {
+		index->has_all_ingresses = read_pages(request, KUBE_INGRESSES, NULL, index, err) == 0;
+		if (!index->has_all_ingresses && go_without(catalog, "Ingresses", err) < 0)
+			return -1;
+	}
+	return catalog_confirm_missing(request, catalog, index, err);
+}
+
 /* The agent gets our ACL token, so its pod must be in the servers' namespace. New string; NULL: none is. */
 static char *find_agent_pod(const struct cluster_state *state, const struct pod_index *index,
                             const struct catalog_node *node)
@@ -228,6 +269,27 @@ static void complete(const struct cluster_state *state, const struct pod_index *
 		strv_addf(&catalog->unchecked, "the address of pod %s: its status has none yet", index->starting);
 }
 
+/* The search for a filter takes further requests, so it runs only if a result depends on it. */
+static int judge_entries(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
+                         struct err *err)
+{
+	bool relies_on_list = false;
+
+	catalog_judge(catalog, index, request->word, request->unused);
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		relies_on_list |= catalog_relies_on_list(entry);
+	if (!relies_on_list)
+		return 0;
+	if (catalog_detect_filter(request, catalog, index, err) < 0)
+		return -1;
+	if (!index->is_filtered)
+		return 0;
+	if (request->unused)
+		strv_release(request->unused);
+	catalog_judge(catalog, index, request->word, request->unused);
+	return 0;
+}
+
 int catalog_read(const struct catalog_request *request, struct catalog *ret_catalog, struct err *err)
 {
 	const struct server *leader = cluster_state_claimed_leader(request->state);
@@ -240,15 +302,9 @@ int catalog_read(const struct catalog_request *request, struct catalog *ret_cata
 		               "the catalog is read by port-forward, and %s has answered only by exec", leader->name);
 	if ((request->with_nodes && read_nodes(request, leader, ret_catalog, err) < 0) ||
 	    (request->with_tokens && read_tokens(request, leader, ret_catalog, err) < 0) ||
-	    (ret_catalog->count > 0 && read_pods(request, ret_catalog, &index, err) < 0))
+	    (ret_catalog->count > 0 && read_kubernetes(request, ret_catalog, &index, err) < 0) ||
+	    judge_entries(request, ret_catalog, &index, err) < 0)
 		return -1;
-	if (ret_catalog->count > ret_catalog->counts[ENTRY_TOKEN]) {
-		index.has_all_nodes = read_pages(request, KUBE_NODES, NULL, &index, err) == 0;
-		if (!index.has_all_nodes && go_without(ret_catalog, "Kubernetes' nodes", err) < 0)
-			return -1;
-	}
-	pod_index_sort(&index);
-	catalog_judge(ret_catalog, &index, request->word, request->unused);
 	complete(request->state, &index, ret_catalog);
 	return 0;
 }

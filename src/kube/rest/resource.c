@@ -16,6 +16,7 @@ static const struct kube_resource_type types[] = {
 	[KUBE_DAEMONSETS] = { "/apis/apps/v1", "daemonsets", "DaemonSet", false },
 	[KUBE_DEPLOYMENTS] = { "/apis/apps/v1", "deployments", "Deployment", false },
 	[KUBE_EVENTS] = { "/api/v1", "events", "Event", false },
+	[KUBE_INGRESSES] = { "/apis/networking.k8s.io/v1", "ingresses", "Ingress", false },
 	[KUBE_JOBS] = { "/apis/batch/v1", "jobs", "Job", false },
 	[KUBE_LEASES] = { "/apis/coordination.k8s.io/v1", "leases", "Lease", false },
 	[KUBE_LIMIT_RANGES] = { "/api/v1", "limitranges", "LimitRange", false },

@@ -257,6 +257,22 @@ static bool set_invalid(const cJSON *status, struct err *err)
 	return true;
 }
 
+static void set_missing_object(const cJSON *status, struct err *err)
+{
+	const char *plural = json_string_at(status, "details.kind"), *name = json_string_at(status, "details.name");
+	_cleanup_free_ char *object = plural && name ? xasprintf("%s/%s", plural, name) : NULL;
+
+	if (object)
+		err_set_cause(err, ERR_CAUSE_NO_SUCH_OBJECT, object);
+}
+
+bool kube_status_is_missing(const struct err *err, const char *plural, const char *name)
+{
+	_cleanup_free_ char *object = xasprintf("%s/%s", plural, name);
+
+	return err->cause == ERR_CAUSE_NO_SUCH_OBJECT && str_equal(err->detail, object);
+}
+
 static int set_status(long http_status, const cJSON *status, struct err *err)
 {
 	const struct meaning *meaning = meaning_of(http_status);
@@ -269,6 +285,8 @@ static int set_status(long http_status, const cJSON *status, struct err *err)
 		return -1;
 	shown = one_line(message, MESSAGE_SHOWN);
 	err_set(err, meaning->kind, "%s", shown);
+	if (http_status == 404 && str_equal(reason, "NotFound"))
+		set_missing_object(status, err);
 	if (str_is_empty(reason))
 		return err_label(err, "Error from server");
 	return err_label(err, "Error from server (%s)", reason);

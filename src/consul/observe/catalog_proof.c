@@ -1,0 +1,242 @@
+#include "consul/observe/catalog_proof.h"
+
+#include "kube/rest/batch.h"
+#include "kube/rest/status.h"
+#include "util/format.h"
+#include "util/json.h"
+
+/* Most namespaces that are searched for hidden pods. */
+#define NAMESPACES_QUERY "limit=5000"
+
+/* The GETs for the missing objects of one resource. */
+struct lookup {
+	enum kube_resource resource;
+	struct catalog *catalog;
+	struct pod_index *index;
+	struct strv keys; /* "NAMESPACE/NAME" of a pod, "NAME" of a node; sorted, and each only once */
+};
+
+static void lookup_release(struct lookup *lookup)
+{
+	strv_release(&lookup->keys);
+}
+
+/* Takes ownership of evidence. Only the first evidence is reported. */
+static void mark_filtered(struct catalog *catalog, struct pod_index *index, char *evidence)
+{
+	if (!index->is_filtered)
+		strv_addf(&catalog->unchecked, "addresses of hidden pods: lists appear to be filtered, because %s",
+		          evidence);
+	index->is_filtered = true;
+	free(evidence);
+}
+
+/* A timeout or a server error says nothing about a filter. */
+static bool is_refusal(const struct err *err)
+{
+	return err->kind == ERR_FORBIDDEN || err->kind == ERR_NOT_FOUND;
+}
+
+/* -------------------------------------------------------------------------------------- missing objects */
+
+/* Sets the keys to the distinct strings of all, and releases all. */
+static void set_keys(struct lookup *lookup, struct strv *all)
+{
+	strv_sort(all);
+	for (size_t i = 0; i < all->count; i++)
+		if (i == 0 || !str_equal(all->items[i], all->items[i - 1]))
+			strv_add(&lookup->keys, all->items[i]);
+	strv_release(all);
+}
+
+/* The chart's agents record their pod. Other agents are named after their host by default, which in a pod is the pod.
+ */
+static const char *pod_of_agent(const struct catalog_node *node)
+{
+	return node->pod ? node->pod : node->name;
+}
+
+/* An agent does not record its namespace, so its pod is looked up in the namespace of the servers. */
+static void find_missing_pods(struct lookup *lookup, const char *servers_namespace)
+{
+	const struct pod_index *index = lookup->index;
+	struct strv keys = STRV_INIT;
+
+	ARRAY_FOR_EACH (entry, lookup->catalog->entries, lookup->catalog->count) {
+		const bool is_agent = entry->kind == ENTRY_AGENT;
+		const char *namespace_name = is_agent ? servers_namespace : entry->namespace_name;
+		const char *pod = is_agent ? pod_of_agent(entry->node) : entry->pod;
+
+		if (pod && (index->has_all_pods || strv_search(&index->namespaces, namespace_name)) &&
+		    !pod_index_find(index, namespace_name, pod))
+			strv_addf(&keys, "%s/%s", namespace_name, pod);
+	}
+	set_keys(lookup, &keys);
+}
+
+static void find_missing_nodes(struct lookup *lookup)
+{
+	struct strv keys = STRV_INIT;
+
+	ARRAY_FOR_EACH (entry, lookup->catalog->entries, lookup->catalog->count) {
+		const bool is_node = entry->kind == ENTRY_NODE || entry->kind == ENTRY_AGENT;
+		_cleanup_free_ char *name =
+		    is_node ? catalog_kubernetes_name(entry->node) : xstrdup_null(entry->synced_node);
+
+		if (lookup->index->has_all_nodes && !str_is_empty(name) && !strv_search(&lookup->index->nodes, name))
+			strv_add(&keys, name);
+	}
+	set_keys(lookup, &keys);
+}
+
+static const char *name_in(const struct lookup *lookup, const char *key)
+{
+	return lookup->resource == KUBE_PODS ? key + strcspn(key, "/") + 1 : key;
+}
+
+/* Objects are indexed and released as they arrive, because thousands of decoded pods would need too much memory. */
+static void take_object(void *context, struct kube_call *call)
+{
+	const struct lookup *lookup = context;
+	_cleanup_json_ cJSON *object = TAKE(call->json);
+	const struct kube_resource_type *type = kube_resource_type(lookup->resource);
+
+	if (err_is_set(&call->err))
+		return;
+	if (!str_equal(json_string_at(object, "kind"), type->kind))
+		err_set(&call->err, ERR_PROTOCOL, "the response is not a %s", type->kind);
+	else if (lookup->resource == KUBE_PODS)
+		pod_index_add_pod(lookup->index, object);
+	else
+		pod_index_add_node(lookup->index, object);
+}
+
+static void take_results(const struct lookup *lookup, const struct kube_batch *batch)
+{
+	const bool is_pod = lookup->resource == KUBE_PODS;
+	const char *noun = is_pod ? "pod" : "node";
+	struct pod_index *index = lookup->index;
+	const struct err *first_failure = NULL;
+	const char *first_key = NULL;
+	size_t failed = 0;
+
+	for (size_t i = 0; i < batch->count; i++) {
+		const struct err *failure = &batch->calls[i]->err;
+		const char *key = lookup->keys.items[i];
+
+		if (!err_is_set(failure)) {
+			mark_filtered(lookup->catalog, index, xasprintf("%s %s exists but was not listed", noun, key));
+		} else if (kube_status_is_missing(failure, kube_resource_type(lookup->resource)->plural,
+		                                  name_in(lookup, key))) {
+			strv_add(is_pod ? &index->gone_pods : &index->gone_nodes, key);
+		} else if (failed++ == 0 || (is_refusal(failure) && !is_refusal(first_failure))) {
+			first_failure = failure;
+			first_key = key;
+		}
+	}
+	if (!first_failure)
+		return;
+	strv_addf(&lookup->catalog->unchecked, "%zu unlisted %s%s: cannot get %s %s: %s", failed, noun, PLURAL(failed),
+	          noun, first_key, first_failure->message);
+	if (is_pod && is_refusal(first_failure))
+		mark_filtered(lookup->catalog, index, xasprintf("the request for pod %s was refused", first_key));
+}
+
+static int look_up(const struct catalog_request *request, struct lookup *lookup, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = {
+		.client = request->client, .deadline_ms = request->deadline_ms, .done = take_object, .context = lookup
+	};
+
+	for (size_t i = 0; i < lookup->keys.count; i++) {
+		const char *key = lookup->keys.items[i];
+		_cleanup_free_ char *namespace_name = xstrndup(key, strcspn(key, "/"));
+
+		kube_batch_get(&batch, kube_object_path(lookup->resource, namespace_name, name_in(lookup, key)));
+	}
+	if (kube_batch_wait_until(&batch, request->deadline_ms, err) < 0)
+		return -1;
+	take_results(lookup, &batch);
+	pod_index_sort(lookup->index);
+	return 0;
+}
+
+int catalog_confirm_missing(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
+                            struct err *err)
+{
+	_cleanup_(lookup_release) struct lookup pods = { .resource = KUBE_PODS, .catalog = catalog, .index = index };
+	_cleanup_(lookup_release) struct lookup nodes = { .resource = KUBE_NODES, .catalog = catalog, .index = index };
+
+	pod_index_sort(index);
+	find_missing_pods(&pods, request->state->namespace_name);
+	if (look_up(request, &pods, err) < 0)
+		return -1;
+	find_missing_nodes(&nodes);
+	return look_up(request, &nodes, err);
+}
+
+/* ---------------------------------------------------------------------------------------- hidden pods */
+
+/* The list of namespaces may be forbidden or filtered as well, but every cluster has kube-system. */
+static void find_empty_namespaces(const struct pod_index *index, const cJSON *list, struct strv *ret_names)
+{
+	_cleanup_strv_ struct strv all = STRV_INIT, with_pods = STRV_INIT;
+
+	ARRAY_FOR_EACH (pod, index->pods, index->count)
+		strv_take(&with_pods, xstrndup(pod->key, strcspn(pod->key, "/")));
+	strv_sort(&with_pods);
+	JSON_FOR_EACH (item, json_get(list, "items"))
+		if (!str_is_empty(json_string_at(item, "metadata.name")))
+			strv_add(&all, json_string_at(item, "metadata.name"));
+	strv_add_once(&all, "kube-system");
+	for (size_t i = 0; i < all.count; i++)
+		if (!strv_search(&with_pods, all.items[i]))
+			strv_add(ret_names, all.items[i]);
+}
+
+static int search_namespaces(const struct catalog_request *request, const struct strv *names, struct catalog *catalog,
+                             struct pod_index *index, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(request->client, request->deadline_ms);
+
+	for (size_t i = 0; i < names->count; i++)
+		kube_batch_add(&batch, kube_list_path(KUBE_PODS, names->items[i], "limit=1"),
+		               (struct kube_call){ .wants_metadata = true });
+	if (kube_batch_wait_until(&batch, request->deadline_ms, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch.count; i++) {
+		const struct kube_call *call = batch.calls[i];
+
+		if (is_refusal(&call->err))
+			mark_filtered(catalog, index,
+			              xasprintf("the pods of namespace %s cannot be listed", names->items[i]));
+		else if (json_first(json_get(call->json, "items")))
+			mark_filtered(catalog, index,
+			              xasprintf("namespace %s has a pod that was not listed", names->items[i]));
+		else if (err_is_set(&call->err))
+			strv_add_once(&catalog->unchecked, "whether the list of pods is filtered: a request failed");
+	}
+	return 0;
+}
+
+int catalog_detect_filter(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
+                          struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(request->client, request->deadline_ms);
+	const struct kube_call *review =
+	    kube_batch_review(&batch, &(struct kube_access){ .verb = "list", .resource = "pods" });
+	const struct kube_call *namespaces =
+	    kube_batch_add(&batch, kube_list_path(KUBE_NAMESPACES, NULL, NAMESPACES_QUERY),
+	                   (struct kube_call){ .wants_metadata = true });
+	_cleanup_strv_ struct strv empty = STRV_INIT;
+
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	if (!json_bool_at(review->json, "status.allowed", true)) {
+		mark_filtered(catalog, index,
+		              xstrdup("pods were listed although you may not list them in all namespaces"));
+		return 0;
+	}
+	find_empty_namespaces(index, namespaces->json, &empty);
+	return search_namespaces(request, &empty, catalog, index, err);
+}
