@@ -21,8 +21,17 @@ check 'its job saves a snapshot' job first
 plugin_until 0 snapshot schedule -n "$namespace" --show
 saved() { plugin health -n "$namespace" -o wide; [[ $out == *'the last scheduled snapshot was saved '* ]]; }
 check 'health tells its age' until_true 60 saved
-kubectl -n "$namespace" create job --from=cronjob/consul-snapshot second >/dev/null
-check 'two jobs that start together both succeed' eval 'job third && kubectl -n "$namespace" wait --for=condition=complete --timeout=120s job/second'
+
+# Runs jobs at the same time, changed by a filter of jq. They have no owner, because the CronJob keeps only one completed job.
+unowned_jobs() { # FILTER NAME...
+	local name
+	for name in "${@:2}"; do
+		kubectl -n "$namespace" create job --from=cronjob/consul-snapshot "$name" --dry-run=client -o json
+	done | jq "del(.metadata.ownerReferences) | .spec.backoffLimit = 0 | $1" | kubectl -n "$namespace" create -f - &&
+		kubectl -n "$namespace" wait --for=condition=complete --timeout=5m job "${@:2}" &&
+		kubectl -n "$namespace" delete job "${@:2}" --cascade=foreground
+}
+check 'two jobs that start together both succeed' unowned_jobs . second third
 check 'and so does the next one' job fourth
 check 'the newest two are kept' test "$(kubectl -n "$namespace" logs job/fourth | grep -c '^-.*\.snap$')" = 2
 plugin snapshot fetch -n "$namespace" "$scratch/last.snap"
@@ -39,11 +48,8 @@ check 'health has that time' test "$(jq -r .snapshots.lastSavedAt <<<"$out")" = 
 
 # Earlier releases named a file after the end of its download.
 named_at=$(date -u -d "$saved_at + 7 seconds" +%FT%TZ)
-kubectl -n "$namespace" create job --from=cronjob/consul-snapshot rename --dry-run=client -o json |
-	jq --arg script "cd /snapshots && mv consul-${saved_at//:/}.* consul-${named_at//:/}.snap" \
-		'del(.metadata.ownerReferences) | .spec.template.spec.containers[0].command[2] = $script' | kubectl -n "$namespace" create -f - >/dev/null
-check 'a file gets the name of an earlier release' kubectl -n "$namespace" wait --for=condition=complete --timeout=120s job/rename
-kubectl -n "$namespace" delete job rename --cascade=foreground >/dev/null
+check 'a file gets the name of an earlier release' unowned_jobs \
+	".spec.template.spec.containers[0].command[2] = \"cd /snapshots && mv consul-${saved_at//:/}.* consul-${named_at//:/}.snap\"" rename
 plugin snapshot list -n "$namespace" -o wide
 expect 'list shows the time in that file' 0 "^$saved_at .* consul-${named_at//:/}\.snap"
 plugin snapshot fetch -n "$namespace" "$scratch/renamed.snap" --saved "$named_at"
