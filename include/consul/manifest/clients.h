@@ -45,7 +45,10 @@ bool clients_keep_registrations(const struct manifest_settings *settings, cJSON 
 /* A part of a pod template: the environment of the container consul-dataplane, and its volume. Needs mesh. */
 cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
-/* Values for HashiCorp's chart, with the servers as externalServers. Needs mesh. */
-cJSON *clients_helm(const struct manifest_settings *settings) __attribute__((warn_unused_result));
+/*
+ * Values for HashiCorp's chart, with the servers as externalServers. Needs mesh. With excludes_namespace, the injector's
+ * webhook gets no pod of the servers' namespace (consul/model/injector.h).
+ */
+cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_namespace) __attribute__((warn_unused_result));
 
 #endif

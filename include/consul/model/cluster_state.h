@@ -142,6 +142,7 @@ struct cluster_state {
 	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
 	bool pauses_authority;            /* that is `rotate ca --pause` */
 	bool rotates_gossip_key;
+	bool shares_injector_label;       /* injector_shares_label of the StatefulSet (consul/model/injector.h) */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct proxies proxies;   /* only with OBSERVE_PROXIES */

@@ -135,10 +135,17 @@ struct client_access {
 	struct err unhealthy_err;
 };
 
+/* Whether new pods of the servers depend on HashiCorp's connect injector (consul/model/injector.h). */
+struct injector_dependency {
+	char *webhook; /* the name of the webhook that rejects them while the injector is down; NULL: none was found */
+	struct err err;
+};
+
 struct diagnostics {
 	struct stall stall;
 	struct certificates certs;
 	struct federation federation;
+	struct injector_dependency injector;
 	struct client_access clients;
 	struct client_pods client_pods;   /* only with OBSERVE_CLIENTS */
 	struct instance_counts instances; /* only with OBSERVE_CLIENTS and OBSERVE_DEEP */

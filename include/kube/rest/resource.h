@@ -23,6 +23,7 @@ enum kube_resource {
 	KUBE_JOBS,
 	KUBE_LEASES,
 	KUBE_LIMIT_RANGES,
+	KUBE_MUTATING_WEBHOOKS, /* MutatingWebhookConfigurations */
 	KUBE_NAMESPACES,
 	KUBE_NETWORK_POLICIES,
 	KUBE_NODES,

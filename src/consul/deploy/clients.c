@@ -2,6 +2,7 @@
 
 #include "consul/manifest/clients.h"
 #include "consul/manifest/user_config.h"
+#include "consul/model/injector.h"
 #include "consul/model/labels.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
@@ -126,15 +127,8 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 
 /* The agents that exist decide, since a change of their volumes would itself erase the registrations. */
 static int choose_volumes(struct kube_batch *batch, const struct manifest_settings *settings, enum clients_keep keep,
-                          cJSON *daemon_set, char **ret_reason, struct err *err)
+                          const struct kube_call *live, cJSON *daemon_set, char **ret_reason, struct err *err)
 {
-	struct kube_call *live = kube_batch_get(batch, kube_object_path(KUBE_DAEMONSETS, settings->namespace_name,
-	                                                                json_string_at(daemon_set, "metadata.name")));
-
-	if (kube_batch_wait(batch, err) < 0)
-		return -1;
-	if (err_is_transient(&live->err))
-		return err_move(err, &live->err);
 	if (keep == CLIENTS_KEEP_NO)
 		*ret_reason = xstrdup("--keep-registrations=false was given");
 	else if (keep == CLIENTS_KEEP_YES || live->err.kind == ERR_NOT_FOUND ||
@@ -149,15 +143,32 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 	return 0;
 }
 
+/* Existing agents keep their labels, because a change would restart them. */
+static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *daemon_set)
+{
+	if (live->err.kind == ERR_NOT_FOUND ? injector_shares_label(set)
+	                                    : injector_skips(json_at(live->json, "spec.template")))
+		injector_add_label(json_member(json_member(json_member(daemon_set, "spec"), "template"), "metadata"));
+}
+
 static int agents_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
                        enum clients_keep keep, const struct progress *progress, char **ret_text, struct err *err)
 {
-	_cleanup_json_ cJSON *plain = clients_agent(settings, set), *keeping = cJSON_Duplicate(plain, true);
+	_cleanup_json_ cJSON *plain = clients_agent(settings, set), *keeping = NULL;
 	_cleanup_free_ char *reason = NULL, *path = clients_host_path(settings);
 	const int last = cJSON_GetArraySize(plain) - 1;
+	cJSON *daemon_set = cJSON_GetArrayItem(plain, last);
+	struct kube_call *live = kube_batch_get(batch, kube_object_path(KUBE_DAEMONSETS, settings->namespace_name,
+	                                                                json_string_at(daemon_set, "metadata.name")));
 	struct kube_pod_test test;
 
-	if (choose_volumes(batch, settings, keep, cJSON_GetArrayItem(keeping, last), &reason, err) < 0 ||
+	if (kube_batch_wait(batch, err) < 0)
+		return -1;
+	if (err_is_transient(&live->err))
+		return err_move(err, &live->err);
+	choose_label(set, live, daemon_set);
+	keeping = cJSON_Duplicate(plain, true);
+	if (choose_volumes(batch, settings, keep, live, cJSON_GetArrayItem(keeping, last), &reason, err) < 0 ||
 	    try_pod(batch, cJSON_GetArrayItem(reason ? plain : keeping, last), &test, err) < 0)
 		return -1;
 	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ROOM)
@@ -179,11 +190,56 @@ static int agents_text(struct kube_batch *batch, const struct manifest_settings 
 	return 0;
 }
 
-static char *mesh_text(const struct manifest_settings *settings, enum clients_kind kind)
+static char *dataplane_text(const struct manifest_settings *settings)
 {
-	_cleanup_json_ cJSON *json = kind == CLIENTS_HELM ? clients_helm(settings) : clients_dataplane(settings);
+	_cleanup_json_ cJSON *json = clients_dataplane(settings);
 
 	return yaml_text(json);
+}
+
+/* The namespace is not excluded if it has mesh pods, because their successors would get no sidecar. */
+static int choose_exclusion(struct kube_batch *batch, const struct deploy_request *request,
+                            const struct progress *progress, bool *ret_excludes, struct err *err)
+{
+	struct kube_call *pods =
+	    kube_batch_get(batch, kube_selector_path(KUBE_PODS, request->namespace_name, INJECTOR_MESH_PODS));
+	_cleanup_free_ char *command = injector_label_command(deploy_target(request));
+
+	if (kube_batch_wait(batch, err) < 0 || err_move(err, &pods->err) < 0)
+		return err_wrap(err, "cannot check whether namespace \"%s\" has mesh pods", request->namespace_name);
+	*ret_excludes = !json_first(json_get(pods->json, "items"));
+	if (*ret_excludes)
+		progress_notify(progress,
+		                "These values exclude namespace \"%s\" from sidecar injection, so that the servers can "
+		                "start while the injector is down. To run mesh pods in this namespace, see: kubectl "
+		                "consul explain injector-blocks-servers",
+		                request->namespace_name);
+	else
+		progress_notify(progress,
+		                "Warning: the chart's webhook can keep the servers down permanently. These values do "
+		                "not exclude namespace \"%s\" from it, because the namespace has mesh pods. Give the "
+		                "servers the label app=consul (they restart, one at a time): %s",
+		                request->namespace_name, command);
+	return 0;
+}
+
+static int helm_text(struct kube_batch *batch, const struct deploy_request *request,
+                     const struct manifest_settings *settings, const cJSON *set, const struct progress *progress,
+                     char **ret_text, struct err *err)
+{
+	_cleanup_json_ cJSON *values = NULL;
+	bool excludes = false;
+
+	if (!injector_skips(json_at(set, "spec.template")) &&
+	    choose_exclusion(batch, request, progress, &excludes, err) < 0)
+		return -1;
+	if (settings->acls != MANIFEST_ACLS_OFF)
+		progress_notify(
+		    progress, "Warning: the chart lets requests without an ACL token read all services and nodes, "
+		              "for its DNS. To prevent that, see \"Service mesh\" in: kubectl consul explain clients");
+	values = clients_helm(settings, excludes);
+	*ret_text = yaml_text(values);
+	return 0;
 }
 
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
@@ -206,17 +262,18 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	keys.bundle = existing.bundle;
 	if (kind != CLIENTS_AGENT && !settings.mesh)
 		return refuse_without_mesh(request, err);
+	/* The chart creates its tokens itself. */
+	if (kind == CLIENTS_HELM)
+		return helm_text(&batch, request, &settings, existing.set, progress, ret_text, err);
 	if (kind != CLIENTS_AGENT)
-		text = mesh_text(&settings, kind);
+		text = dataplane_text(&settings);
 	else if (find_authority(request, &existing, &settings, &keys.authority, err) < 0 ||
 	         agents_text(&batch, &settings, existing.set, keep, progress, &text, err) < 0)
 		return -1;
-	/* The chart creates its tokens itself. */
-	if (kind != CLIENTS_HELM && progress->would_write)
+	if (progress->would_write)
 		*progress->would_write = keys.acls || keys.authority;
-	else if (kind != CLIENTS_HELM &&
-	         (client_credentials_make(client, state, access, &keys, progress, deadline_ms, err) < 0 ||
-	          (keys.authority && client_agents_reload(client, state, keys.bundle, progress, err) < 0)))
+	else if (client_credentials_make(client, state, access, &keys, progress, deadline_ms, err) < 0 ||
+	         (keys.authority && client_agents_reload(client, state, keys.bundle, progress, err) < 0))
 		return -1;
 	*ret_text = TAKE(text);
 	return 0;

@@ -7,6 +7,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
+#include "consul/model/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/not_ready_reason.h"
 #include "consul/run/poller.h"
@@ -240,10 +241,12 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 {
 	_cleanup_(validate_files_release) struct validate_files files = { 0 };
 	const struct validate_files *found = validate_files(options->set, &files) == 0 ? &files : NULL;
+	cJSON *own = kube_without_sidecars(metadata(options, name, found));
 
-	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata",
-	                   kube_without_sidecars(metadata(options, name, found)), "spec", pod_spec(options, found),
-	                   NULL);
+	if (injector_shares_label(options->set))
+		injector_add_label(own);
+	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata", own, "spec",
+	                   pod_spec(options, found), NULL);
 }
 
 /* ------------------------------------------------------------------------------------------- result */

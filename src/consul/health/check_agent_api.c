@@ -477,6 +477,8 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	           "you may not exec into the pods");
 	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
 	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
+	add_unread(list, "the webhook of HashiCorp's connect injector", &diagnostics->injector.err,
+	           "you may not list mutatingwebhookconfigurations, or get the namespace");
 	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);
 	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
 }

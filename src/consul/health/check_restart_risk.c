@@ -56,6 +56,21 @@ static void check_rotations(struct diagnosis *diagnosis)
 		             "rotate gossip-key");
 }
 
-const struct diagnosis_check restart_risk_checks[] = { { .cluster = check_objects },
-	                                               { .cluster = check_rotations },
-	                                               { 0 } };
+static void check_injector(struct diagnosis *diagnosis)
+{
+	const char *webhook = diagnosis->state->diagnostics.injector.webhook;
+	struct finding *finding;
+
+	if (!webhook)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_INJECTOR_BLOCKS_SERVERS, NULL,
+	                        "webhook \"%s\" rejects new server pods whenever HashiCorp's connect injector is down",
+	                        webhook);
+	finding_set_cause(finding, "the injector cannot start without its servers, so both can stay down permanently; "
+	                           "upgrade the chart's release with new values, which restarts no server");
+	remedy_plugin(diagnosis, "client helm", finding);
+}
+
+const struct diagnosis_check restart_risk_checks[] = {
+	{ .cluster = check_objects }, { .cluster = check_rotations }, { .cluster = check_injector }, { 0 }
+};

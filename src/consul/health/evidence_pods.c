@@ -4,6 +4,8 @@
 #include "consul/health/log_quotes.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_volume.h"
+#include "consul/model/encryption.h"
+#include "consul/model/injector.h"
 #include "consul/model/log_patterns.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/model/redact.h"
@@ -18,7 +20,6 @@ static const struct {
 	{ "quota", "resourcequotas" },
 	{ "usage per ", "limitranges" },
 	{ "AdmissionPolicy", "validatingadmissionpolicies" },
-	{ "admission webhook", "validatingwebhookconfigurations" },
 	{ "storageclass", "storageclasses" },
 	{ "storage class", "storageclasses" },
 };
@@ -95,6 +96,22 @@ static void advise(const struct diagnosis *diagnosis, const struct server_event 
 			finding_set_lookup(finding, "kubectl describe %s {namespace}", lookups[i].objects);
 }
 
+/* Returns false if the event is not about a webhook. */
+static bool blame_webhook(const struct diagnosis *diagnosis, const struct server *server,
+                          const struct server_event *event, struct finding *finding)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(event->message);
+	_cleanup_(webhook_advice_release) struct webhook_advice advice = { 0 };
+
+	if (!rejection.name || server->has_pod)
+		return false;
+	advice = webhook_advice_for(&rejection, finding->target,
+	                            !server->other && statefulset_is_ours(&diagnosis->state->set));
+	finding_set_cause(finding, "%s", advice.text);
+	finding_put_command(finding, !advice.is_fix, "%s", advice.command);
+	return true;
+}
+
 static void add_events(const struct diagnosis *diagnosis, const struct server *server, struct finding *finding)
 {
 	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
@@ -110,7 +127,7 @@ static void add_events(const struct diagnosis *diagnosis, const struct server *s
 		strv_add(&reasons, event->reason);
 		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes says (%s, %s ago): %s", event->reason, age,
 		                     event->message);
-		if (finding_take_as_cause(finding))
+		if (finding_take_as_cause(finding) && !blame_webhook(diagnosis, server, event, finding))
 			advise(diagnosis, event, finding);
 	}
 }

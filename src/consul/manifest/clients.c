@@ -338,8 +338,21 @@ static cJSON *secret_reference(cJSON *name, const char *key)
 	return json_object("secretName", name, "secretKey", json_string(key), NULL);
 }
 
+/*
+ * The chart takes the selector as text. It replaces the chart's default, so it repeats the system namespaces that the
+ * default excludes.
+ */
+static cJSON *other_namespaces(const struct manifest_settings *settings)
+{
+	return json_stringf("matchExpressions:\n"
+			    "  - key: kubernetes.io/metadata.name\n"
+			    "    operator: NotIn\n"
+			    "    values: [\"%s\", kube-system, local-path-storage, openebs]\n",
+			    settings->namespace_name);
+}
+
 /* The servers ask the API server whether a pod's token is valid: from inside the cluster, by its usual name. */
-cJSON *clients_helm(const struct manifest_settings *settings)
+cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_namespace)
 {
 	bool tls = settings->tls != MANIFEST_TLS_OFF, acls = settings->acls != MANIFEST_ACLS_OFF;
 
@@ -365,7 +378,10 @@ cJSON *clients_helm(const struct manifest_settings *settings)
 			"tlsServerName", tls ? json_stringf("server.%s.consul", settings->datacenter) : NULL,
 			"k8sAuthMethodHost", acls ? json_string("https://kubernetes.default.svc:443") : NULL,
 			NULL),
-		"connectInject", json_object("enabled", json_bool(true), NULL),
+		"connectInject", json_object(
+			"enabled", json_bool(true),
+			"namespaceSelector", excludes_namespace ? other_namespaces(settings) : NULL,
+			NULL),
 		NULL);
 }
 

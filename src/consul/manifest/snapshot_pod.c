@@ -3,6 +3,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/values.h"
+#include "consul/model/injector.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "kube/objects/sidecar.h"
@@ -245,6 +246,8 @@ cJSON *snapshot_pod_template(const struct schedule_settings *settings)
 	_cleanup_json_ cJSON *values = values_of(settings->set);
 	cJSON *template = plain_template(settings);
 
+	if (injector_shares_label(settings->set))
+		injector_add_label(json_member(template, "metadata"));
 	values_add_to_job(values, template);
 	return template;
 }

@@ -134,5 +134,7 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	err_release(&diagnostics->federation.err);
 	free(diagnostics->federation.replication_words);
 	err_release(&diagnostics->federation.replication_err);
+	free(diagnostics->injector.webhook);
+	err_release(&diagnostics->injector.err);
 	*diagnostics = (struct diagnostics){ 0 };
 }

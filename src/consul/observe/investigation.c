@@ -9,6 +9,7 @@
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "kube/objects/selector.h"
+#include "kube/objects/webhook.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -77,6 +78,14 @@ static int compare_events(const void *a, const void *b)
 	return strcmp(left->message, right->message);
 }
 
+/* A long quote loses its middle, where a controller's event has the name of the webhook. */
+static char *quote_event(const char *message)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(message);
+
+	return redact_quote(rejection.name ? rejection.words : message);
+}
+
 static void take_events(const struct kube_call *call, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
@@ -91,7 +100,7 @@ static void take_events(const struct kube_call *call, struct cluster_state *stat
 			*ARRAY_PUSH(investigation->events, investigation->event_count) =
 			    (struct server_event){ .server = xstrdup(server->name),
 				                   .reason = redact_quote(reason),
-				                   .message = redact_quote(message),
+				                   .message = quote_event(message),
 				                   .last_at = event_time(event),
 				                   .is_of_consul = is_of_container(event, server->container) };
 	}

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "consul/model/injector.h"
 #include "consul/observe/certificates.h"
 #include "consul/agent/operation.h"
 #include "consul/agent/query.h"
@@ -21,6 +22,7 @@
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "consul/observe/cronjob.h"
+#include "injector.h"
 #include "kube/rest/batch.h"
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
@@ -151,6 +153,7 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	state->pauses_authority = str_equal(rotation, MANIFEST_ROTATION_PAUSED);
 	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
+	state->shares_injector_label = injector_shares_label(call->json);
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }
 
@@ -664,6 +667,7 @@ static void start_diagnostics(struct observe_run *run, struct cluster_state *sta
 	recent_logs_request(&run->diagnostics, state);
 	agent_logs_request(&run->diagnostics, state);
 	certificates_request(&run->diagnostics, state, run->set->json);
+	injector_request(&run->diagnostics, state, run->set->json);
 }
 
 /* The servers' answers may have led to other StatefulSets, and may name other files. */
@@ -675,6 +679,7 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	recent_logs_take(&run->diagnostics, run->pods->json, state);
 	agent_logs_take(&run->diagnostics, state);
 	certificates_take(&run->diagnostics, state, run->set->json);
+	injector_take(&run->diagnostics, state, run->set->json);
 	diagnostics_take_leaders_mesh(state);
 	return 0;
 }

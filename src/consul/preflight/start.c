@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "consul/manifest/values.h"
+#include "consul/model/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/pod_references.h"
 #include "consul/startcheck/storage.h"
@@ -282,6 +283,24 @@ int preflight_pods(struct kube_client *client, const char *namespace_name, const
 	return status;
 }
 
+/* Returns false if no webhook has rejected the pod. */
+static bool hint_webhook(const struct trial *trial, struct preflight_check *check)
+{
+	const struct apply_object *object = trial->object;
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(trial->test.reason);
+	_cleanup_(webhook_advice_release) struct webhook_advice advice = { 0 };
+
+	if (!rejection.name)
+		return false;
+	advice = webhook_advice_for(&rejection, check->target,
+	                            !object->source && preflight_is_kind(object, "StatefulSet") &&
+	                                manifest_is_ours(object->live));
+	check_hint(check, PREFLIGHT_PROBLEM, "%s:", advice.text);
+	if (!check->paste || !strstr(check->paste, advice.command))
+		check_paste(check, PREFLIGHT_PROBLEM, advice.command);
+	return true;
+}
+
 /* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
@@ -331,7 +350,8 @@ void check_pod_security(const struct preflight_input *input, struct preflight_ch
 		}
 		if (is_refused(trial)) {
 			check_say(check, PREFLIGHT_PROBLEM, REFUSES_PODS, trial->object->resource, trial->test.reason);
-			hint_refused(trial, check);
+			if (!hint_webhook(trial, check))
+				hint_refused(trial, check);
 		} else if (err_is_set(err) && may_be_unfit(trial->object)) {
 			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
 			          trial->object->resource, err->message);

@@ -6,6 +6,7 @@
 #include "consul/health/diagnosis.h"
 #include "consul/model/data_too_new.h"
 #include "consul/model/data_volume.h"
+#include "consul/model/injector.h"
 #include "consul/model/user.h"
 #include "kube/objects/sidecar.h"
 #include "planner.h"
@@ -23,6 +24,7 @@ struct repair_target {
 	char *claim;
 	char *data_dir;
 	char *helper; /* the pod */
+	bool has_injector_label;
 	struct command_target target;
 	char *pod; /* quoted for a shell, like all below */
 	char *claim_word;
@@ -52,6 +54,7 @@ static bool repair_target_begin(const struct recovery_planner *planner, const st
 	if (templates->count != 1 || !container || !container->image)
 		return false;
 	target->image = container->image;
+	target->has_injector_label = state->shares_injector_label;
 	target->claim = xasprintf("%s-%s", templates->items[0], row->name);
 	target->data_dir = row->dir->path ? xstrdup(row->dir->path) : data_volume_path(row->server);
 	target->helper = xasprintf("%s-repair", row->name);
@@ -70,11 +73,14 @@ static bool repair_target_begin(const struct recovery_planner *planner, const st
 static cJSON *helper_pod(const struct repair_target *target)
 {
 	const struct kube_pod *pod = &target->row->server->pod;
+	cJSON *metadata = kube_without_sidecars(json_object("name", json_string(target->helper), NULL));
 
+	if (target->has_injector_label)
+		injector_add_label(metadata);
 	return json_object(
 		"apiVersion", json_string("v1"),
 		"kind", json_string("Pod"),
-		"metadata", kube_without_sidecars(json_object("name", json_string(target->helper), NULL)),
+		"metadata", metadata,
 		"spec", json_object(
 			"nodeName", json_string(pod->node),
 			"serviceAccountName", json_string(pod->service_account),

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <math.h>
 
+#include "consul/model/injector.h"
+#include "consul/model/labels.h"
 #include "consul/observe/certificates.h"
 #include "consul/observe/observe.h"
 #include "consul/observe/pod_references.h"
@@ -249,6 +251,17 @@ static int test_pod(struct kube_batch *batch, struct start_input *input, const s
 	                        err);
 }
 
+static char *admission_hint(const struct start_input *input, const struct cluster_state *state)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(input->test.reason);
+	_cleanup_(webhook_advice_release) struct webhook_advice advice = { 0 };
+
+	if (!rejection.name)
+		return xstrdup("change that rule, or the pod template, first");
+	advice = webhook_advice_for(&rejection, cluster_state_target(state), manifest_is_ours(input->set));
+	return xasprintf("%s: %s", advice.text, advice.command);
+}
+
 static void check_admission(const struct start_input *input, struct cluster_state *state)
 {
 	enum kube_admission admission = input->test.admission;
@@ -265,7 +278,7 @@ static void check_admission(const struct start_input *input, struct cluster_stat
 	    start_blockers_add(&state->blockers, admission == KUBE_ADMISSION_NO_ROOM ? BLOCKER_GROWTH : BLOCKER_POD,
 	                       "the namespace refuses a new pod: %s", input->test.reason);
 	blocker->room = state->set.replicas;
-	blocker->hint = xstrdup("change that rule, or the pod template, first");
+	blocker->hint = admission_hint(input, state);
 }
 
 /* ----------------------------------------------------------------------------------------- the check */

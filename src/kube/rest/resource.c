@@ -20,6 +20,8 @@ static const struct kube_resource_type types[] = {
 	[KUBE_JOBS] = { "/apis/batch/v1", "jobs", "Job", false },
 	[KUBE_LEASES] = { "/apis/coordination.k8s.io/v1", "leases", "Lease", false },
 	[KUBE_LIMIT_RANGES] = { "/api/v1", "limitranges", "LimitRange", false },
+	[KUBE_MUTATING_WEBHOOKS] = { "/apis/admissionregistration.k8s.io/v1", "mutatingwebhookconfigurations",
+	                             "MutatingWebhookConfiguration", true },
 	[KUBE_NAMESPACES] = { "/api/v1", "namespaces", "Namespace", true },
 	[KUBE_NETWORK_POLICIES] = { "/apis/networking.k8s.io/v1", "networkpolicies", "NetworkPolicy", false },
 	[KUBE_NODES] = { "/api/v1", "nodes", "Node", true },

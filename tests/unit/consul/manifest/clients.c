@@ -75,12 +75,13 @@ static const char *const chart_values[] = { "global.enabled",
 	                                    "externalServers.k8sAuthMethodHost",
 	                                    "externalServers.skipServerWatch",
 	                                    "connectInject.enabled",
+	                                    "connectInject.namespaceSelector",
 	                                    NULL };
 
 Test(clients, the_chart_gets_only_values_that_it_has)
 {
 	struct manifest_settings settings = secured(true);
-	_cleanup_json_ cJSON *values = clients_helm(&settings);
+	_cleanup_json_ cJSON *values = clients_helm(&settings, true);
 
 	expect_documented(values, chart_values);
 	cr_expect_str_eq(json_string_at(values, "global.tls.caCert.secretName"), "consul-tls");
@@ -98,7 +99,7 @@ Test(clients, without_tls_and_acls_the_chart_uses_the_plain_ports)
 
 	settings.tls = MANIFEST_TLS_OFF;
 	settings.acls = MANIFEST_ACLS_OFF;
-	values = clients_helm(&settings);
+	values = clients_helm(&settings, true);
 	expect_documented(values, chart_values);
 	cr_expect_null(json_at(values, "global.tls"));
 	cr_expect_null(json_at(values, "global.acls"));

@@ -53,6 +53,23 @@ Test(recovery, a_file_in_the_way_is_removed_by_one_command)
 	recovery_scene_end(&scene);
 }
 
+Test(recovery, the_repair_pod_has_the_label_that_the_injector_skips_if_the_servers_share_it)
+{
+	for (int shares = 0; shares <= 1; shares++) {
+		struct recovery_scene scene;
+		_cleanup_free_ char *commands = NULL;
+
+		recovery_scene_begin(&scene, 3);
+		scene.snapshot.shares_injector_label = shares;
+		recovery_scene_stop(&scene, 1, STARTUP_CORRUPT);
+		recovery_scene_empty(&scene, 2);
+		free(recovery_scene_judge(&scene));
+		commands = strv_join(&scene.recovery.commands, "\n", "\n");
+		cr_expect_eq(strstr(commands, " app: consul\n") != NULL, shares, "%s", commands);
+		recovery_scene_end(&scene);
+	}
+}
+
 Test(recovery, with_two_claims_the_volume_is_not_known)
 {
 	struct recovery_scene scene;

@@ -1,0 +1,278 @@
+/*
+ * The webhook of HashiCorp's connect injector: the values of `client helm`, the label on other pods, the warning of
+ * health, and what is said when the webhook rejects a pod. The webhook's fields are those of consul-k8s 1.0.9.
+ */
+#include "cli.h"
+
+#include <string.h>
+
+#include <criterion/criterion.h>
+
+#include "kept.h"
+#include "kube/objects/selector.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/yaml.h"
+
+#define SET            "/apis/apps/v1/namespaces/consul/statefulsets/consul"
+#define AGENTS         "/apis/apps/v1/namespaces/consul/daemonsets/consul-agent"
+#define CONFIGURATIONS "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
+#define WEBHOOK        "mesh-consul-connect-injector.consul.hashicorp.com"
+#define FIX            "kubectl patch statefulset consul -n consul -p"
+
+#define UNREACHABLE                                                                                                    \
+	"Internal error occurred: failed calling webhook \\\"" WEBHOOK "\\\": failed to call webhook: Post "           \
+	"\\\"https://mesh-consul-connect-injector.consul.svc:443/mutate?timeout=10s\\\": no endpoints available for "  \
+	"service \\\"mesh-consul-connect-injector\\\""
+
+#define MESH       "{mesh: true, tls: false}"
+#define WITH_LABEL "{mesh: true, tls: false, podLabels: {app: consul}}"
+
+static struct kept kept;
+
+static void begin(void)
+{
+	kept = (struct kept){ .lists = true };
+	kept_start(&kept);
+}
+
+static void end(void)
+{
+	kept_end(&kept);
+}
+
+TestSuite(injector, .init = begin, .fini = end);
+
+static void deploy(const char *values)
+{
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--wait=false"), values, 0, "consul created");
+}
+
+static void put(const char *path, const char *json)
+{
+	json_set(kept.objects, path, cJSON_Parse(json));
+	cr_assert_not_null(json_get(kept.objects, path), "%s", json);
+}
+
+static cJSON *parse_yaml(const char *text)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	cJSON *json = NULL;
+
+	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s", text);
+	return json;
+}
+
+/* Whether the webhook gets the pods of a namespace, with the values that `client helm` prints. */
+static bool values_inject_in(const char *namespace_name, const char *message)
+{
+	_cleanup_free_ char *text = kept_output(kept.kubeconfig, RUN_ARGV("client", "helm"), NULL, 0, message);
+	_cleanup_json_ cJSON *values = parse_yaml(text), *selector = NULL;
+	_cleanup_json_ cJSON *labels = json_object("kubernetes.io/metadata.name", json_string(namespace_name), NULL);
+
+	if (!json_at(values, "connectInject.namespaceSelector"))
+		return true;
+	selector = parse_yaml(json_string_at(values, "connectInject.namespaceSelector"));
+	return kube_selector_matches(selector, labels);
+}
+
+Test(injector, the_values_exclude_the_namespace_of_the_servers)
+{
+	deploy(MESH);
+	cr_expect_not(values_inject_in("consul", "exclude namespace \"consul\" from sidecar injection"));
+	cr_expect_not(values_inject_in("kube-system", "externalServers"));
+	cr_expect(values_inject_in("shop", "externalServers"));
+	cr_expect_null(json_at(json_get(kept.objects, SET), "spec.template.metadata.labels.app"));
+}
+
+Test(injector, the_values_exclude_the_namespace_if_the_label_has_another_value)
+{
+	deploy("{mesh: true, tls: false, podLabels: {app: registry}}");
+	cr_expect_not(values_inject_in("consul", "externalServers"));
+}
+
+Test(injector, servers_with_the_label_need_no_exclusion)
+{
+	deploy(WITH_LABEL);
+	cr_expect(values_inject_in("consul", "externalServers"));
+}
+
+Test(injector, a_namespace_with_mesh_pods_keeps_its_sidecars_and_gets_a_warning)
+{
+	deploy(MESH);
+	put("/api/v1/namespaces/consul/pods/web", "{\"metadata\":{\"name\":\"web\",\"uid\":\"web\",\"labels\":"
+	                                          "{\"consul.hashicorp.com/connect-inject-status\":\"injected\"}}}");
+	cr_expect(values_inject_in("consul", FIX));
+}
+
+Test(injector, client_helm_warns_that_the_anonymous_token_may_read_the_catalog)
+{
+	_cleanup_free_ char *render = kept_output(
+	    kept.kubeconfig, RUN_ARGV("deploy", "--mesh", "--acls", "--secrets=none", "-n", "consul", "-o", "json"),
+	    NULL, 0, "items");
+	_cleanup_json_ cJSON *list = cJSON_Parse(render);
+
+	JSON_FOR_EACH (object, json_get(list, "items"))
+		if (str_equal(json_string_at(object, "kind"), "StatefulSet"))
+			json_set(kept.objects, SET, cJSON_Duplicate(object, true));
+	json_set(json_member(json_member(kept.objects, SET), "metadata"), "uid", json_string(SET));
+	kept_expect(kept.kubeconfig, RUN_ARGV("client", "helm"), NULL, 0, "without an ACL token read all services");
+}
+
+/* ------------------------------------------------------------------------------------------ other pods */
+
+static bool agents_get_label(void)
+{
+	_cleanup_free_ char *text = kept_output(kept.kubeconfig, RUN_ARGV("client", "agent"), NULL, 0, "DaemonSet");
+
+	return strstr(text, " app: consul\n");
+}
+
+Test(injector, only_new_agents_get_the_label_of_the_servers)
+{
+	deploy(WITH_LABEL);
+	cr_expect(agents_get_label());
+	put(AGENTS, "{\"spec\":{\"template\":{\"metadata\":{\"labels\":{}}}}}");
+	cr_expect_not(agents_get_label());
+}
+
+Test(injector, agents_keep_a_label_that_the_servers_lack)
+{
+	deploy(MESH);
+	cr_expect_not(agents_get_label());
+	put(AGENTS, "{\"spec\":{\"template\":{\"metadata\":{\"labels\":{\"app\":\"consul\"}}}}}");
+	cr_expect(agents_get_label());
+}
+
+Test(injector, the_pod_that_checks_a_configuration_gets_the_label_of_the_servers)
+{
+	size_t checked = 0;
+
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--wait=false"),
+	            "{podLabels: {app: consul}, config: {log_level: debug}}", 0, "consul created");
+	for (size_t i = 0; i < apiserver_request_total(kept.server); i++) {
+		const struct apiserver_request *request = apiserver_request_at(kept.server, i);
+		_cleanup_json_ cJSON *pod = NULL;
+
+		if (!str_equal(request->method, "POST") || !str_ends_with(request->path, "/pods"))
+			continue;
+		pod = cJSON_Parse(request->body);
+		cr_expect(str_equal(json_string_at(pod, "metadata.labels.app"), "consul"), "%s", request->body);
+		checked += strstr(request->body, "consul-check-") != NULL;
+	}
+	cr_expect_eq(checked, 1);
+}
+
+/* ---------------------------------------------------------------------------------------------- health */
+
+static bool health_says(const char *text)
+{
+	_cleanup_free_ char *output =
+	    kept_output(kept.kubeconfig, RUN_ARGV("health", "-o", "json"), NULL, 2, "findings");
+
+	return strstr(output, text);
+}
+
+static void put_webhook(const char *name, const char *more)
+{
+	_cleanup_free_ char *list =
+	    xasprintf("{\"items\":[{\"webhooks\":[{\"name\":\"%s\",\"objectSelector\":{\"matchExpressions\":[{\"key\":"
+	              "\"app\",\"operator\":\"NotIn\",\"values\":[\"consul\"]}]},%s}]}]}",
+	              name, more);
+
+	put(CONFIGURATIONS, list);
+}
+
+Test(injector, health_warns_only_if_the_webhook_would_reject_a_server)
+{
+	deploy(MESH);
+	put_webhook(WEBHOOK, "\"failurePolicy\":\"Fail\",\"namespaceSelector\":{}");
+	cr_expect(health_says("CON539"));
+	put_webhook(WEBHOOK, "\"failurePolicy\":\"Ignore\"");
+	cr_expect_not(health_says("CON539"));
+	put_webhook(WEBHOOK, "\"namespaceSelector\":{\"matchLabels\":{\"mesh\":\"on\"}}");
+	cr_expect_not(health_says("CON539"));
+	put("/api/v1/namespaces/consul", "{\"metadata\":{\"labels\":{\"mesh\":\"on\"}}}");
+	cr_expect(health_says("CON539"));
+	put_webhook("policy.example.test", "\"failurePolicy\":\"Fail\"");
+	cr_expect_not(health_says("CON539"));
+}
+
+Test(injector, health_says_if_it_may_not_read_the_webhooks)
+{
+	static const struct apiserver_route denied[] = {
+		{ .path = CONFIGURATIONS, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
+		{ 0 },
+	};
+
+	deploy(MESH);
+	apiserver_add(kept.server, denied, NULL, NULL);
+	cr_expect(health_says("you may not list mutatingwebhookconfigurations"));
+}
+
+Test(injector, health_reads_no_webhooks_without_the_mesh)
+{
+	deploy("{tls: false}");
+	cr_expect_not(health_says("CON539"));
+	cr_expect_eq(apiserver_count(kept.server, "GET", CONFIGURATIONS), 0);
+}
+
+/* --------------------------------------------------------------------------------------- rejected pods */
+
+Test(injector, health_keeps_the_name_of_the_webhook_in_a_long_event)
+{
+	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
+	_cleanup_free_ char *events =
+	    xasprintf("{\"items\":[{\"involvedObject\":{\"uid\":\"" SET
+	              "\"},\"reason\":\"FailedCreate\",\"lastTimestamp\":\"%s\","
+	              "\"message\":\"create Pod consul-0 in StatefulSet consul failed error: " UNREACHABLE "\"}]}",
+	              now);
+
+	deploy(MESH);
+	put("/api/v1/namespaces/consul/events", events);
+	cr_expect(health_says("failed calling webhook \\\"" WEBHOOK "\\\""));
+	cr_expect(health_says(FIX));
+}
+
+static void reject_pods(int status, const char *body)
+{
+	static struct apiserver_route routes[2];
+
+	routes[0] = (struct apiserver_route){ .method = "POST",
+		                              .path = "*/pods",
+		                              .answer = { .status = status, .body = body } };
+	apiserver_add(kept.server, routes, NULL, NULL);
+}
+
+static void expect_deploy_refused(const char *text)
+{
+	struct run_result result;
+
+	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--wait=false"), &result);
+	cr_expect_eq(result.exit_code, 4);
+	cli_assert_says(&result, text);
+	cr_expect_not(cli_says(&result, "securityContext"), "%s", result.error_output);
+	run_result_release(&result);
+}
+
+Test(injector, deploy_prints_the_patch_for_existing_servers)
+{
+	deploy(MESH);
+	reject_pods(500, STATUS_FAILURE(500, "InternalError", UNREACHABLE));
+	expect_deploy_refused(FIX);
+}
+
+Test(injector, deploy_advises_pod_labels_for_new_servers)
+{
+	reject_pods(500, STATUS_FAILURE(500, "InternalError", UNREACHABLE));
+	expect_deploy_refused("podLabels");
+}
+
+Test(injector, deploy_names_another_webhook_that_denies_the_pod)
+{
+	reject_pods(400, STATUS_FAILURE(400, "BadRequest",
+	                                "admission webhook \\\"images.example.test\\\" denied the request: no"));
+	expect_deploy_refused("webhook \"images.example.test\" denies the pod");
+}
