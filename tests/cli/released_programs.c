@@ -14,6 +14,7 @@
 #include <criterion/criterion.h>
 
 #include "kept.h"
+#include "support/catalog.h"
 #include "support/cluster_changes.h"
 #include "support/pki.h"
 #include "util/buf.h"
@@ -24,8 +25,9 @@
 #define SECOND_RELEASE "tests/cli/fixtures/d628472/"
 #define THIRD_RELEASE  "tests/cli/fixtures/9fb4f92/"
 #define FOURTH_RELEASE "tests/cli/fixtures/584a66e/"
+#define FIFTH_RELEASE  "tests/cli/fixtures/4ae1c030/"
 
-static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE };
+static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE };
 
 static const char object[] = "apiVersion: v1\n"
                              "kind: ConfigMap\n"
@@ -93,6 +95,16 @@ static const struct apiserver_route for_clients[] = {
 	  .path = "*/shop/secrets/*",
 	  .answer = { .status = 404, .body = STATUS_FAILURE(404, "NotFound", "not found") } },
 	{ .path = "*/namespaces/shop*", .answer.body = "{}" },
+	{ 0 },
+};
+
+/* For reap and for restore with --key-prefix: Consul has no service, token or key. */
+static const struct apiserver_route without_data[] = {
+	{ .pod = "*", .path = "/v1/internal/ui/nodes", .answer.body = "[]" },
+	{ .pod = "*", .path = "/v1/acl/*s", .answer.body = "[]" },
+	{ .pod = "*", .method = "GET", .path = "/v1/kv/*", .answer.status = 404 },
+	{ .path = "/api/v1/pods", .answer.body = "{\"items\":[]}" },
+	{ .path = "/api/v1/nodes", .answer.body = "{\"items\":[]}" },
 	{ 0 },
 };
 
@@ -198,13 +210,15 @@ static void run_line(const struct world *world, const char *line)
 
 /* ------------------------------------------------------------------------------------------- tests */
 
-static void run_lines(const char *release, const struct apiserver_route *more_routes)
+static void run_lines(const char *release, const struct apiserver_route *client_routes,
+                      const struct apiserver_route *data_routes)
 {
 	struct world world;
 	struct strv lines;
 
 	world_start(&world);
-	apiserver_add(cluster_api(world.cluster), more_routes, NULL, NULL);
+	apiserver_add(cluster_api(world.cluster), client_routes, NULL, NULL);
+	apiserver_add(cluster_api(world.cluster), data_routes, NULL, NULL);
 	read_lines(release, "runs", &lines);
 	for (size_t i = 0; i < lines.count; i++)
 		run_line(&world, lines.items[i]);
@@ -214,22 +228,27 @@ static void run_lines(const char *release, const struct apiserver_route *more_ro
 
 Test(released_programs, every_command_line_of_the_first_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(CLI_RELEASED, NULL);
+	run_lines(CLI_RELEASED, NULL, NULL);
 }
 
 Test(released_programs, every_command_line_of_the_second_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(SECOND_RELEASE, NULL);
+	run_lines(SECOND_RELEASE, NULL, NULL);
 }
 
 Test(released_programs, every_command_line_of_the_third_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(THIRD_RELEASE, NULL);
+	run_lines(THIRD_RELEASE, NULL, NULL);
 }
 
 Test(released_programs, every_command_line_of_the_fourth_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(FOURTH_RELEASE, for_clients);
+	run_lines(FOURTH_RELEASE, for_clients, NULL);
+}
+
+Test(released_programs, every_command_line_of_the_fifth_release_ends_as_it_did, .timeout = 300)
+{
+	run_lines(FIFTH_RELEASE, for_clients, without_data);
 }
 
 /* usage: "snapshot save", or "snapshot save --overwrite". A line has an option as a word, or before "=". */
@@ -299,5 +318,47 @@ Test(released_programs, health_has_the_members_that_it_had)
 	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json");
 	cli_assert_valid(&result, "json-and-more", THIRD_RELEASE "health.schema.json");
 	cli_assert_valid(&result, "json-and-more", FOURTH_RELEASE "health.schema.json");
+	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "health.schema.json");
+	run_result_release(&result);
+}
+
+static void run_with_catalog(const char *const *words, struct run_result *ret_result)
+{
+	struct catalog_script script = { .count = 4, .per_node = 2 };
+	struct cluster *cluster = catalog_start(&script, NULL);
+
+	cli_run_on(cluster, words, ret_result);
+	cluster_stop(cluster);
+}
+
+Test(released_programs, service_instances_have_the_released_metrics_and_json)
+{
+	struct run_result result;
+
+	run_with_catalog(RUN_ARGV("health", "--deep", "-o", "openmetrics"), &result);
+	expect_metrics(FIFTH_RELEASE, result.output);
+	run_result_release(&result);
+	run_with_catalog(RUN_ARGV("health", "--deep", "-o", "json"), &result);
+	cli_assert_says(&result, "\"serviceInstances\"");
+	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "health.schema.json");
+	run_result_release(&result);
+	run_with_catalog(RUN_ARGV("reap", "--services", "--tokens", "--only-cluster", "--dry-run", "-o", "json"),
+	                 &result);
+	cli_assert_valid(&result, "json-and-more", FIFTH_RELEASE "reap.schema.json");
+	run_result_release(&result);
+}
+
+Test(released_programs, objects_are_printed_with_their_released_names)
+{
+	static const char values[] = FIFTH_RELEASE "values.yaml";
+	_cleanup_strv_ struct strv names = STRV_INIT, printed = STRV_INIT;
+	struct run_result result;
+
+	read_lines(FIFTH_RELEASE, "objects", &names);
+	cli_run(NULL, RUN_ARGV("deploy", "-n", "consul", "--values", values, "--dry-run", "-o", "name"), &result);
+	strv_split(&printed, result.output, '\n');
+	for (size_t i = 0; i < names.count; i++)
+		cr_expect(strv_contains(&printed, names.items[i]), "%s\n%s%s", names.items[i], result.output,
+		          result.error_output);
 	run_result_release(&result);
 }
