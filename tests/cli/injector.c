@@ -264,6 +264,25 @@ Test(injector, deploy_prints_the_patch_for_existing_servers)
 	expect_deploy_refused(FIX);
 }
 
+Test(injector, the_preflight_tests_the_pod_with_a_label_that_kubectl_has_added)
+{
+	const struct apiserver_request *request;
+	_cleanup_json_ cJSON *pod = NULL;
+	cJSON *set;
+
+	deploy(MESH);
+	set = json_member(kept.objects, SET);
+	json_set(json_member(json_member(json_member(json_member(set, "spec"), "template"), "metadata"), "labels"),
+	         "app", json_string("consul"));
+	json_set(json_member(set, "metadata"), "managedFields",
+	         parse_yaml("[{manager: kubectl-patch, operation: Update, fieldsV1: "
+	                    "{'f:spec': {'f:template': {'f:metadata': {'f:labels': {'f:app': {}}}}}}}]"));
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--preflight"), NULL, 0, "no problems found");
+	request = apiserver_find(kept.server, "POST", "*/pods", apiserver_count(kept.server, "POST", "*/pods") - 1);
+	pod = cJSON_Parse(request->body);
+	cr_expect(str_equal(json_string_at(pod, "metadata.labels.app"), "consul"), "%s", request->body);
+}
+
 Test(injector, deploy_advises_pod_labels_for_new_servers)
 {
 	reject_pods(500, STATUS_FAILURE(500, "InternalError", UNREACHABLE));

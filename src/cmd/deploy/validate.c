@@ -162,7 +162,7 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 	struct validate_pod_options options = {
 		.namespace_name = cluster->namespace_name,
 		.set_name = json_string_at(set->json, "metadata.name"),
-		.set = set->json,
+		.set = set->result ? set->result : set->json,
 		.has_account = has_account(plan, set->json),
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, POD_TIMEOUT_MS),
 		.lease = lease_check_of(cluster),

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "consul/manifest/merge.h"
 #include "consul/manifest/values.h"
 #include "consul/model/injector.h"
 #include "consul/model/labels.h"
@@ -218,6 +219,18 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 	return NULL;
 }
 
+/* An apply keeps the labels that other field managers have added, and webhooks select pods by their labels. */
+static void add_live_labels(const struct apply_object *object, cJSON *pod)
+{
+	_cleanup_json_ cJSON *applied = merge_predict(object->json, object->live);
+	const cJSON *template = preflight_template(&(struct apply_object){ .json = applied });
+	cJSON *labels = json_member(json_member(pod, "metadata"), "labels");
+
+	JSON_FOR_EACH (label, json_at(template, "metadata.labels"))
+		if (label->string && !json_get(labels, label->string))
+			json_set(labels, label->string, cJSON_Duplicate(label, true));
+}
+
 static cJSON *pod_of(const struct trial *trial)
 {
 	const struct apply_object *object = trial->object;
@@ -227,6 +240,8 @@ static cJSON *pod_of(const struct trial *trial)
 	                               "kubectl-consul-preflight");
 	cJSON *spec = json_member(pod, "spec");
 
+	if (changes_live)
+		add_live_labels(object, pod);
 	if (trial->new_account) {
 		json_set(spec, "serviceAccountName", NULL);
 		json_set(spec, "serviceAccount", NULL);
