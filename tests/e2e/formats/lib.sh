@@ -1,0 +1,201 @@
+# shellcheck shell=bash disable=SC2154
+# What the tests of released formats share, after lib.sh. A released program creates a cluster, and the current program reads,
+# changes and upgrades it. Data, objects and settings must stay, and no server may restart without need.
+#
+# $form names the case in each check. `remember` stores the state that later checks compare with.
+
+# ------------------------------------------------------------------------------------------ released programs
+
+# Builds without optimization into the cache, where all clones find the program by its commit.
+build_release() {
+	local sources=$scratch/$release
+	mkdir -p "$sources" "${released%/*}" && git archive "$release" | tar x -C "$sources" &&
+		env -u MAKEFLAGS -u BUILD nice make -s -C "$sources" -j"$(nproc)" VARIANT=debug &&
+		cp "$sources/build/debug/kubectl-consul" "$released.$$" && mv "$released.$$" "$released"
+}
+
+# Sets $release and $released. Fails if this clone cannot build the commit.
+use_release() { # COMMIT
+	release=$1
+	released=${XDG_CACHE_HOME:-$HOME/.cache}/kubectl-consul/released/$release/kubectl-consul
+	[ ! -x "$released" ] || return 0
+	git cat-file -e "$release^{commit}" 2>/dev/null || { echo "# skipped: this clone does not have commit $release" && return 1; }
+	check "release $release is built from its commit" build_release
+	[ -x "$released" ] || exit 1
+}
+
+release_deploys() { KUBECTL_CONSUL=$released deploy_ours "$@"; }
+
+# The first release has no uninstall.
+release_uninstalls() {
+	if [ "$release" = 3058987 ]; then
+		kube delete statefulset,service,configmap,pdb,serviceaccount -l app.kubernetes.io/managed-by=kubectl-consul \
+			--cascade=foreground
+	else
+		"$released" uninstall -n "$namespace" --yes
+	fi
+}
+
+# ------------------------------------------------------------------------------------------------- the state
+
+kube() { kubectl -n "$namespace" "$@"; }
+deploy_again() { plugin deploy -n "$namespace" --timeout 9m "$@"; }
+job_completes() { kube create job "$1" --from cronjob/consul-snapshot && kube wait --for=condition=complete --timeout=6m "job/$1"; }
+
+objects() { # their identities, and what the Secrets hold
+	kubectl -n "$namespace" get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,pvc,networkpolicy -o \
+		jsonpath='{range .items[*]}{.kind}/{.metadata.name} {.metadata.uid}{"\n"}{end}'
+	kubectl -n "$namespace" get secrets -o jsonpath='{range .items[*]}{.metadata.name} {.data}{"\n"}{end}'
+}
+objects_stay() { ! diff <(echo "$objects") <(objects) | grep '^<'; }
+
+first_three() { # identities and restarts
+	kubectl -n "$namespace" get pods consul-0 consul-1 consul-2 -o \
+		jsonpath='{range .items[*]}{.metadata.name} {.metadata.uid} {.status.containerStatuses[0].restartCount}{"\n"}{end}'
+}
+no_restart() { diff <(echo "$servers") <(first_three); }
+all_replaced() { [ "$(comm -12 <(echo "$servers") <(first_three) | wc -l)" = 0 ]; }
+
+keys='released/1:value-1 released/2:value-2 released/3:value-3'
+write_keys() {
+	local i
+	for i in 1 2 3; do consul_in consul-0 kv put "released/$i" "value-$i" || return; done
+}
+has_keys() { [ "$(consul_in "${1:-consul-1}" kv get -recurse released/ | sort | xargs)" = "$keys" ]; } # [POD]
+
+# What the cluster is. $ignored: what a newer release adds to a new pod template.
+settings() {
+	kube get statefulset/consul service/consul-client -o json | jq -S ".items[] | [.metadata.labels, .spec.type, .spec.replicas,
+		.spec.volumeClaimTemplates[0].spec.resources, (.spec.template | del($ignored))]"
+}
+is_the_same() { local now && now=$(settings) && diff <(echo "$settings") <(echo "$now"); }
+is_closed() { [[ $(in_pod consul-0 consul kv get released/1 2>&1) == *403* ]]; }
+is_back() { is_the_same && until_true 120 has_keys && is_closed; }
+
+remember() {
+	ignored=.none
+	objects=$(objects) servers=$(first_three) settings=$(settings)
+}
+
+# The same image under another name, if it has one: the pod template changes, but the behavior does not.
+upgrade=(--image "${E2E_IMAGE#docker.io/}")
+if [ "${upgrade[1]}" = "$E2E_IMAGE" ]; then
+	echo '{"log_level": "debug"}' >"$scratch/settings.json"
+	upgrade=(--set-config "$scratch/settings.json")
+fi
+
+echo '{"log_level": "debug"}' >"$scratch/debug.json"
+echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
+
+# ------------------------------------------------------------------------------------------------- the steps
+
+release_creates() { # NAME OPTION...: a cluster with keys, in a new namespace
+	form="release $release, $1"
+	new_namespace "format-$release-$1"
+	check "$form: deploys" release_deploys "${@:2}"
+	read_token
+	check "$form: keys are written" write_keys
+}
+
+release_schedules() { check "$form: has a schedule" "$released" snapshot schedule -n "$namespace" --storage-size 100Mi "$@"; }
+
+# Frees the machine for the next case.
+end_case() { kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1; }
+
+stays_unchanged() { # [OPTION...] of deploy
+	plugin_until 0 health -n "$namespace"
+	expect "$form: health" 0 '^HEALTHY' '3/3 voters'
+	deploy_again "$@"
+	expect "$form: deploy changes no server" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
+	check "$form: its printed file would change nothing" round_trip -n "$namespace"
+	check "$form: all objects are there, with the same secrets" objects_stay
+	check "$form: no server has restarted" no_restart
+}
+
+takes_values() {
+	deploy_again --values - <<<'{labels: {team: registry}, service: {type: NodePort}}'
+	expect "$form: takes values" 0 'service/consul-client configured' 'HEALTHY'
+	check "$form: no server has restarted for the values" no_restart
+}
+
+is_scaled() {
+	plugin scale 5 -n "$namespace" --yes --timeout 6m
+	expect "$form: scale 3 -> 5" 0
+	check "$form: 5 voters" exactly 5
+	plugin scale 3 -n "$namespace" --yes --timeout 6m
+	expect "$form: scale 5 -> 3" 0
+	check "$form: 3 voters" exactly 3
+	check "$form: the first three servers did not restart" no_restart
+}
+
+is_upgraded() {
+	servers=$(first_three)
+	deploy_again "${upgrade[@]}"
+	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY' '3/3 voters'
+	check "$form: all servers are replaced" all_replaced
+	check "$form: they have the current probe" grep -q 'knows no leader' <(kubectl -n "$namespace" get pod consul-0 -o yaml | tr -s ' \n' ' ')
+	check "$form: 3 voters after that" exactly 3
+	check "$form: the keys are there" until_true 60 has_keys
+	check "$form: all objects are there, with the same secrets" objects_stay
+}
+
+# Formats 1 and 2 have no record. The options are those that only the user knows after the release's uninstall.
+comes_back_without_record() { # OPTION...
+	kube delete configmap consul-record >/dev/null
+	kube delete statefulset consul --cascade=orphan >/dev/null
+	deploy_again
+	expect "$form: deploy adopts pods without a record" 0 'statefulset.apps/consul created' 'HEALTHY'
+	check "$form: no server has restarted" no_restart
+	check "$form: settings and keys are there, and a token is needed" is_back
+
+	check "$form: is uninstalled" release_uninstalls
+	deploy_again
+	expect "$form: deploy does not guess the version" 4 'at least: --image IMAGE$'
+	deploy_again --image "$E2E_IMAGE"
+	expect "$form: it asks before it may forget a setting" 1 'give --set-config' 'nothing was changed'
+	deploy_again --image "$E2E_IMAGE" --yes "$@"
+	expect "$form: with the options it deploys" 0 'HEALTHY'
+	# Without a pod or a record, the cluster gets the current probe.
+	ignored='.spec.containers[0].readinessProbe.exec.command'
+	[ "$release" != 3058987 ] || ignored+=', .spec.topologySpreadConstraints, .metadata.annotations["kubectl-consul/server"],
+		(.spec.volumes[]? | select(.name == "config"))'
+	settings=$(jq -S ".[4] |= del($ignored)" <<<"$settings")
+	check "$form: settings and keys are there after that, and a token is needed" is_back
+	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
+}
+
+# From format 3 on, the cluster has a record, so deploy needs no option.
+comes_back_with_record() {
+	kube delete statefulset consul --cascade=orphan >/dev/null
+	deploy_again
+	expect "$form: deploy adopts its pods" 0 'statefulset.apps/consul created' 'HEALTHY'
+	check "$form: no server has restarted" no_restart
+
+	check "$form: is uninstalled" release_uninstalls
+	deploy_again
+	expect "$form: deploy brings it back" 0 'It keeps its settings' 'HEALTHY'
+	check "$form: settings and keys are there, and a token is needed" is_back
+	servers=$(first_three)
+	deploy_again
+	check "$form: the next deploy restarts no server" no_restart
+}
+
+# --------------------------------------------------------------------------------------- the Roles of a release
+
+create_health_role() { git show "$release:src/manual/access.md" | sed -n '/^    apiVersion: rbac/,/^$/p' | kube create -f - >/dev/null; }
+
+# grant USER VERBS:RESOURCES...: the Role for health as the release's manual prints it, and these rights.
+grant() {
+	local user=$1 rule count=0
+	kube create rolebinding "$user" --role consul-health --user "$user" >/dev/null
+	for rule in "${@:2}"; do
+		count=$((count + 1))
+		kube create role "$user-$count" --verb "${rule%:*}" --resource "${rule#*:}" >/dev/null
+		kube create rolebinding "$user-$count" --role "$user-$count" --user "$user" >/dev/null
+	done
+}
+
+may() { # USER ARGUMENT...
+	plugin "${@:2:1}" -n "$namespace" --as "$1" "${@:3}"
+	expect "the Role of $release: ${*:2}" 0
+}
