@@ -33,7 +33,8 @@ void injector_add_label(cJSON *metadata)
 
 /*
  * With RollingUpdate, Kubernetes may create a missing pod from the old template, and stop a running server meanwhile.
- * With OnDelete it only creates the missing pods. deploy then replaces the others, and restores the strategy.
+ * With OnDelete it only creates the missing pods. When they have restored the quorum, deploy replaces the other pods,
+ * and restores the strategy.
  */
 char *injector_label_command(struct command_target target)
 {
@@ -42,7 +43,8 @@ char *injector_label_command(struct command_target target)
 	return printed_text(target,
 	                    "kubectl patch statefulset %s {namespace} -p '{\"spec\":{\"updateStrategy\":{\"type\":"
 	                    "\"OnDelete\",\"rollingUpdate\":null},\"template\":{\"metadata\":{\"labels\":{\"app\":"
-	                    "\"consul\"}}}}}' && kubectl consul deploy {set}",
+	                    "\"consul\"}}}}}' && kubectl consul health --wait {set} && "
+	                    "kubectl consul deploy {set}",
 	                    name);
 }
 
