@@ -9,7 +9,8 @@
  *   NAME-acl-bootstrap  token       the management token; no pod mounts it
  *                       recovery    R, the recovery token of every server
  * The UUIDs exist before Consul knows them: a token is created in Consul with the UUID from the Secret, so that no
- * server restarts. Only Consul before 1.15 chooses the management token itself; it is then written to the Secret.
+ * server restarts. Consul before 1.15 chooses the management token itself. That token is used to create the Secret's
+ * token and is then deleted, so the Secret does not change and its rendered file can be applied again.
  *
  * Consul refuses an unknown token under any default policy: with "deny" only the leader is ready until Consul knows P.
  * So ACLs are set up as soon as there is a leader, not when all servers are ready. While some servers still run without
@@ -66,10 +67,7 @@ int acl_setup(struct kube_client *client, const struct cluster_state *state, str
 	      const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/*
- * As acl_setup with reset, for data that came from a snapshot. The management token stays that of the Secret on every
- * version of Consul, because others may have a copy of it.
- */
+/* As acl_setup with reset, for data that came from a snapshot. */
 int acl_restore(struct kube_client *client, const struct cluster_state *state, struct access *access,
 		const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

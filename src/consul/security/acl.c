@@ -465,7 +465,11 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
-/* If Consul does not take the Secret's token, such as one that is no UUID, its own is kept instead. */
+/*
+ * Creates the Secret's token in Consul, because a rendered file or a user may have a copy of that token. If this fails,
+ * the token that Consul chose is stored instead, so that it is not lost. A run that may reset the bootstrapping can try
+ * again, unless Consul rejects the token itself, for example because it is not a UUID.
+ */
 static int recreate_token(struct acl_setup *setup, struct err *err)
 {
 	_cleanup_secret_ char *body = acl_management_body(setup->former);
@@ -476,7 +480,7 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	enum acl_response word = ACL_RESPONSE_FINE;
 
 	if (write_acl(setup, &add, "create the management token", &word, &failure) < 0) {
-		if (!strstr(buf_text(&add.answer), "Invalid Token"))
+		if (setup->acls.may_reset && !strstr(buf_text(&add.answer), "Invalid Token"))
 			return err_move(err, &failure);
 		progress_notify(&setup->progress, "secret/%s gets another token: %s", setup->name, failure.message);
 		setup->acls.revives = false;
@@ -678,6 +682,7 @@ static int run_steps(struct acl_setup *setup, bool *reset, struct err *err)
 
 	setup->reset = reset;
 	setup->acls.may_reset = *reset;
+	setup->acls.revives = true;
 	if (read_server_tokens(setup, err) < 0 || read_management(setup, err) < 0 || find_leader(setup, err) < 0)
 		return -1;
 	while ((step = acl_next(&setup->acls)).kind != ACL_STEP_DONE) {
@@ -704,10 +709,8 @@ int acl_restore(struct kube_client *client, const struct cluster_state *state, s
                 const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	bool reset = true;
-	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
 
-	setup.acls.revives = true;
-	return run_steps(&setup, &reset, err);
+	return acl_setup(client, state, access, &reset, progress, deadline_ms, err);
 }
 
 /* ------------------------------------------------------------------------------------------- clients */

@@ -121,14 +121,26 @@ Test(acl, a_new_consul_uses_the_secrets_token)
 	stop(&fixture);
 }
 
-Test(acl, the_token_of_an_old_consul_is_stored_first)
+Test(acl, an_old_consul_also_ends_up_with_only_the_secrets_token)
 {
 	struct fixture fixture;
 
 	start(&fixture, &(struct cluster_secrets){ .chooses = true });
 	expect_success(&fixture, false);
-	cr_expect_str_eq(fixture.access.found, CHOSEN);
+	cr_expect_str_eq(fixture.access.found, MANAGER);
+	cr_expect_eq(fixture.secrets.managers.count, 1);
 	cr_expect_str_eq(buf_text(&fixture.told), TOLD_ALL);
+	stop(&fixture);
+}
+
+Test(acl, the_token_that_consul_chose_is_stored_if_the_secrets_token_cannot_be_created)
+{
+	struct fixture fixture;
+
+	start(&fixture, &(struct cluster_secrets){ .chooses = true, .fail_at = 2 });
+	expect_success(&fixture, false);
+	cr_expect_str_eq(fixture.access.found, CHOSEN);
+	cr_expect(strstr(buf_text(&fixture.told), "consul-acl-bootstrap gets another token: "));
 	stop(&fixture);
 }
 
@@ -150,15 +162,15 @@ Test(acl, existing_objects_are_not_created_again)
 
 Test(acl, a_killed_run_is_continued)
 {
-	/* Before 1.15: bootstrap, Secret, two policies, two tokens; else all but the Secret. */
+	/* The writes: bootstrap, the Secret's token (before 1.15 only), two policies, two tokens. */
 	for (int i = 1; i <= 6 * 4; i++) {
 		struct fixture fixture;
 		struct cluster_secrets how = { .chooses = i & 1, .fail_after = i & 2, .fail_at = (i - 1) / 4 + 1 };
-		bool fails = how.fail_at <= (how.chooses ? 6 : 5), lost;
+		bool fails = how.chooses ? how.fail_at != 2 : how.fail_at <= 5, lost;
 
 		start(&fixture, &how);
 		cr_expect_eq(run(&fixture, false), fails ? -1 : 0, "write %d", how.fail_at);
-		lost = how.chooses && ((how.fail_at == 1 && how.fail_after) || (how.fail_at == 2 && !how.fail_after));
+		lost = how.chooses && how.fail_at == 1 && how.fail_after;
 		if (lost) {
 			expect_failure(&fixture, ERR_REFUSED, "Consul does not know the token in secret/consul-acl-b");
 			expect_success(&fixture, true);
@@ -187,6 +199,7 @@ Test(acl, a_token_that_could_not_be_stored_is_reported)
 	struct fixture fixture;
 
 	start(&fixture, &(struct cluster_secrets){ .chooses = true, .fail_at = 2 });
+	cluster_secrets_put(&fixture.secrets, "consul-acl-bootstrap", "token", NULL);
 	expect_failure(&fixture, ERR_UNAVAILABLE, "secret/consul-acl-bootstrap: ");
 	expect_hint(&fixture, "kubectl consul deploy --reset-acls -n consul");
 	stop(&fixture);
