@@ -51,6 +51,7 @@ enum err_cause {
 	ERR_CAUSE_AGENT_FAILED,      /* an agent has failed at an operation, or at its start */
 	ERR_CAUSE_OPTION,            /* an option's value cannot be used; the detail is the option's name without dashes */
 	ERR_CAUSE_NO_SUCH_OBJECT,    /* the API server's NotFound names an object; the detail is "pods/NAME" */
+	ERR_CAUSE_REVERTED,          /* another tool has changed what this run had set in the StatefulSet */
 };
 
 struct err {

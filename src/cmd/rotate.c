@@ -12,12 +12,13 @@
 #include "consul/security/known_clients.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
-#include "kube/rest/patch.h"
+#include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
+#include "consul/run/state_annotations.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 #define MARK_MS    ((int64_t)10 * 1000)
@@ -89,12 +90,10 @@ static int mark(struct rotate_run *run, const char *annotation, const char *valu
 {
 	const struct consul_cluster *cluster = run->cluster;
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, cluster->name);
-	const struct kube_patch patch = { .path = path, .deadline_ms = clock_monotonic_ms() + MARK_MS };
-	cJSON *annotations = json_object(annotation, value ? json_string(value) : cJSON_CreateNull(), NULL);
-	cJSON *body = json_object("metadata", json_object("annotations", annotations, NULL), NULL);
+	const int64_t deadline_ms = clock_monotonic_ms() + MARK_MS;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	run->cannot_mark |= kube_patch(cluster->client, &patch, body, NULL, &failure) < 0;
+	run->cannot_mark |= state_annotation_set(cluster->client, path, annotation, value, deadline_ms, &failure) < 0;
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
@@ -325,7 +324,6 @@ static int find_servers(const struct cmd_context *context, struct rotate_run *ru
 	connect_notify_found(context, &state);
 	if (owner_is_other(&state))
 		return refuse_owned(run->rotation, &state, err);
-	owner_warn(context, &state.owner);
 	return 0;
 }
 

@@ -78,7 +78,8 @@ static char *text_of_keys(void)
 		const cJSON *object = json_get(kept.objects, keys[i]), *notes = json_at(object, "metadata.annotations");
 
 		cr_expect(json_get(notes, "argocd.argoproj.io/sync-options") &&
-		              json_get(notes, "kustomize.toolkit.fluxcd.io/prune"),
+		              json_get(notes, "kustomize.toolkit.fluxcd.io/prune") &&
+		              json_get(notes, "kustomize.toolkit.fluxcd.io/reconcile"),
 		          "%s", keys[i]);
 		cJSON_AddItemToArray(all, cJSON_Duplicate(json_get(object, "data"), true));
 	}
@@ -133,6 +134,94 @@ Test(gitops, the_render_with_keys_warns_of_a_sync)
 	expect_unchanged(print, NULL, 0, "each render has other keys, so a second sync would replace them");
 	kept_expect(kept.kubeconfig, APPLY, "{}", 0, "created");
 	expect_unchanged(print, NULL, 0, "a sync that prunes may delete them. For GitOps, use --secrets=none");
+}
+
+static void expect_substitution_disabled(const char *values, const char *expected_kinds)
+{
+	_cleanup_free_ char *render = kept_output(NULL, RENDER, values, 0, ""), *list = NULL;
+	_cleanup_json_ cJSON *json = cJSON_Parse(render);
+	_cleanup_strv_ struct strv kinds = STRV_INIT;
+
+	cr_assert(json, "%s", render);
+	JSON_FOR_EACH (item, json_get(json, "items"))
+		if (str_equal(json_string_at(item, "metadata.annotations|kustomize.toolkit.fluxcd.io/substitute"),
+		              "disabled"))
+			strv_add(&kinds, json_string_at(item, "kind"));
+	list = strv_join(&kinds, " ", " ");
+	cr_expect_str_eq(list, expected_kinds);
+}
+
+Test(gitops, the_render_disables_substitution_only_where_flux_would_change_text)
+{
+	expect_substitution_disabled(VALUES, "CronJob");
+	expect_substitution_disabled(VALUES "config: {node_meta: {a: '${HOME}'}}", "StatefulSet CronJob");
+	expect_substitution_disabled(VALUES "config: {node_meta: {a: 'pa$$word'}}", "StatefulSet CronJob");
+}
+
+static cJSON *metadata_of(const char *path)
+{
+	return json_member(json_member(kept.objects, path), "metadata");
+}
+
+/* The test's API server does not track field managers, so these tests write the entries themselves. */
+static void give_set_to_flux(void)
+{
+	json_set(json_member(metadata_of(SET), "labels"), "kustomize.toolkit.fluxcd.io/name", json_string("infra"));
+	json_set(metadata_of(SET), "managedFields",
+	         cJSON_Parse("[{\"manager\":\"kustomize-controller\",\"operation\":\"Apply\",\"fieldsV1\":"
+	                     "{\"f:metadata\":{\"f:labels\":{}},\"f:spec\":{\"f:template\":{}}}}]"));
+}
+
+Test(gitops, a_first_setting_takes_the_annotation_over_from_flux)
+{
+	const struct apiserver_request *request;
+	size_t earlier;
+
+	kept_expect(kept.kubeconfig, APPLY, "replicas: 3", 0, "created");
+	give_set_to_flux();
+	earlier = apiserver_count(kept.server, "PATCH", SET);
+	expect_unchanged(DIFF, "config: {log_level: debug}", 1, "log_level");
+	request = apiserver_find(kept.server, "PATCH", SET, earlier);
+	cr_assert(request);
+	cr_expect(strstr(request->query, "force=true"), "%s", request->query);
+}
+
+Test(gitops, state_of_an_earlier_release_gets_a_manager_that_flux_leaves_alone)
+{
+	const struct apiserver_request *request;
+	size_t earlier;
+
+	kept_expect(kept.kubeconfig, APPLY, "replicas: 3", 0, "created");
+	earlier = apiserver_count(kept.server, "PATCH", SET);
+	json_set(json_member(metadata_of(SET), "annotations"), "kubectl-consul/rotating-certs", json_string("paused"));
+	kept_expect(kept.kubeconfig, KEYS, "replicas: 3", 0, "unchanged");
+	request = apiserver_find(kept.server, "PATCH", SET, earlier);
+	cr_assert(request);
+	cr_expect(strstr(request->query, "fieldManager=consul-plugin-state"), "%s", request->query);
+	cr_expect(strstr(request->body, "rotating-certs") && !strstr(request->body, "spec"), "%s", request->body);
+}
+
+Test(gitops, applying_an_old_render_keeps_a_rotated_key_unless_forced)
+{
+	static const char rotated[] = "cm90YXRlZA==";
+	static const char file[] = "{apiVersion: v1, kind: Secret, metadata: {name: consul-gossip, labels: "
+	                           "{app.kubernetes.io/managed-by: kubectl-consul}}, stringData: {key: old}}";
+
+	kept_expect(kept.kubeconfig, SYNC, file, 0, "created");
+	for (int forces = 0; forces <= 1; forces++) {
+		json_set(json_member(kept.objects, keys[0]), "data", json_object("key", json_string(rotated), NULL));
+		json_set(metadata_of(keys[0]), "managedFields",
+		         cJSON_Parse("[{\"manager\":\"kubectl-consul\",\"operation\":\"Update\",\"fieldsV1\":"
+		                     "{\"f:data\":{\"f:key\":{}}}}]"));
+		if (forces)
+			kept_expect(kept.kubeconfig,
+			            RUN_ARGV("deploy", "-f", "-", "--skip-preflight", "--force-conflicts"), file, 0,
+			            "configured");
+		else
+			kept_expect(kept.kubeconfig, SYNC, file, 0, "keeps its current key");
+		cr_expect_str_eq(json_string_at(json_get(kept.objects, keys[0]), "data.key"),
+		                 forces ? "b2xk" : rotated);
+	}
 }
 
 Test(gitops, diff_lists_what_the_cluster_keeps_after_a_revert)

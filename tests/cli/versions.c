@@ -218,9 +218,10 @@ struct walk {
 	struct scene scene;
 	struct cluster_rollout rollout;
 	struct apiserver_route routes[5];
-	struct buf archive; /* what servers give as their snapshot */
-	size_t lost_after;  /* that many deleted pods the API server is lost; 0: it is not */
-	char directory[32]; /* the program runs there */
+	struct buf archive;    /* what servers give as their snapshot */
+	size_t lost_after;     /* that many deleted pods the API server is lost; 0: it is not */
+	size_t reverted_after; /* after that many deleted pods, Flux restores the first StatefulSet once; 0: never */
+	char directory[32];    /* the program runs there */
 };
 
 static void lose(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -234,13 +235,30 @@ static void lose(void *context, const struct apiserver_request *request, struct 
 		answer->status = HTTP_PASS;
 }
 
+static void revert_if_due(struct walk *walk)
+{
+	_cleanup_json_ cJSON *before = NULL;
+	cJSON *set;
+
+	if (!walk->reverted_after || walk->rollout.deleted < walk->reverted_after)
+		return;
+	walk->reverted_after = 0;
+	before = cJSON_Parse(walk->scene.before);
+	set = json_member(walk->scene.kept.objects, SET_PATH);
+	json_set(set, "spec", cJSON_Duplicate(json_get(json_get(before, SET_PATH), "spec"), true));
+	json_set(json_member(json_member(set, "metadata"), "labels"), "kustomize.toolkit.fluxcd.io/name",
+	         json_string("infra"));
+}
+
 /* With the status that its controller gives it. */
 static void get_set(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	struct walk *walk = context;
-	_cleanup_json_ cJSON *set = cJSON_Duplicate(json_get(walk->scene.kept.objects, request->path), true);
+	_cleanup_json_ cJSON *set = NULL;
 	_cleanup_free_ char *text = NULL;
 
+	revert_if_due(walk);
+	set = cJSON_Duplicate(json_get(walk->scene.kept.objects, request->path), true);
 	json_set(cJSON_GetObjectItem(set, "metadata"), "generation", json_int(1));
 	json_set(cJSON_GetObjectItem(set, "spec"), "replicas", json_int(SERVERS));
 	json_set(set, "status",
@@ -370,6 +388,35 @@ Test(versions, all_steps_are_taken_after_a_snapshot)
 	cr_expect(was_saved_first(&walk));
 	run_result_release(&result);
 	walk_end(&walk);
+}
+
+static void expect_stop_at_revert(size_t deleted)
+{
+	struct walk walk = { .reverted_after = deleted };
+	struct run_result result;
+	const cJSON *containers;
+
+	walk_begin(&walk, "1.8.7");
+	run_finish(walk_start(&walk), &result);
+	cr_expect_eq(result.exit_code, 1, "%s%s", result.output, result.error_output);
+	cli_assert_says(&result, "probably by its owner, Flux Kustomization infra");
+	cr_expect_null(strstr(result.output, "all servers are updated"));
+	cr_expect_null(strstr(result.error_output, "all servers are updated"));
+	cr_expect_eq(walk.rollout.deleted, deleted);
+	containers = json_at(json_get(walk.scene.kept.objects, SET_PATH), "spec.template.spec.containers");
+	cr_expect_str_eq(json_string_at(containers->child, "image"), REPOSITORY "1.8.7");
+	run_result_release(&result);
+	walk_end(&walk);
+}
+
+Test(versions, an_upgrade_stops_when_flux_reverts_it_after_the_first_server)
+{
+	expect_stop_at_revert(1);
+}
+
+Test(versions, an_upgrade_stops_when_flux_reverts_it_after_the_last_server_of_a_step)
+{
+	expect_stop_at_revert(SERVERS);
 }
 
 Test(versions, an_interrupted_upgrade_goes_on_with_the_same_command)

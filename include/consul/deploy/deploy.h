@@ -163,9 +163,9 @@ int deploy_plan_rollback(struct kube_client *client, const struct deploy_request
 
 /*
  * After the StatefulSet of such a plan was applied: makes its template exactly the earlier one, without the additions of other
- * tools. ERR_CONFLICT: the StatefulSet has changed since.
+ * tools, and updates set->result. ERR_CONFLICT: the StatefulSet has changed since.
  */
-int deploy_restore_template(struct kube_client *client, const struct apply_object *set, int64_t deadline_ms,
+int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms,
                             struct err *err) __attribute__((warn_unused_result));
 
 /* The first of this kind among the plan's objects, and the StatefulSet; NULL: none. Borrowed. */
@@ -188,6 +188,12 @@ bool deploy_would_restart(const struct deploy_plan *plan);
  */
 int deploy_files_read(const struct strv *paths, bool recursive, const char *namespace_name, struct apply_list *ret_objects,
                       struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * For a plan of files: where a file has a key, certificate or token that the plugin has replaced since, keeps the live value
+ * and adds a warning to the plan. So applying an old render again does not undo a rotation.
+ */
+void deploy_keep_replaced_values(struct deploy_plan *plan);
 
 /* Plans the objects of deploy_files_read, in plan->objects, instead of the built-in ones. Changes nothing. */
 int deploy_plan_files(struct kube_client *client, const char *namespace_name, int64_t deadline_ms,

@@ -10,8 +10,14 @@
 
 #include <cjson/cJSON.h>
 
-/* The value of our managed-by label, and the name of our field manager. */
+/*
+ * The value of our managed-by label, and the field manager of the objects' definition. Flux takes over the fields of every
+ * manager whose name begins with "kubectl". That is intended here: a value that is removed from git must leave the cluster.
+ */
 #define MANIFEST_MANAGED_BY "kubectl-consul"
+
+/* The field manager of state that no render contains, and that Flux must leave alone (consul/run/state_annotations.h). */
+#define MANIFEST_STATE_MANAGER "consul-plugin-state"
 
 /* The keys of the Secrets and the ConfigMap, and files in the servers' configuration directory. */
 #define MANIFEST_GOSSIP_FILE   "gossip.json"

@@ -50,6 +50,9 @@ struct owner {
 void owner_read(const cJSON *object, struct owner *ret_owner);
 void owner_release(struct owner *owner);
 
+/* Returns whether the owner is Argo CD or a Flux Kustomization, which can apply a render of `deploy`. */
+bool owner_syncs_render(const struct owner *owner);
+
 /* Whether this entry of metadata.managedFields is the owner's. */
 bool owner_is_manager(const struct owner *owner, const cJSON *entry);
 

@@ -66,4 +66,13 @@ void owner_advice_rotate(const struct cluster_state *state, enum owner_secret se
 /* How to pause Argo CD or Flux; nothing for Helm, which acts only when the user runs it. */
 void owner_advice_pause(const struct owner *owner, struct strv *lines);
 
+/* Adds a hint that says how to keep the owner from interfering with the next run. Returns -1. */
+int owner_hint_pause(const struct owner *owner, struct err *err);
+
+/*
+ * Sets ERR_CONFLICT for a run that finds a field of the StatefulSet, such as "pod template", changed from what the run has
+ * set. The error names the owner, which may be OWNER_NONE. Returns -1.
+ */
+int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err);
+
 #endif

@@ -87,6 +87,9 @@ struct goal {
 	 */
 	const char *held_revision;
 
+	/* rollout: the revision that the command has applied with OnDelete. The run stops if either changes. May be NULL. */
+	const char *applied_revision;
+
 	/*
 	 * rollout: replaces only the servers whose data is on a claim with one of these UIDs, and deletes that claim.
 	 * NULL: none.

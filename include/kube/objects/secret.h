@@ -50,6 +50,9 @@ struct secret_change {
 /*
  * Changes a Secret that was read before, as this field manager, and updates *secret. ERR_CONFLICT: another user changed it
  * since; nothing was changed then. With dry_run the API server only checks the change. Blocks as secret_read.
+ *
+ * If Flux has applied the Secret, the same request protects the Secret (kube/objects/sync_marks.h), because the next
+ * reconciliation would otherwise restore the old values.
  */
 int secret_patch(struct kube_client *client, const char *manager, cJSON **secret, const struct secret_change *changes,
                  size_t count, bool dry_run, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -162,6 +162,7 @@ int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, s
 	if (status < 0 || dry_run != CMD_DRY_RUN_NONE)
 		return status;
 	run->applied = true;
+	deploy_remember_set(run, plan);
 	return deploy_record(run, plan, err);
 }
 

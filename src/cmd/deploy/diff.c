@@ -31,6 +31,8 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_plan *plan, s
 	if (!deploy_may_only_read(run, err))
 		return -1;
 	object->result = merge_predict(object->json, object->live);
+	if (object->live && cJSON_Compare(object->result, object->live, true))
+		object->change = APPLY_UNCHANGED;
 	return 0;
 }
 

@@ -9,6 +9,9 @@
 #include "kube/rest/patch.h"
 #include "kube/rest/resource.h"
 #include "run.h"
+#include "kube/objects/sync_marks.h"
+#include "consul/run/state_annotations.h"
+#include "consul/backup/schedule.h"
 
 static bool stays_out_of_git(const struct apply_object *object)
 {
@@ -34,24 +37,18 @@ void deploy_keep_part(struct deploy_plan *plan, enum deploy_secrets_part part)
 	plan->objects = kept;
 }
 
-/* An earlier render may have had the object. Sources: the documentation of Argo CD, Flux and kubectl apply. */
+/* An earlier render may have contained the object. `kubectl apply --prune` selects by the annotation or the label. */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
 	const struct kube_patch patch = { .path = object->path,
 		                          .manager = MANIFEST_MANAGED_BY,
 		                          .deadline_ms = deploy_deadline_ms(run) };
-	/* clang-format off */
-	cJSON *body = json_object("metadata", json_object(
-		"annotations", json_object("argocd.argoproj.io/sync-options", json_string("Prune=false,Delete=false"),
-					   "argocd.argoproj.io/compare-options", json_string("IgnoreExtraneous"),
-					   "kustomize.toolkit.fluxcd.io/prune", json_string("disabled"),
-					   "kubectl.kubernetes.io/last-applied-configuration", cJSON_CreateNull(),
-					   NULL),
-		"labels", json_object("applyset.kubernetes.io/part-of", cJSON_CreateNull(), NULL),
-		NULL), NULL);
-	/* clang-format on */
+	cJSON *annotations = sync_marks_protect();
+	cJSON *labels = json_object("applyset.kubernetes.io/part-of", cJSON_CreateNull(), NULL);
+	cJSON *body = json_object("metadata", json_object("annotations", annotations, "labels", labels, NULL), NULL);
 	_cleanup_json_secret_ cJSON *patched = NULL;
 
+	json_set(annotations, "kubectl.kubernetes.io/last-applied-configuration", cJSON_CreateNull());
 	if (kube_patch(run->cluster->client, &patch, body, &patched, err) < 0)
 		return err_wrap(err, "cannot protect %s from pruning", object->resource);
 	return 0;
@@ -103,6 +100,24 @@ static int apply_keys(struct deploy_run *run, struct deploy_plan *plan, struct e
 	return 0;
 }
 
+/* Earlier releases wrote their state under a field manager whose fields Flux removes. */
+static int adopt_state(const struct deploy_run *run, struct err *err)
+{
+	const struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ char *set = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, run->request.name);
+	_cleanup_free_ char *job = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (state_annotations_adopt(cluster->client, set, deploy_deadline_ms(run), &failure) == 0 &&
+	    state_annotations_adopt(cluster->client, job, deploy_deadline_ms(run), &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	cmd_notify(run->context, "Warning: Flux may remove annotations that an earlier release of the plugin wrote: %s",
+	           failure.message);
+	return 0;
+}
+
 static int add_snapshot_token(const struct deploy_run *run, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -126,7 +141,7 @@ int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, stru
 		return -1;
 	if (deploy_only_shows(run->options))
 		return 0;
-	if (deploy_renew_license(run, err) < 0)
+	if (deploy_renew_license(run, err) < 0 || (plan->exists && adopt_state(run, err) < 0))
 		return -1;
 	cluster_unlock(run->cluster);
 	if (!plan->exists || !run->options->wait) {

@@ -7,6 +7,7 @@
 #include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
+#include "consul/run/state_annotations.h"
 
 #define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
 
@@ -80,9 +81,15 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 	status = find_leader(run, json_string_at(set->json, "metadata.name"), &state, &leader, err);
 	if (status == 0 && !leader)
 		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
+	/* The annotation must outlast a reconciliation by Flux for as long as migration is off. */
+	if (status == 0 && !on)
+		status = state_annotations_adopt(run->cluster->client, set->path, deploy_deadline_ms(run), err);
 	if (status == 0)
 		status = operation_send(run->cluster->client, leader, &order, &run->cluster->access,
 		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, err);
+	if (status == 0 && on)
+		status = state_annotation_set(run->cluster->client, set->path, MANIFEST_ANNOTATION_MIGRATION, NULL,
+		                              deploy_deadline_ms(run), err);
 	if (status == 0) {
 		cmd_notify(run->context, "Consul Enterprise's upgrade migration is %s",
 		           on ? "on again" : "off while servers are replaced");

@@ -17,7 +17,11 @@ static int make_plan(struct deploy_run *run, struct deploy_plan *plan, struct er
 
 	if (options->files.count > 0) {
 		copy_objects(&run->inputs.objects, &plan->objects);
-		return deploy_plan_files(client, namespace_name, deadline_ms, plan, err);
+		if (deploy_plan_files(client, namespace_name, deadline_ms, plan, err) < 0)
+			return -1;
+		if (!options->force_conflicts && options->mode != DEPLOY_PRINT)
+			deploy_keep_replaced_values(plan);
+		return 0;
 	}
 	if (deploy_check(&run->request, err) < 0)
 		return -1;

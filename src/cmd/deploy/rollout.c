@@ -96,14 +96,6 @@ int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can,
 	return -1;
 }
 
-static bool changes_objects(const struct deploy_plan *plan)
-{
-	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count)
-		if (!object->live || (!object->create_only && object->change != APPLY_UNCHANGED))
-			return true;
-	return plan->removed.count > 0;
-}
-
 int deploy_check_first_step(struct deploy_run *run, const struct deploy_round *round, bool rolls, struct err *err)
 {
 	const struct deploy_plan *plan = &round->plan;
@@ -116,7 +108,7 @@ int deploy_check_first_step(struct deploy_run *run, const struct deploy_round *r
 	/* The prediction takes all pods for old ones: that is wrong in a rollout that goes on, or back. */
 	if (rolls && (plan->going_back_to || !set->result || !difference_restarts(set->live, set->result)))
 		return 0;
-	if (!rolls && (round->restarts || !deploy_scales(run, plan) || !changes_objects(plan)))
+	if (!rolls && (round->restarts || !deploy_scales(run, plan) || !deploy_changes_objects(plan)))
 		return 0;
 	while (poller_next(&poller, err)) {
 		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -161,6 +153,9 @@ int deploy_change(struct deploy_run *run, const struct goal *goal, const char *a
 
 static int hint_to_go_back(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
+	if (err->cause == ERR_CAUSE_REVERTED)
+		return printed_hint_command(err, cluster_target(run->cluster),
+		                            "Kubernetes may now replace servers; to wait for them", "health --wait");
 	/* Ctrl-C and a lost connection are not the fault of the new template. */
 	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || run->options->rollback ||
 	    !deploy_can_go_back(run, plan))
@@ -168,8 +163,11 @@ static int hint_to_go_back(struct deploy_run *run, const struct deploy_plan *pla
 	return printed_hint_command(err, cluster_target(run->cluster), "to go back", "upgrade --rollback");
 }
 
-/* Waits until the controller has seen the template: only then the status shows which pods are old. */
-static int wait_until_observed(struct deploy_run *run, const struct apply_object *set, struct err *err)
+/*
+ * Waits until the controller has seen the template: only then the status shows which pods are old. Sets *ret_revision
+ * to the template's revision as a new string, unless the controller is late.
+ */
+static int wait_until_observed(struct deploy_run *run, char **ret_revision, struct err *err)
 {
 	struct poller poller =
 	    poller_on(run->cluster, OBSERVED_INTERVAL_MS, clock_monotonic_ms() + OBSERVED_TIMEOUT_MS);
@@ -177,11 +175,14 @@ static int wait_until_observed(struct deploy_run *run, const struct apply_object
 	while (poller_next(&poller, err)) {
 		_cleanup_json_ cJSON *live = NULL;
 
-		if (kube_client_get(run->cluster->client, set->path, poller.deadline_ms, &live, err) < 0)
+		if (deploy_check_not_reverted(run, &live, err) < 0)
 			return -1;
+		if (json_int_at(live, "status.observedGeneration", 0) >= json_int_at(live, "metadata.generation", 0)) {
+			*ret_revision = xstrdup_null(json_string_at(live, "status.updateRevision"));
+			return 0;
+		}
 		/* After that time the engine waits for it. */
-		if (json_int_at(live, "status.observedGeneration", 0) >= json_int_at(live, "metadata.generation", 0) ||
-		    poller_is_last(&poller))
+		if (poller_is_last(&poller))
 			return 0;
 	}
 	return -1;
@@ -196,7 +197,10 @@ static int give_back(struct deploy_run *run, struct deploy_plan *plan, struct er
 	manifest_set_rolling(set->json, true);
 	if (cluster_check_lease(run->cluster, err) < 0)
 		return -1;
-	return apply_send(run->cluster->client, set, &options, err) < 0 ? -1 : deploy_record(run, plan, err);
+	if (apply_send(run->cluster->client, set, &options, err) < 0)
+		return -1;
+	deploy_remember_set(run, plan);
+	return deploy_record(run, plan, err);
 }
 
 /* Only the options that are needed: the cluster has the others. A file goes with all options that overrule it. */
@@ -243,7 +247,7 @@ int deploy_roll(struct deploy_run *run, struct deploy_plan *plan, struct err *er
 {
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 	struct apply_object *set = deploy_plan_set(plan);
-	_cleanup_free_ char *again = deploy_resume_arguments(run);
+	_cleanup_free_ char *again = deploy_resume_arguments(run), *revision = NULL;
 	int64_t deadline_ms = deploy_deadline_ms(run);
 
 	manifest_set_rolling(set->json, false);
@@ -253,11 +257,13 @@ int deploy_roll(struct deploy_run *run, struct deploy_plan *plan, struct err *er
 	if (plan->going_back_to && (deploy_restore_template(run->cluster->client, set, deadline_ms, err) < 0 ||
 	                            deploy_record(run, plan, err) < 0))
 		return -1;
-	if (wait_until_observed(run, set, err) < 0 || deploy_switch_migration(run, set, false, err) < 0)
+	deploy_remember_set(run, plan);
+	if (wait_until_observed(run, &revision, err) < 0 || deploy_switch_migration(run, set, false, err) < 0)
 		return -1;
+	goal.applied_revision = revision;
 	if (deploy_change(run, &goal, again, err) < 0)
 		return hint_to_go_back(run, plan, err);
-	if (deploy_switch_migration(run, set, true, err) < 0)
+	if (deploy_switch_migration(run, set, true, err) < 0 || deploy_check_not_reverted(run, NULL, err) < 0)
 		return -1;
 	if (give_back(run, plan, err) < 0)
 		return err->hint
@@ -273,5 +279,8 @@ int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct 
 	struct goal goal = { .kind = GOAL_SCALE, .replicas = wanted };
 	_cleanup_free_ char *again = xasprintf("scale %" PRId64, wanted);
 
-	return plan->exists && deploy_scales(run, plan) ? deploy_change(run, &goal, again, err) : 0;
+	if (!plan->exists || !deploy_scales(run, plan))
+		return 0;
+	run->sent.replicas = wanted;
+	return deploy_change(run, &goal, again, err);
 }

@@ -90,7 +90,7 @@ static int finish(struct deploy_run *run, struct deploy_round *round, struct err
 	/* With files the change goes on: Kubernetes replaces the servers. */
 	if (run->options->files.count == 0)
 		cluster_unlock(run->cluster);
-	if (deploy_wait_for_plan(run, round, err) < 0 ||
+	if (deploy_wait_for_plan(run, round, err) < 0 || deploy_check_not_reverted(run, NULL, err) < 0 ||
 	    (run->options->files.count == 0 && client_agents_join(run->cluster, &progress, err) < 0))
 		return -1;
 	schedule.overwrites = run->overwrites_schedule;
@@ -155,8 +155,9 @@ static int run_round(struct deploy_run *run, struct deploy_round *round, struct 
 {
 	if (run->options->secrets == DEPLOY_SECRETS_ONLY)
 		return deploy_secrets_only(run, round, err);
-	if (deploy_plan_round(run, round, err) < 0)
+	if (deploy_check_not_reverted(run, NULL, err) < 0 || deploy_plan_round(run, round, err) < 0)
 		return -1;
+	deploy_warn_of_owner(run, round);
 	if (deploy_only_shows(run->options))
 		return deploy_show_round(run, round, err);
 	if (deploy_check_round(run, round, err) < 0 || deploy_check_wait(run, round, err) < 0 ||
@@ -190,18 +191,16 @@ static int deploy(struct deploy_run *run, int *ret_exit_code, struct err *err)
 static int deploy_with_owner_warning(struct deploy_run *run, int *ret_exit_code, struct err *err)
 {
 	const struct deploy_options *options = run->options;
-	_cleanup_(owner_release) struct owner owner = { 0 };
 	bool changes = !deploy_only_shows(options);
 	bool plans = options->mode == DEPLOY_APPLY || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF;
 
 	if (plans && !options->is_upgrade && options->secrets == DEPLOY_SECRETS_ALL && options->files.count == 0 &&
-	    owner_before_deploy(run->context, changes && !options->yes, &owner, err) < 0)
+	    owner_before_deploy(run->context, changes && !options->yes, &run->owner, err) < 0)
 		return -1;
-	owner_warn(run->context, &owner);
 	if (deploy(run, ret_exit_code, err) < 0)
 		return -1;
-	if (changes)
-		owner_warn(run->context, &owner);
+	if (changes && run->warned_of_owner)
+		owner_warn(run->context, &run->owner);
 	return 0;
 }
 
@@ -251,6 +250,8 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	if (status < 0)
 		hint_key(options, err);
 	free(run.asked_secret);
+	owner_release(&run.owner);
+	deploy_forget_set(&run);
 	upgrade_release(&run.upgrade);
 	strv_release(&run.steps);
 	strv_release(&run.agreed);

@@ -56,6 +56,16 @@ struct deploy_run {
 	bool renewed;          /* the servers' certificate */
 	bool saved;            /* the snapshot */
 	bool volumes_done;     /* the servers have them */
+	bool deleted_set;      /* to change its claim template */
+
+	struct owner owner; /* of the StatefulSet, if this command has to warn of it */
+	bool warned_of_owner;
+	/* What the run has made of an existing StatefulSet. */
+	struct {
+		cJSON *set;       /* as the API server returned it; owned; NULL: nothing was applied yet */
+		char *path;       /* owned */
+		int64_t replicas; /* 0: the run has not scaled */
+	} sent;
 };
 
 struct deploy_volumes {
@@ -243,6 +253,25 @@ void deploy_keep_part(struct deploy_plan *plan, enum deploy_secrets_part part);
 
 /* The one round of --secrets=only. */
 int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+
+/* ---------------------------------------------------------------------------------------------- owner.c */
+
+/* Returns whether applying the plan would create, change or delete an object. An untested object counts as changed. */
+bool deploy_changes_objects(const struct deploy_plan *plan);
+
+/* Warns once that run->owner will revert the change, if the round changes anything. */
+void deploy_warn_of_owner(struct deploy_run *run, const struct deploy_round *round);
+
+/* Stores the plan's StatefulSet in run->sent after an apply, unless the StatefulSet is new. */
+void deploy_remember_set(struct deploy_run *run, const struct deploy_plan *plan);
+void deploy_forget_set(struct deploy_run *run);
+
+/*
+ * Reads the StatefulSet, and fails with ERR_CAUSE_REVERTED if it no longer matches run->sent. Does nothing before the first
+ * apply. The caller owns *ret_live; ret_live may be NULL.
+ */
+int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------- values.c: what users have set */
 

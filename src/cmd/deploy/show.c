@@ -1,6 +1,7 @@
 /* Runs that only show their plan: -o, the diff, --preflight and --dry-run. */
 #include "run.h"
 #include "util/mem.h"
+#include "kube/objects/sync_marks.h"
 
 #define NO_PROBLEM "no problems found, and nothing was changed; to deploy, omit --preflight"
 
@@ -37,6 +38,8 @@ static void print_objects(const struct deploy_run *run, const struct deploy_plan
 			fprintf(context->output, "%s\n", plan->objects.items[i].resource);
 		return;
 	}
+	for (size_t i = 0; i < plan->objects.count && run->options->files.count == 0; i++)
+		sync_marks_disable_substitution(plan->objects.items[i].json);
 	text = json ? deploy_plan_json(plan) : deploy_plan_yaml(plan);
 	warn_of_render(run, plan);
 	fputs(text, context->output);

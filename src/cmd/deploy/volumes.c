@@ -14,6 +14,7 @@
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "consul/model/owner_advice.h"
 
 #define OBSERVE_INTERVAL_MS ((int64_t)2000)
 
@@ -251,6 +252,8 @@ static int delete_set(struct deploy_run *run, const struct kube_statefulset *set
 		return -1;
 	if (kube_delete_alone(cluster->client, path, set->uid, deadline_ms, err) < 0)
 		return err_wrap(err, "cannot delete statefulset.apps/%s to change its claim template", set->name);
+	run->deleted_set = true;
+	deploy_forget_set(run);
 	fprintf(run->context->output, "statefulset.apps/%s deleted, without its pods\n", set->name);
 	fflush(run->context->output);
 	return 0;
@@ -351,6 +354,8 @@ int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes
 	_cleanup_free_ char *again = deploy_resume_arguments(run);
 	struct goal goal = goal_of(volumes, &uids);
 
+	if (volumes->plan.template_changes && run->deleted_set)
+		return owner_fail_reverted(&volumes->state.owner, volumes->state.set.name, "claim template", err);
 	run->has_begun = true;
 	if (expand(run, volumes, err) < 0)
 		return -1;

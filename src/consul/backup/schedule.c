@@ -146,7 +146,7 @@ int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s,
 {
 	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
 	_cleanup_free_ char *text = release_text(time_s, present);
-	const struct kube_patch patch = { .path = path, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms };
+	const struct kube_patch patch = { .path = path, .manager = MANIFEST_STATE_MANAGER, .deadline_ms = deadline_ms };
 
 	/* clang-format off */
 	return kube_patch(cluster->client, &patch, json_object(
@@ -263,6 +263,22 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 	return settings->has_claim ? 0 : err_set(err, ERR_USAGE, "a schedule without a claim needs a remote (--to)");
 }
 
+/*
+ * A default storage class has no field manager, and must not get one: Flux would take the field over from the plugin,
+ * try to remove it, and fail at every reconciliation because the field is immutable.
+ */
+static void omit_default_class(struct apply_object *claim)
+{
+	const cJSON *entries = json_at(claim->live, "metadata.managedFields");
+
+	JSON_FOR_EACH (entry, entries)
+		if (json_at(entry, "fieldsV1.f:spec.f:storageClassName"))
+			return;
+	if (entries && str_equal(json_string_at(claim->json, "spec.storageClassName"),
+	                         json_string_at(claim->live, "spec.storageClassName")))
+		json_set(json_member(claim->json, "spec"), "storageClassName", NULL);
+}
+
 /* A Secret that exists keeps its token; a claim only changes if that is asked for. */
 int schedule_plan(const struct consul_cluster *cluster, const struct schedule_request *request,
                   struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects,
@@ -299,7 +315,12 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 	if (apply_locate(cluster->client, MANIFEST_MANAGED_BY, ret_objects, cluster->namespace_name, deadline_ms, err) <
 	    0)
 		return -1;
-	return cluster->client ? apply_read(cluster->client, ret_objects, deadline_ms, err) : 0;
+	if (cluster->client && apply_read(cluster->client, ret_objects, deadline_ms, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (object, ret_objects->items, ret_objects->count)
+		if (str_equal(json_string_at(object->json, "kind"), "PersistentVolumeClaim"))
+			omit_default_class(object);
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------- what is kept */

@@ -13,6 +13,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
+#include "kube/objects/sync_marks.h"
 
 /* The cluster as it runs, whatever an interrupted deploy wanted. */
 static struct manifest_settings live_settings(const struct deploy_request *request,
@@ -79,8 +80,11 @@ static char *documents(const cJSON *objects)
 	struct buf out = BUF_TEXT;
 
 	JSON_FOR_EACH (object, objects) {
-		_cleanup_free_ char *text = yaml_text(object);
+		_cleanup_json_ cJSON *printed = cJSON_Duplicate(object, true);
+		_cleanup_free_ char *text = NULL;
 
+		sync_marks_disable_substitution(printed);
+		text = yaml_text(printed);
 		buf_addf(&out, "---\n%s", text);
 	}
 	return buf_detach(&out);

@@ -132,7 +132,7 @@ int deploy_plan_rollback(struct kube_client *client, const struct deploy_request
 /* The controller writes the status at any time: only a change of the specification stays a conflict. */
 static int replace_template(void *context, const cJSON *live, cJSON **ret_body, struct err *err)
 {
-	const struct apply_object *set = *(const struct apply_object **)context;
+	const struct apply_object *set = context;
 	bool is_same =
 	    json_int_at(live, "metadata.generation", 0) == json_int_at(set->result, "metadata.generation", 0);
 	const char *version = json_string_at(is_same ? live : set->result, "metadata.resourceVersion");
@@ -150,8 +150,7 @@ static int replace_template(void *context, const cJSON *live, cJSON **ret_body, 
  * env) would stay, and make a third template. So this replaces the template, as `kubectl rollout undo` does. It only
  * removes fields, because all others were taken over before.
  */
-int deploy_restore_template(struct kube_client *client, const struct apply_object *set, int64_t deadline_ms,
-                            struct err *err)
+int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
 {
 	const struct kube_patch patch = { .path = set->path,
 		                          .type = KUBE_PATCH_STRATEGIC,
@@ -160,7 +159,9 @@ int deploy_restore_template(struct kube_client *client, const struct apply_objec
 	_cleanup_json_ cJSON *live = cJSON_Duplicate(set->result, true);
 
 	if (difference_restarts(set->result, set->json) &&
-	    kube_update(client, &patch, replace_template, &set, &live, err) < 0)
+	    kube_update(client, &patch, replace_template, set, &live, err) < 0)
 		return err_wrap(err, "cannot restore the earlier pod template of %s", set->resource);
+	cJSON_Delete(set->result);
+	set->result = TAKE(live);
 	return 0;
 }

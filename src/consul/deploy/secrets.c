@@ -148,6 +148,69 @@ static int make_tokens(const struct deploy_request *request, const struct deploy
 	return 0;
 }
 
+/* ---------------------------------------------------------------------------- values in the user's files */
+
+/* An entry that also owns the labels has created the object, and has not necessarily changed the key. */
+static bool was_replaced(const cJSON *live, const char *key)
+{
+	_cleanup_free_ char *field = xasprintf("f:%s", key);
+
+	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields"))
+		if (str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
+		    str_equal(json_string_at(entry, "operation"), "Update") &&
+		    json_get(json_at(entry, "fieldsV1.f:data"), field) &&
+		    !json_at(entry, "fieldsV1.f:metadata.f:labels|f:app.kubernetes.io/managed-by"))
+			return true;
+	return false;
+}
+
+/* Returns the text of a key of a Secret or ConfigMap, to be freed by free_secret, or NULL if it cannot be read. */
+static char *live_text(const cJSON *live, bool is_secret, const char *key)
+{
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	char *text = NULL;
+
+	if (!is_secret)
+		return xstrdup_null(cJSON_GetStringValue(json_get(json_get(live, "data"), key)));
+	return secret_text(live, key, &text, &unreadable) == 0 ? text : NULL;
+}
+
+static void keep_replaced(struct apply_object *object, struct strv *warnings)
+{
+	const bool is_secret = str_equal(json_string_at(object->json, "kind"), "Secret");
+	cJSON *values = json_member(object->json, is_secret ? "stringData" : "data");
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	JSON_FOR_EACH (item, json_get(object->live, "data")) {
+		const char *in_file = cJSON_GetStringValue(json_get(values, item->string));
+		_cleanup_secret_ char *text = live_text(object->live, is_secret, item->string);
+
+		if (!in_file || !text || str_equal(in_file, text) || !was_replaced(object->live, item->string))
+			continue;
+		/* The unchanged value in "data" conflicts with no field manager. */
+		json_set(values, item->string, NULL);
+		if (!json_member(object->json, "data"))
+			json_set(object->json, "data", cJSON_CreateObject());
+		json_set(json_member(object->json, "data"), item->string, cJSON_Duplicate(item, true));
+		strv_take(&keys, str_visible(item->string, 0));
+	}
+	if (keys.count == 0)
+		return;
+	list = strv_join(&keys, ", ", " and ");
+	strv_addf(warnings,
+	          "%s keeps its current %s, which the plugin has changed. To apply the file's "
+	          "values, add --force-conflicts",
+	          object->resource, list);
+}
+
+void deploy_keep_replaced_values(struct deploy_plan *plan)
+{
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count)
+		if (manifest_is_ours(object->live))
+			keep_replaced(object, &plan->warnings);
+}
+
 /* ----------------------------------------------------------------------------------------- licence */
 
 /* A file's is kept in NAME-license. */

@@ -7,6 +7,7 @@
 #include "consul/model/access.h"
 #include "consul/model/agent_settings.h"
 #include "consul/model/data_too_new.h"
+#include "consul/model/encryption.h"
 #include "consul/model/owner_advice.h"
 #include "consul/model/permission_error.h"
 #include "consul/observe/data_dir.h"
@@ -158,6 +159,11 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 		                    all_ours ? "" : list);
 }
 
+static bool syncs_our_render(const struct cluster_state *state)
+{
+	return statefulset_is_ours(&state->set) && owner_syncs_render(&state->owner);
+}
+
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -173,7 +179,7 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 	words = owner_advice_message(state, values, field);
 	replace_string(&finding->cause,
 	               xasprintf("%s%s%s", finding->cause ? finding->cause : "", finding->cause ? "; " : "", words));
-	finding_set_command(finding, "kubectl consul explain helm");
+	finding_set_command(finding, "kubectl consul explain %s", syncs_our_render(state) ? "gitops" : "helm");
 	return true;
 }
 
@@ -183,6 +189,15 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 	_cleanup_free_ char *values = owner_advice_size_values(&diagnosis->state->owner, replicas, running);
 	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
 
+	if (replicas != running && syncs_our_render(diagnosis->state)) {
+		replace_string(&finding->cause,
+		               xasprintf("%s%spause %s, run deploy with replicas: %" PRId64
+		                         " in the values file, and then commit the new render",
+		                         finding->cause ? finding->cause : "", finding->cause ? "; " : "",
+		                         diagnosis->state->owner.title, replicas));
+		finding_set_command(finding, "kubectl consul explain gitops");
+		return;
+	}
 	if (running <= 1 && replicas > running && remedy_owner(diagnosis, values, field, finding))
 		return;
 	if (!explains_instead(diagnosis, finding))

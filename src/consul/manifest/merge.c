@@ -8,6 +8,7 @@
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "kube/objects/sync_marks.h"
 
 /* Longest value in a loss. */
 #define SHOWN_BYTES 60
@@ -52,8 +53,9 @@ struct owners {
 static bool read_owners(const cJSON *live, struct owners *ret)
 {
 	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields")) {
-		bool is_ours = str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY);
-		bool is_applied = str_equal(json_string_at(entry, "operation"), "Apply");
+		bool is_state = str_equal(json_string_at(entry, "manager"), MANIFEST_STATE_MANAGER);
+		bool is_ours = is_state || str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY);
+		bool is_applied = !is_state && str_equal(json_string_at(entry, "operation"), "Apply");
 		const cJSON *fields = json_get(entry, "fieldsV1");
 
 		if (fields && fields->child)
@@ -316,7 +318,7 @@ static bool is_bookkeeping(const char *name)
 		                             "kubectl.kubernetes.io/last-applied-configuration",
 		                             NULL };
 
-	return str_is_one_of(name, names) ||
+	return str_is_one_of(name, names) || sync_marks_is_mark(name) ||
 	       (name && (str_starts_with(name, "pv.kubernetes.io/") || str_starts_with(name, "volume.") ||
 	                 str_equal(name, "volumeName")));
 }
@@ -393,6 +395,8 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 	merged = merge_field(merge, &inner);
 	if (is_equal(merged, live))
 		return copy(field->live);
+	/* For Kubernetes the text is one field, so even an added setting conflicts with the text's other managers. */
+	merge->takes_over |= field->others || field->created;
 	text = json_text(merged);
 	return json_string(text);
 }

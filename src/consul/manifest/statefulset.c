@@ -286,8 +286,9 @@ static cJSON *pod_template(const struct manifest_settings *settings)
 }
 
 /*
- * Parallel: the first election needs all servers at the same time, and a server is ready only after it. Updates go one
- * by one, from the highest ordinal, all the same.
+ * Parallel: the first election needs all servers at the same time, and a server is ready only after it. A rolling update
+ * by Kubernetes goes from the highest ordinal down, and may not wait for a lower pod that is down. So deploy replaces
+ * the pods itself, with OnDelete.
  */
 cJSON *manifest_statefulset(const struct manifest_settings *settings)
 {

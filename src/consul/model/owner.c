@@ -44,6 +44,11 @@ bool owner_is_manager(const struct owner *owner, const cJSON *entry)
 	return is_manager(owner->kind, entry);
 }
 
+bool owner_syncs_render(const struct owner *owner)
+{
+	return owner->kind == OWNER_ARGO || owner->kind == OWNER_FLUX_KUSTOMIZATION;
+}
+
 static bool has_manager(const cJSON *object, enum owner_kind kind)
 {
 	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields"))

@@ -76,6 +76,26 @@ void owner_advice_pause(const struct owner *owner, struct strv *lines)
 		strv_addf(lines, "to pause %s, %s it", owner->title, habits[owner->kind].pause);
 }
 
+int owner_hint_pause(const struct owner *owner, struct err *err)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	owner_advice_pause(owner, &lines);
+	return err_hint(err, "%s",
+	                lines.count > 0 ? lines.items[0] : "run `helm upgrade` only before or after this command");
+}
+
+int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err)
+{
+	err_set(err, ERR_CONFLICT, "the %s of statefulset \"%s\" was reverted or changed during this run, %s%s", field,
+	        set_name, owner->title ? "probably by its owner, " : "by another user or program",
+	        owner->title ? owner->title : "");
+	err->cause = ERR_CAUSE_REVERTED;
+	if (owner->title)
+		return owner_hint_pause(owner, err);
+	return err_hint(err, "find out what else applies the StatefulSet, and stop it before you try again");
+}
+
 /* --------------------------------------------------------------------------------------------- size */
 
 /* The number is a part of the pods' checksum: without a partition Kubernetes would restart all servers. */

@@ -310,6 +310,22 @@ static bool sets_min_quorum(struct planner *planner)
 	return true;
 }
 
+/* A render sets bootstrap_expect to the number of servers. With the same value, the next sync has nothing to change. */
+static bool matches_render(struct planner *planner)
+{
+	const struct expect_state *expect = &planner->state->expect;
+	const int64_t wanted = planner->goal->replicas;
+	struct step *step;
+
+	if (!owner_syncs_render(&planner->state->owner) || !expect->can_change || expect->expect == wanted ||
+	    wanted == 1)
+		return false;
+	step = plan_step(planner, STEP_EXPECT, NULL, "bootstrap_expect %" PRId64 " -> %" PRId64 ", as in a new render",
+	                 expect->expect, wanted);
+	step->number = wanted;
+	return true;
+}
+
 bool plan_scale(struct planner *planner)
 {
 	int64_t replicas = planner->state->set.replicas, wanted = planner->goal->replicas;
@@ -320,5 +336,5 @@ bool plan_scale(struct planner *planner)
 		return true;
 	if (replicas < wanted)
 		return scales_up(planner);
-	return sets_min_quorum(planner) || deletes_claims(planner);
+	return sets_min_quorum(planner) || matches_render(planner) || deletes_claims(planner);
 }

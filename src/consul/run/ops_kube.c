@@ -152,7 +152,10 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 	return err_wrap(err, "cannot change bootstrap_expect in configmap/%s-server", seen->set.name);
 }
 
-/* Applied with deploy's field manager, so that a later deploy owns the field. */
+/*
+ * Applied with deploy's field manager, so that a later deploy owns the field. A tool that syncs a render owns both this
+ * field and the replicas, and the plan has already warned that the tool will revert the change.
+ */
 static int ops_set_expect(void *context, const struct cluster_state *seen, int64_t expect, struct err *err)
 {
 	const struct consul_cluster *cluster = context;
@@ -161,6 +164,7 @@ static int ops_set_expect(void *context, const struct cluster_state *seen, int64
 	const struct kube_patch patch = { .path = path,
 		                          .type = KUBE_PATCH_APPLY,
 		                          .manager = MANIFEST_MANAGED_BY,
+		                          .force = owner_syncs_render(&seen->owner),
 		                          .deadline_ms = cluster_deadline(cluster, CHANGE_MS) };
 
 	if (!seen->expect.can_change)

@@ -14,7 +14,6 @@
 
 #define STRATEGY "f:updateStrategy"
 #define REPLICAS "f:replicas"
-#define OUR_KEY  MANIFEST_MANAGED_BY "/Update"
 
 /* ------------------------------------------------------------------------------------- managedFields */
 
@@ -24,6 +23,12 @@ static char *key_of(const cJSON *entry)
 	const char *manager = json_string_at(entry, "manager"), *operation = json_string_at(entry, "operation");
 
 	return xasprintf("%s/%s", manager ? manager : "", operation ? operation : "");
+}
+
+/* Earlier releases lifted the partition as MANIFEST_MANAGED_BY. */
+static bool is_our_key(const char *key)
+{
+	return str_equal(key, MANIFEST_STATE_MANAGER "/Update") || str_equal(key, MANIFEST_MANAGED_BY "/Update");
 }
 
 /* Sets a field of the entry's spec; NULL removes it. Kubernetes drops an entry without fields. */
@@ -70,7 +75,7 @@ static void give_strategy(cJSON *entries, const cJSON *managers)
 		_cleanup_free_ char *key = key_of(entry);
 		const cJSON *fields = json_get(managers, key);
 
-		if (fields || str_equal(key, OUR_KEY))
+		if (fields || is_our_key(key))
 			set_field(entry, STRATEGY, cJSON_Duplicate(fields, true));
 	}
 }
@@ -114,7 +119,7 @@ cJSON *partition_override_patch(const cJSON *set)
 		_cleanup_free_ char *key = key_of(entry);
 		const cJSON *fields = json_at(entry, "fieldsV1.f:spec." STRATEGY);
 
-		if (fields && !str_equal(key, OUR_KEY))
+		if (fields && !is_our_key(key))
 			json_set(managers, key, cJSON_Duplicate(fields, true));
 	}
 	note = json_text_take(json_object("updateStrategy", cJSON_Duplicate(json_at(set, "spec.updateStrategy"), true),
@@ -182,7 +187,7 @@ static int get_set(const struct consul_cluster *cluster, cJSON **ret_set, struct
 static int send_patch(const struct consul_cluster *cluster, cJSON *body, struct err *err)
 {
 	_cleanup_free_ char *path = path_of(cluster);
-	struct kube_patch patch = { .path = path, .manager = MANIFEST_MANAGED_BY };
+	struct kube_patch patch = { .path = path, .manager = MANIFEST_STATE_MANAGER };
 	_cleanup_json_ cJSON *unsent = body;
 
 	if (cluster_check_lease(cluster, err) < 0)

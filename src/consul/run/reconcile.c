@@ -622,30 +622,22 @@ static int check_identity(struct run *run, struct err *err)
 	return err_set(err, ERR_CONFLICT, "statefulset \"%s\" was deleted and recreated during this run", set->name);
 }
 
-/* What to do about the owner, who has just changed the StatefulSet. Returns -1. */
-static int hint_owner(const struct owner *owner, struct err *err)
-{
-	_cleanup_strv_ struct strv lines = STRV_INIT;
-
-	owner_advice_pause(owner, &lines);
-	return err_hint(err, "%s",
-	                lines.count > 0 ? lines.items[0] : "run `helm upgrade` only before or after this command");
-}
-
-/* With its partition back, a pod that is deleted returns with the old template. Another template was never checked. */
-static int check_held(const struct run *run, struct err *err)
+/*
+ * A run that has set OnDelete replaces the pods itself, and has checked only one template. With another strategy,
+ * Kubernetes replaces pods at the same time, or a partition brings a deleted pod back with the old template.
+ */
+static int check_revision(const struct run *run, struct err *err)
 {
 	const struct cluster_state *state = &run->result->last;
-	const struct owner *owner = &state->owner;
-	bool is_lifted = str_equal(state->set.update_strategy, "OnDelete");
+	const char *revision = run->goal.held_revision ? run->goal.held_revision : run->goal.applied_revision;
 
-	if (!run->goal.held_revision || (is_lifted && str_equal(state->set.update_revision, run->goal.held_revision)))
+	if (!revision)
 		return 0;
-	err_set(err, ERR_CONFLICT, "the %s of statefulset \"%s\" was %s during this run, %s%s",
-	        is_lifted ? "pod template" : "updateStrategy", state->set.name, is_lifted ? "changed" : "set back",
-	        owner->title ? "probably by its owner, " : "by another user or program",
-	        owner->title ? owner->title : "");
-	return owner->title ? hint_owner(owner, err) : -1;
+	if (!str_equal(state->set.update_revision, revision))
+		return owner_fail_reverted(&state->owner, state->set.name, "pod template", err);
+	if (!str_equal(state->set.update_strategy, "OnDelete"))
+		return owner_fail_reverted(&state->owner, state->set.name, "updateStrategy", err);
+	return 0;
 }
 
 /* Another user or program that changes the replicas has another goal: both would continue for ever. */
@@ -662,7 +654,7 @@ static int check_replicas(struct run *run, struct err *err)
 	        by_owner ? owner->title : "another user or program", run->result->last.set.name, (long long)expected,
 	        (long long)replicas);
 	if (by_owner)
-		return hint_owner(owner, err);
+		return owner_hint_pause(owner, err);
 	return err_hint(
 	    err,
 	    "find out who did it (an autoscaler, a GitOps controller, a colleague), and agree on the number first");
@@ -706,7 +698,7 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	struct run *run = context;
 	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 
-	if (check_identity(run, err) < 0 || check_held(run, err) < 0 ||
+	if (check_identity(run, err) < 0 || check_revision(run, err) < 0 ||
 	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
 		return -1;
 	note_gone(run);

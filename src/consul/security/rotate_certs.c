@@ -19,6 +19,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
+#include "kube/objects/sync_marks.h"
 
 /* How often a server is told to reload. */
 #define AGAIN_MS   ((int64_t)3000)
@@ -694,6 +695,7 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, struct e
 		                          .deadline_ms = in_ms(REQUEST_MS) };
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_json_ cJSON *live = NULL;
+	cJSON *body, *marks;
 
 	if (ops->skips_config_map || !ops->result.bundle)
 		return 0;
@@ -708,9 +710,11 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, struct e
 		                                                : "it does not exist; the next deploy creates it");
 	if (ops->skips_config_map || str_equal(json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY), bundle))
 		return 0;
-	if (kube_patch(ops->client, &patch,
-	               json_object("data", json_object(MANIFEST_KEY_AUTHORITY, json_string(bundle), NULL), NULL), NULL,
-	               err) < 0)
+	body = json_object("data", json_object(MANIFEST_KEY_AUTHORITY, json_string(bundle), NULL), NULL);
+	marks = sync_marks_protect_from_flux(live);
+	if (marks)
+		json_set(body, "metadata", json_object("annotations", marks, NULL));
+	if (kube_patch(ops->client, &patch, body, NULL, err) < 0)
 		return err_wrap(err, "cannot update configmap/%s", name);
 	progress_notify(ops->progress, "configmap/%s has the same authorities, for clients", name);
 	return 0;

@@ -6,6 +6,7 @@
 #include "util/base64.h"
 #include "util/buf.h"
 #include "util/json.h"
+#include "kube/objects/sync_marks.h"
 
 /* --------------------------------------------------------------------------------------- requests */
 
@@ -24,7 +25,7 @@ int secret_read(struct kube_client *client, const char *namespace_name, const ch
 }
 
 /* {"metadata":{"resourceVersion":"7"},"data":{"token":"…","next":null}} */
-static cJSON *patch_of(const char *version, const struct secret_change *changes, size_t count)
+static cJSON *patch_of(const cJSON *secret, const char *version, const struct secret_change *changes, size_t count)
 {
 	cJSON *data = cJSON_CreateObject();
 
@@ -34,7 +35,10 @@ static cJSON *patch_of(const char *version, const struct secret_change *changes,
 
 		json_set(data, changes[i].key, encoded ? json_string(encoded) : cJSON_CreateNull());
 	}
-	return json_object("metadata", json_object("resourceVersion", json_string(version), NULL), "data", data, NULL);
+	return json_object("metadata",
+	                   json_object("resourceVersion", json_string(version), "annotations",
+	                               sync_marks_protect_from_flux(secret), NULL),
+	                   "data", data, NULL);
 }
 
 int secret_patch(struct kube_client *client, const char *manager, cJSON **secret, const struct secret_change *changes,
@@ -53,7 +57,7 @@ int secret_patch(struct kube_client *client, const char *manager, cJSON **secret
 		               name ? name : "");
 	path = kube_object_path(KUBE_SECRETS, namespace_name, name);
 	patch.path = path;
-	if (kube_patch(client, &patch, patch_of(version, changes, count), &changed, err) < 0)
+	if (kube_patch(client, &patch, patch_of(*secret, version, changes, count), &changed, err) < 0)
 		return err_wrap(err, "secret/%s", name);
 	if (cJSON_IsObject(changed) && !dry_run) {
 		json_free_secret(*secret);

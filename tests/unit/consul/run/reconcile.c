@@ -186,7 +186,7 @@ Test(act, an_owner_that_sets_the_change_back_is_named)
 	              0, "replicas 3 -> 4: *");
 	buf_release(&scale.log);
 	script_expect(&restart, &(struct goal){ .kind = GOAL_ROLLOUT, .held_revision = "new" },
-	              "conflict: the updateStrategy * was set back *Argo CD application shop*", 0, NULL);
+	              "conflict: the pod template * was reverted *Argo CD application shop*", 0, NULL);
 	buf_release(&restart.log);
 }
 
