@@ -102,12 +102,19 @@ release_schedules() { check "$form: has a schedule" "$released" snapshot schedul
 # Frees the machine for the next case.
 end_case() { kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1; }
 
+# The schedule is left out, because a newer release rightly has other scripts for its jobs.
+printed_file_has_no_difference() {
+	"$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all |
+		awk '/^[^ #]/ { omits = /^snapshotSchedule:/ } !omits' >"$scratch/all.yaml" &&
+		"$KUBECTL_CONSUL" diff -n "$namespace" --values "$scratch/all.yaml"
+}
+
 stays_unchanged() { # [OPTION...] of deploy
 	plugin_until 0 health -n "$namespace"
 	expect "$form: health" 0 '^HEALTHY' '3/3 voters'
 	deploy_again "$@"
 	expect "$form: deploy changes no server" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
-	check "$form: its printed file would change nothing" round_trip -n "$namespace"
+	check "$form: its printed file would change nothing" printed_file_has_no_difference
 	check "$form: all objects are there, with the same secrets" objects_stay
 	check "$form: no server has restarted" no_restart
 }
