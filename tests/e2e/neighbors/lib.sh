@@ -30,7 +30,7 @@ enforce_on_node='
 
 has_enforcer() { lab_node "$1" exec grep -qw 100 /proc/net/netfilter/nfnetlink_queue; } # NODE
 
-# Enforces the NetworkPolicies of $namespace on all nodes until the test ends. The verdicts are logged to $scratch/enforcer.
+# Enforces the NetworkPolicies of $namespace on all nodes until the test ends.
 # Only one test at a time can do this, so a second one waits here.
 enforcer_start() {
 	local node nodes lock running
@@ -39,9 +39,17 @@ enforcer_start() {
 	mkfifo "$scratch/enforcing"
 	for node in "${nodes[@]}"; do
 		lab_node "$node" exec sh -c "$enforce_on_node" sh "$neighbors" enforcer --namespace "$namespace" -v 2 \
-			<"$scratch/enforcing" >>"$scratch/enforcer" 2>&1 &
+			<"$scratch/enforcing" >>"$scratch/enforcer-$node" 2>&1 &
 	done
 	exec {running}>"$scratch/enforcing"
 	at_exit "printf '\n%.0s' ${nodes[*]} >&$running"
 	for node in "${nodes[@]}"; do until_true 300 has_enforcer "$node" || return; done
 }
+
+# Prints the verdicts since enforcer_forget, one per line: accept|drop SOURCE DESTINATION PORT/PROTOCOL.
+enforcer_verdicts() {
+	awk 'FNR == 1 { packet = "" }
+		/^\t\[[0-9]+\] / { split($2, from, ":"); split($3, to, ":"); packet = from[1] " " to[1] " " to[2] "/" $4 }
+		/"Finished syncing packet"/ && packet { split($NF, verdict, "\""); print verdict[2], packet; packet = "" }' "$scratch"/enforcer-*
+}
+enforcer_forget() { truncate -s 0 "$scratch"/enforcer-*; }
