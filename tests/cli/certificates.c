@@ -2,7 +2,9 @@
 #include "cli.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "consul/model/certificate.h"
 #include "kept.h"
@@ -10,21 +12,24 @@
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/yaml.h"
 
 #define CORE        "/api/v1/namespaces/consul/"
 #define SET         "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define CERTIFICATE "/apis/cert-manager.io/v1/namespaces/consul/certificates/consul"
+#define MANAGER     "/apis/cert-manager.io/v1/"
 #define APPLY       RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight")
 #define DAY_S       86400L
 #define BOTH        "serverAuth,clientAuth"
 #define ISSUER      "certificateIssuer: {name: ours, kind: ClusterIssuer}"
 
-enum { REFUSED = 4 };
+enum { REFUSED = 4, TIMED_OUT = 124 };
 
 static struct kept kept;
 static struct cluster *cluster;
 static char *running; /* the kubeconfig of cluster */
 static struct pki_pair authority;
+static bool issuer_is_stuck;
 static int leader; /* as in struct cluster_options */
 
 static struct pki_pair make_authority(void)
@@ -65,7 +70,8 @@ static void answer_with_controllers(void *context, const struct apiserver_reques
 	kept_answer(context, request, answer);
 	if (json_get(kept.objects, SET))
 		json_set(json_member(kept.objects, SET), "status", cJSON_Parse(status));
-	if (json_get(kept.objects, CERTIFICATE) && !json_get(kept.objects, CORE "secrets/consul-issued-tls"))
+	if (!issuer_is_stuck && json_get(kept.objects, CERTIFICATE) &&
+	    !json_get(kept.objects, CORE "secrets/consul-issued-tls"))
 		put_certificate("consul-issued-tls", NULL, BOTH, 90);
 }
 
@@ -256,6 +262,21 @@ Test(certificates, no_server_stops_or_starts_with_an_unusable_secret)
 	expect_no_server_stops("ca.crt");
 }
 
+Test(certificates, no_server_stops_or_starts_without_the_intermediate)
+{
+	struct pki_request request = { .common_name = "Intermediate", .until_s = 300 * DAY_S };
+	_cleanup_(pki_pair_release) struct pki_pair intermediate = pki_issue(&authority, &request), leaf = { 0 };
+
+	start_with_days_left(300);
+	request = (struct pki_request){ .common_name = "server.dc1.consul",
+		                        .san = "DNS:server.dc1.consul",
+		                        .usage = BOTH,
+		                        .until_s = 300 * DAY_S };
+	leaf = pki_issue(&intermediate, &request);
+	kept_put_tls(&kept, "consul-tls", of_deploy(), &leaf, authority.certificate);
+	expect_no_server_stops("its CA does not verify");
+}
+
 static void expect_new_authority_is_noticed(const char *secret, const char *values)
 {
 	_cleanup_free_ char *before = NULL, *after = NULL;
@@ -284,6 +305,21 @@ Test(certificates, health_tells_it_also_of_a_secret_with_the_usual_name)
 }
 
 /* --------------------------------------------------------------------------------------- another issuer */
+
+static void put_object(const char *path, const char *yaml)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *documents = NULL;
+
+	cr_assert(yaml_parse(yaml, strlen(yaml), &documents, &err) == 0, "%s", err.message);
+	json_set(kept.objects, path, cJSON_DetachItemFromArray(documents, 0));
+}
+
+static void install_cert_manager(void)
+{
+	put_object("/apis/cert-manager.io/v1",
+	           "resources: [{name: certificates, kind: Certificate, namespaced: true}]");
+}
 
 /* The servers mount that Secret and watch its files; deploy has made no keys for TLS, and publishes that CA. */
 static void expect_servers_use(const char *secret)
@@ -328,9 +364,7 @@ Test(certificates, an_issuer_gets_a_certificate_with_the_names_and_both_usages)
 Test(certificates, deploy_waits_for_the_secret_of_an_issuer)
 {
 	expect_unchanged(kept.kubeconfig, APPLY, ISSUER, 1, "needs cert-manager");
-	json_set(
-	    kept.objects, "/apis/cert-manager.io/v1",
-	    cJSON_Parse("{\"resources\":[{\"name\":\"certificates\",\"kind\":\"Certificate\",\"namespaced\":true}]}"));
+	install_cert_manager();
 	kept_expect(kept.kubeconfig, APPLY, ISSUER, 0, "Waiting for the issuer");
 	expect_servers_use("consul-issued-tls");
 	start_servers(ISSUER);
@@ -360,4 +394,289 @@ Test(certificates, running_servers_get_no_secret_of_a_ca_that_they_do_not_trust)
 	put_certificate("theirs", NULL, BOTH, 300);
 	expect_unchanged(running, RUN_ARGV("deploy", "--values", "-", "--yes"), "certificateSecret: theirs", REFUSED,
 	                 "would not trust each other's CA");
+}
+
+/* ------------------------------------------------------------------------------ an issuer that is not ready
+ * cert-manager's objects are written from its API reference. tests/e2e/issuer_faults.sh uses the real controllers.
+ */
+
+#define OWN_ISSUER    "certificateIssuer: {name: ours}"
+#define ISSUER_PATH   MANAGER "namespaces/consul/issuers/ours"
+#define REQUESTS_PATH MANAGER "namespaces/consul/certificaterequests"
+#define READY         "status: {conditions: [{type: Ready, status: 'True'}]}"
+#define NOT_READY     "status: {conditions: [{type: Ready, status: 'False', message: no key pair}]}"
+#define PREFLIGHT     RUN_ARGV("deploy", "--values", "-", "--preflight")
+#define APPLY_IN_TIME RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight", "--timeout", "3s")
+#define REQUEST(name, revision, condition)                                                                             \
+	"{metadata: {name: " name "-" revision ", annotations: {cert-manager.io/certificate-name: " name               \
+	", cert-manager.io/certificate-revision: '" revision "'}}, status: {conditions: [" condition "]}}"
+
+Test(certificates, the_preflight_reports_an_issuer_that_cannot_issue)
+{
+	install_cert_manager();
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, OWN_ISSUER, REFUSED, "Issuer \"ours\" does not exist");
+	put_object(ISSUER_PATH, NOT_READY);
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, OWN_ISSUER, REFUSED, "Issuer \"ours\" is not ready: no key pair");
+	put_object(MANAGER "clusterissuers/ours", NOT_READY);
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, ISSUER, REFUSED,
+	                 "ClusterIssuer \"ours\" is not ready: no key pair");
+	put_object(ISSUER_PATH, "spec: {selfSigned: {}}\n" READY);
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, OWN_ISSUER, REFUSED, "such as cert-manager's CA issuer");
+	put_object(ISSUER_PATH, READY);
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, OWN_ISSUER, 0, "Issuer \"ours\" is ready");
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, "certificateIssuer: {name: ours, kind: PCA, group: example.org}",
+	                 0, "not checked: PCA \"ours\"");
+}
+
+static void expect_timeout(const char *text)
+{
+	issuer_is_stuck = true;
+	install_cert_manager();
+	kept_expect(kept.kubeconfig, APPLY_IN_TIME, OWN_ISSUER, TIMED_OUT, text);
+	cr_expect(json_get(kept.objects, CERTIFICATE) && !json_get(kept.objects, SET));
+}
+
+Test(certificates, the_timeout_quotes_the_issuer)
+{
+	put_object(ISSUER_PATH, NOT_READY);
+	expect_timeout("was not issued in time: Issuer \"ours\" is not ready: no key pair");
+}
+
+Test(certificates, the_timeout_quotes_the_newest_request_of_this_certificate)
+{
+	put_object(ISSUER_PATH, READY);
+	put_object(
+	    REQUESTS_PATH,
+	    "items:\n"
+	    "- " REQUEST(
+	        "consul", "9",
+	        "{type: Ready, status: 'False', reason: Failed, message: old}") "\n"
+	                                                                        "- " REQUEST(
+	                                                                            "consul", "10",
+	                                                                            "{type: Denied, status: "
+	                                                                            "'True', message: against the "
+	                                                                            "policy}") "\n"
+	                                                                                       "- " REQUEST(
+	                                                                                           "web", "11",
+	                                                                                           "{type: Ready, "
+	                                                                                           "status: "
+	                                                                                           "'False', "
+	                                                                                           "reason: "
+	                                                                                           "Failed, "
+	                                                                                           "message: "
+	                                                                                           "other}"));
+	expect_timeout("in time: CertificateRequest \"consul-10\" was denied: against the policy");
+}
+
+Test(certificates, objects_that_the_user_may_not_read_are_reported_as_not_checked)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = ISSUER_PATH, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
+		{ .path = REQUESTS_PATH, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
+		{ 0 }
+	};
+
+	apiserver_add(kept.server, routes, NULL, NULL);
+	install_cert_manager();
+	expect_unchanged(kept.kubeconfig, PREFLIGHT, OWN_ISSUER, 0, "not checked: Issuer \"ours\" (permission denied)");
+	expect_timeout("not checked: Issuer \"ours\" (permission denied) and CertificateRequests (permission denied)");
+	issuer_is_stuck = false;
+	kept_expect(kept.kubeconfig, APPLY, OWN_ISSUER, 0, "statefulset.apps/consul created");
+}
+
+Test(certificates, deploy_warns_of_a_cluster_issuer)
+{
+	install_cert_manager();
+	kept_expect(kept.kubeconfig, APPLY, ISSUER, 0, "Warning: a ClusterIssuer signs for every namespace");
+}
+
+/* ------------------------------------------------------------------------------------- the issuer's CA */
+
+#define THEIRS "certificateSecret: theirs"
+
+static struct pki_pair make_ca(const struct pki_pair *by, const char *name, long from_days, long until_days)
+{
+	return pki_issue(by, &(struct pki_request){
+	                         .common_name = name, .from_s = from_days * DAY_S, .until_s = until_days * DAY_S });
+}
+
+/* Stores a new certificate for 90 days as cert-manager does. Without a signer it is self-signed. */
+static void put_issued(const struct pki_pair *signer)
+{
+	_cleanup_(pki_pair_release) struct pki_pair pair =
+	    pki_issue(signer, &(struct pki_request){ .common_name = "server.dc1.consul",
+	                                             .san = "DNS:server.dc1.consul,DNS:consul-client.consul.svc",
+	                                             .usage = BOTH,
+	                                             .until_s = 90 * DAY_S });
+
+	if (signer && signer != &authority)
+		replace_string(&pair.certificate, xasprintf("%s%s", pair.certificate, signer->certificate));
+	kept_put_tls(&kept, "theirs",
+	             json_object("annotations",
+	                         json_object("cert-manager.io/certificate-name", json_string("mine"), NULL), NULL),
+	             &pair, signer ? authority.certificate : pair.certificate);
+}
+
+static void use_root(long from_days, long until_days)
+{
+	pki_pair_release(&authority);
+	authority = make_ca(NULL, "Root", from_days, until_days);
+	put_issued(&authority);
+}
+
+static char *stored(const char *secret, const char *key)
+{
+	_cleanup_free_ char *path = xasprintf(CORE "secrets/%s", secret);
+	_cleanup_err_ struct err err = ERR_INIT;
+	char *text = NULL;
+
+	cr_assert(secret_text(json_get(kept.objects, path), key, &text, &err) == 0 && text, "%s", path);
+	return text;
+}
+
+/* Gives the Secret's Certificate a status with a renewal in so many days. */
+static void schedule_renewal(long days)
+{
+	_cleanup_(certificate_release) struct certificate leaf = CERTIFICATE_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_free_ char *pem = stored("theirs", "tls.crt"), *expires = NULL, *status = NULL;
+	_cleanup_free_ char *renewal = clock_format_rfc3339(clock_wall_s() + days * DAY_S);
+
+	cr_assert(certificate_read(pem, &leaf, &err) == 0);
+	expires = clock_format_rfc3339(leaf.not_after);
+	status = xasprintf("status: {notAfter: '%s', renewalTime: '%s'}", expires, renewal);
+	put_object(MANAGER "namespaces/consul/certificates/mine", status);
+}
+
+static bool health_finds(const char *name)
+{
+	_cleanup_free_ char *report = kept_output(running, RUN_ARGV("health", "-o", "json"), NULL, 0, "");
+	_cleanup_json_ cJSON *json = cJSON_Parse(report);
+
+	return json_named(json_get(json, "findings"), name) != NULL;
+}
+
+Test(certificates, a_ca_that_expires_before_the_renewal_is_a_warning_and_later_an_error)
+{
+	use_root(-40, 50);
+	start_servers(THEIRS);
+	cr_expect(health_finds("authority-expires-first"));
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "in secret/theirs is probably not renewed until");
+	kept_expect(running, RUN_ARGV("diff"), NULL, 0, "kubectl patch certificates.cert-manager.io mine");
+	use_root(-80, 10);
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "the servers are deployed, but");
+	kept_expect(running, RUN_ARGV("health"), NULL, 0, "kubectl patch certificates.cert-manager.io mine");
+	use_root(-20, 70);
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "left to cert-manager");
+	cr_expect(!health_finds("authority-expires-first"));
+}
+
+Test(certificates, an_intermediate_that_expires_before_the_renewal_is_named)
+{
+	_cleanup_(pki_pair_release) struct pki_pair intermediate = make_ca(&authority, "Intermediate", -40, 50);
+
+	put_issued(&intermediate);
+	start_servers(THEIRS);
+	kept_expect(running, RUN_ARGV("health"), NULL, 0, "the CA \"CN=Intermediate\" expires on");
+}
+
+Test(certificates, the_renewal_time_of_cert_manager_replaces_the_assumed_one)
+{
+	use_root(-20, 70);
+	start_servers(THEIRS);
+	schedule_renewal(89);
+	cr_expect(health_finds("authority-expires-first"));
+	kept_expect(running, RUN_ARGV("diff"), NULL, 0, "is not renewed until");
+	use_root(-40, 50);
+	schedule_renewal(10);
+	cr_expect(!health_finds("authority-expires-first"));
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "left to cert-manager");
+}
+
+Test(certificates, a_self_signed_certificate_is_refused_unless_the_cluster_already_uses_it)
+{
+	put_issued(NULL);
+	expect_unchanged(kept.kubeconfig, APPLY, THEIRS, REFUSED, "such as cert-manager's CA issuer");
+	put_issued(&authority);
+	start_servers(THEIRS);
+	cr_expect(!health_finds("certificate-self-signed"));
+	put_issued(NULL);
+	cr_expect(health_finds("certificate-self-signed"));
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "Warning: the certificate in secret/theirs is its own CA");
+}
+
+/* ---------------------------------------------------------------------------------------- client agents */
+
+/* Runs the command with the CA's certificate and key, which share one file. */
+static char *run_with_ca(const char *command, const char *argument, const struct pki_pair *ca, int exit_code,
+                         const char *text)
+{
+	_cleanup_free_ char *pem = xasprintf("%s%s", ca->certificate, ca->key);
+	char path[] = "/tmp/kubectl-consul-ca-XXXXXX";
+	FILE *file = fdopen(mkstemp(path), "w");
+	char *output;
+
+	cr_assert(file && fputs(pem, file) >= 0 && fclose(file) == 0);
+	output = kept_output(running, RUN_ARGV(command, argument, "--tls-ca-cert", path, "--tls-ca-key", path), NULL,
+	                     exit_code, text);
+	unlink(path);
+	return output;
+}
+
+static void expect_servers_trust_agents_in(long days)
+{
+	_cleanup_free_ char *chain = stored("consul-agent", "tls.crt"), *bundle = stored("theirs", "ca.crt");
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_expect(certificate_verify(chain, bundle, clock_wall_s() + days * DAY_S, &err) == 0, "%s", err.message);
+}
+
+Test(certificates, agents_present_the_intermediates_up_to_the_root)
+{
+	_cleanup_(pki_pair_release) struct pki_pair upper = make_ca(&authority, "Upper", -1, 900);
+	_cleanup_(pki_pair_release) struct pki_pair lower = make_ca(&upper, "Lower", -1, 900);
+	_cleanup_free_ char *chain = xasprintf("%s%s", lower.certificate, upper.certificate);
+
+	put_issued(&(struct pki_pair){ chain, lower.key });
+	start_servers(THEIRS);
+	free(run_with_ca("client", "agent", &lower, 0, "secret/consul-agent has a new certificate"));
+	expect_servers_trust_agents_in(0);
+}
+
+Test(certificates, agents_get_no_certificate_of_a_ca_that_the_servers_do_not_trust)
+{
+	_cleanup_(pki_pair_release) struct pki_pair other = make_ca(NULL, "Other", -1, 900);
+
+	put_issued(&authority);
+	start_servers(THEIRS);
+	free(
+	    run_with_ca("client", "agent", &other, REFUSED, "do not trust certificates signed by the CA \"CN=Other\""));
+	free(
+	    run_with_ca("deploy", "--yes", &other, REFUSED, "do not trust certificates signed by the CA \"CN=Other\""));
+	kept_expect(running, RUN_ARGV("client", "agent"), NULL, REFUSED, "the plugin does not have the CA's key");
+	cr_expect_null(json_get(kept.objects, CORE "secrets/consul-agent"));
+}
+
+Test(certificates, the_agents_certificate_is_not_due_under_a_new_ca_of_90_days)
+{
+	use_root(0, 90);
+	start_servers(THEIRS);
+	free(run_with_ca("client", "agent", &authority, 0, "has a new certificate"));
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy again from");
+	kept_put_tls(&kept, "consul-ca", of_deploy(), &authority, NULL);
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy again from");
+}
+
+Test(certificates, deploy_renews_the_agents_certificate_with_the_renewed_intermediate)
+{
+	_cleanup_(pki_pair_release) struct pki_pair old = make_ca(&authority, "Intermediate", -70, 20);
+	_cleanup_(pki_pair_release) struct pki_pair renewed = make_ca(&authority, "Intermediate", -1, 89);
+
+	put_issued(&authority);
+	start_servers(THEIRS);
+	free(run_with_ca("client", "agent", &old, 0, "has a new certificate"));
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "--tls-ca-cert");
+	free(run_with_ca("deploy", "--yes", &old, 1, "renew the issuer's CA"));
+	free(run_with_ca("deploy", "--yes", &renewed, 0, "run deploy again from"));
+	expect_servers_trust_agents_in(80);
 }

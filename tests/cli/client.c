@@ -214,7 +214,7 @@ Test(client, the_operator_gets_the_same_rules_as_a_plain_prometheus)
 	cr_assert_eq(yaml_parse(objects, strlen(objects), &documents, &err), 0, "%s", err.message);
 	cr_assert_eq(yaml_parse_first(rules, strlen(rules), &file, &err), 0, "%s", err.message);
 	cr_expect(cJSON_Compare(json_get(cJSON_GetArrayItem(documents, 1), "spec"), file, true));
-	cr_expect_eq(cJSON_GetArraySize(json_get(json_named(json_get(file, "groups"), "consul/consul"), "rules")), 7);
+	cr_expect_eq(cJSON_GetArraySize(json_get(json_named(json_get(file, "groups"), "consul/consul"), "rules")), 8);
 	endpoint = cJSON_GetArrayItem(json_at(documents->child, "spec.podMetricsEndpoints"), 0);
 	cr_expect_str_eq(json_string_at(endpoint, "port"), "http");
 	cr_expect_str_eq(json_string_at(endpoint, "authorization.credentials.name"), "consul-prometheus");

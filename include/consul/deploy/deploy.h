@@ -20,6 +20,7 @@
 #include "consul/health/assess.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/cluster_state.h"
+#include "consul/model/early_expiry.h"
 #include "consul/security/ca.h"
 #include "kube/apply/apply.h"
 #include "kube/rest/client.h"
@@ -79,6 +80,9 @@ struct deploy_recreate {
 	bool adopts;        /* its pods run: the plan changes none of them, and the next one follows at once */
 };
 
+/* What the user must do when the agents' certificate expires together with the CA of another issuer. */
+#define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA, and run deploy with its files in --tls-ca-cert and --tls-ca-key"
+
 /* New certificates: with other names, which the values ask for, or because of their age. Owned. */
 struct deploy_renewal {
 	struct strv added, dropped;
@@ -87,8 +91,10 @@ struct deploy_renewal {
 	bool authority_ends;         /* soon, for its lifetime */
 	bool has_failed;             /* set by the run */
 	int64_t ends_s;              /* the first of those that deploy renews; 0: there is none */
+	int64_t window_s;            /* how long before ends_s deploy renews it */
 	int64_t stored_ends_s;       /* the one in the servers' Secret, whichever tool renews it */
 	const char *renewer;         /* static: that tool; NULL: deploy */
+	struct early_expiry early_expiry; /* empty without such a tool */
 };
 
 /* The objects to apply, and the StatefulSets to wait for. */
@@ -146,9 +152,9 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 int deploy_read_definition(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 			   cJSON **ret_definition, struct err *err) __attribute__((warn_unused_result));
 
-/* The present ends_s of struct deploy_renewal. */
+/* Reads the certificates again, and updates ends_s and window_s of renewal. */
 int deploy_read_certificates_end(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-				 int64_t *ret_ends_s, struct err *err) __attribute__((warn_unused_result));
+				 struct deploy_renewal *renewal, struct err *err) __attribute__((warn_unused_result));
 
 /* The objects of a new cluster, whatever exists. Not to be applied. request has passed deploy_check. client may be NULL. */
 int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,

@@ -74,6 +74,12 @@ struct certificate_chain {
 int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certificate_chain *ret_chain, struct err *err)
     __attribute__((warn_unused_result));
 
+void certificate_chain_release(struct certificate_chain *chain);
+
+/* Returns the certificates that certificate_chain takes from leaf_pem, in order, as a new PEM text: what a peer must present. */
+int certificate_chain_pem(const char *leaf_pem, const char *bundle_pem, char **ret_pem, struct err *err)
+    __attribute__((warn_unused_result));
+
 /* The certificates of both texts as one PEM text, each once; second may be NULL. New string. ERR_INVALID: not PEM. */
 int certificate_bundle(const char *first, const char *second, char **ret_archive, struct err *err)
 	__attribute__((warn_unused_result));

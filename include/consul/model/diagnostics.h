@@ -12,6 +12,7 @@
 
 #include "consul/model/catalog.h"
 #include "consul/model/certificate.h"
+#include "consul/model/early_expiry.h"
 #include "consul/model/client_pods.h"
 #include "consul/model/container_log.h"
 #include "consul/model/investigation.h"
@@ -78,6 +79,9 @@ struct certificates {
 	struct err unusable; /* why a server that starts with the files of RPC would fail, or get no vote */
 	const char *renewer; /* static: tls_secret_renewer, for the servers of deploy */
 	bool publishes_other_authority; /* the ConfigMap NAME-ca does not verify the certificate of that renewer */
+	int64_t published_expires_s; /* when the CA in that ConfigMap expires, if the Secret has a renewed one; else 0 */
+	bool is_own_ca;              /* the certificate of that renewer is its own CA */
+	struct early_expiry early_expiry; /* of the certificate for RPC, if another tool is known to renew it */
 	struct err mesh_err;
 	bool mesh_lacks_root; /* the mesh is on, and has no active authority */
 };

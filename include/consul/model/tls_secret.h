@@ -15,6 +15,19 @@
 /* "cert-manager", or another tool that has made the Secret or taken it over. Borrowed; NULL: this program renews it. */
 const char *tls_secret_renewer(const cJSON *secret);
 
+/* Returns the name of the cert-manager Certificate that writes the Secret, or NULL. The name is borrowed. */
+const char *tls_secret_certificate_name(const cJSON *secret);
+
+/*
+ * Returns whether the certificate is its own CA: it is self-signed, or it is the only certificate in the bundle. Returns false if
+ * a text is NULL or invalid.
+ */
+bool tls_secret_is_own_ca(const char *certificate_pem, const char *bundle_pem);
+
+/* What messages say about such a certificate. */
+#define TLS_SECRET_OWN_CA_EFFECT "every renewal replaces the CA and disconnects the clients"
+#define TLS_SECRET_OWN_CA_FIX    "use an issuer with a separate CA, such as cert-manager's CA issuer"
+
 /* What a server reads at its start, as PEM, and what the other servers demand. Borrowed. */
 struct server_tls {
 	const char *certificate; /* with its intermediates */

@@ -30,7 +30,8 @@ enum preflight_outcome {
 
 /* One check. Owns its strings, which contain names from the cluster as they are. */
 struct preflight_check {
-	/* "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security", "nodes", "network", "image" */
+	/* "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security", "nodes", "network", "image";
+	 * with cert-manager also "issuer" */
 	const char *name;
 	enum preflight_outcome outcome;
 	bool is_warning; /* a note that a real deploy prints, too */
@@ -59,6 +60,7 @@ struct preflight_request {
 	bool exists;                      /* the cluster exists: needs the Lease */
 	bool restarts;                    /* pods will be replaced one by one: needs delete on pods */
 	bool scales;                      /* the number of servers will change: needs statefulsets/scale */
+	bool needs_ready_issuer;          /* an issuer that is missing or not ready is a problem, not a warning */
 	const char *refusal;              /* why the servers cannot be upgraded to the image; NULL: they can */
 	const char *refusal_paste;        /* the commands to get there, one on each line */
 	const char *way;                  /* "Consul 1.12.9 to 1.14.11"; NULL: no upgrade */

@@ -30,11 +30,17 @@ struct client_credentials_request {
 	bool acls;                        /* they need a token */
 	const struct key_pair *authority; /* signs the certificate, and has a key; NULL: they need none */
 	const char *bundle;               /* the authorities that the servers trust */
+	const char *servers_chain;        /* the servers' tls.crt, for intermediates that authority lacks; may be NULL */
 	int64_t now_s;
 };
 
+/* Checks that the servers would trust a certificate signed by the request's CA. Returns ERR_REFUSED if not. Sends no request. */
+int client_credentials_check_authority(const struct client_credentials_request *request, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
- * Creates what is missing, and replaces a certificate that ends within 60 days or that the servers do not trust. state must
+ * Creates what is missing. Replaces a certificate that the servers do not trust, or that has less than CERTIFICATE_RENEW_S left
+ * and can be extended. The certificate is stored with the intermediates that lead to the bundle. state must
  * be recent; access has a management token, if one is needed. ERR_FORBIDDEN, ERR_NOT_FOUND: it has none; ERR_UNAVAILABLE: the
  * servers have no leader. Blocks.
  */

@@ -13,13 +13,16 @@ enum kube_resource {
 	KUBE_BUDGETS,      /* PodDisruptionBudgets */
 	KUBE_BUDGETS_BETA, /* the same before Kubernetes 1.21 */
 	KUBE_CERTIFICATES, /* of cert-manager */
+	KUBE_CERTIFICATE_REQUESTS,
 	KUBE_CLAIMS,       /* PersistentVolumeClaims */
+	KUBE_CLUSTER_ISSUERS,
 	KUBE_CONFIGMAPS,
 	KUBE_CRONJOBS,
 	KUBE_DAEMONSETS,
 	KUBE_DEPLOYMENTS,
 	KUBE_EVENTS,
 	KUBE_INGRESSES,
+	KUBE_ISSUERS,
 	KUBE_JOBS,
 	KUBE_LEASES,
 	KUBE_LIMIT_RANGES,

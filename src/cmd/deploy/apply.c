@@ -110,19 +110,30 @@ static bool loses_fields(const struct apply_object *object)
 	return !cJSON_Compare(result, object->live, true);
 }
 
+/*
+ * With enableCertificateOwnerRef, cert-manager makes the Certificate the owner of its Secret. The Secret must stay,
+ * because the servers use it until they are replaced, and a rollback needs it.
+ */
+static int delete_object(const struct deploy_run *run, const struct apply_object *object, struct err *err)
+{
+	const char *uid = json_string_at(object->live, "metadata.uid");
+	bool deleted;
+
+	if (str_equal(json_string_at(object->json, "kind"), "Certificate"))
+		return kube_delete_alone(run->cluster->client, object->path, uid, deploy_deadline_ms(run), err);
+	return kube_delete_as_seen(run->cluster->client, object->path, uid, NULL, deploy_deadline_ms(run), &deleted,
+	                           err);
+}
+
 /* Before the apply: only the stored values tell the next run that these objects exist. */
 static int delete_removed(const struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
-	bool deleted;
 
 	ARRAY_FOR_EACH (object, plan->removed.items, plan->removed.count) {
 		if (!manifest_is_ours(object->live))
 			continue;
-		if (is_real && (check_locks(run, plan, err) < 0 ||
-		                kube_delete_as_seen(run->cluster->client, object->path,
-		                                    json_string_at(object->live, "metadata.uid"), NULL,
-		                                    deploy_deadline_ms(run), &deleted, err) < 0))
+		if (is_real && (check_locks(run, plan, err) < 0 || delete_object(run, object, err) < 0))
 			return err_wrap(err, "cannot delete %s", object->resource);
 		if (run->options->mode != DEPLOY_PRINT)
 			fprintf(run->context->output, "%s deleted%s\n", object->resource, is_real ? "" : " (dry run)");

@@ -2,6 +2,7 @@
 #include "cmd/common/live_progress.h"
 #include "consul/deploy/clients.h"
 #include "consul/model/labels.h"
+#include "consul/observe/issuer.h"
 #include "consul/run/poller.h"
 #include "consul/security/rotate_certs.h"
 #include "kube/objects/delete.h"
@@ -13,6 +14,8 @@
 #define RENEW_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
 #define ISSUE_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS      ((int64_t)1000)
+/* How often the reason for a missing Secret is read. A working issuer needs less time than this. */
+#define EXPLAIN_MS ((int64_t)5000)
 
 static int64_t deadline_of(const struct deploy_run *run, int64_t timeout_ms)
 {
@@ -93,6 +96,19 @@ static int renew_all(struct deploy_run *run, const struct deploy_plan *plan, str
 	                            err);
 }
 
+/* The plan has warned about this CA already. In the CA's last weeks it is an error. */
+static int check_early_expiry(const struct deploy_run *run, const struct early_expiry *expiry, struct err *err)
+{
+	_cleanup_free_ char *text = NULL, *command = NULL;
+
+	if (!early_expiry_precedes_renewal(expiry) || !certificate_ends_soon(&expiry->authority, run->request.now_s))
+		return 0;
+	text = early_expiry_text(expiry, run->request.now_s);
+	command = early_expiry_command(expiry, cluster_target(run->cluster));
+	err_set(err, ERR_FAILED, "the servers are deployed, but their CA needs attention: %s", text);
+	return err_hint(err, EARLY_EXPIRY_FIX "%s%s", command ? ": " : "", command ? command : "");
+}
+
 /* A job of CI that goes on to succeed would hide the end. */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
@@ -106,7 +122,7 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan,
 	cluster_unlock(run->cluster);
 	if (status == 0 && (run->renewed || renewal->agents_are_old || plan->new_secrets))
 		status = deploy_read_certificates_end(run->cluster->client, &run->request, deploy_deadline_ms(run),
-		                                      &renewal->ends_s, err);
+		                                      renewal, err);
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	end = clock_format_rfc3339(renewal->ends_s);
@@ -115,7 +131,11 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan,
 	    renewal->ends_s - run->request.now_s < CERTIFICATE_WARN_S) {
 		if (status == 0) {
 			err_set(err, ERR_FAILED, "its CA ends, too");
-			printed_hint_command(err, cluster_target(run->cluster), "to change the CA", "rotate ca");
+			if (renewal->renewer)
+				err_hint(err, DEPLOY_RENEW_ISSUERS_CA);
+			else
+				printed_hint_command(err, cluster_target(run->cluster), "to change the CA",
+				                     "rotate ca");
 		}
 		err->kind = ERR_FAILED;
 		return err_wrap(err, "the servers are deployed, but a certificate is valid only until %.10s", end);
@@ -124,17 +144,21 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan,
 		cmd_notify(run->context, "Warning: a certificate was not renewed or loaded: %s%s%s", err->message,
 		           err->hint ? "; " : "", err->hint ? err->hint : "");
 	err_release(err);
-	return 0;
+	return check_early_expiry(run, &renewal->early_expiry, err);
 }
 
 void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const struct deploy_renewal *renewal = &plan->renewal;
 	/* The first whole day of the last third. */
-	_cleanup_free_ char *from = clock_format_rfc3339(renewal->ends_s - CERTIFICATE_RENEW_S + CERTIFICATE_DAY_S);
+	_cleanup_free_ char *from = clock_format_rfc3339(renewal->ends_s - renewal->window_s + CERTIFICATE_DAY_S);
 	_cleanup_free_ char *end = clock_format_rfc3339(renewal->ends_s);
+	_cleanup_free_ char *authority_end = clock_format_rfc3339(renewal->early_expiry.authority.not_after);
 
-	if (renewal->ends_s - run->request.now_s >= CERTIFICATE_RENEW_S)
+	if (early_expiry_precedes_renewal(&renewal->early_expiry))
+		fprintf(run->context->output, "%-8s issue the certificate again before its CA expires on %.10s\n",
+		        "renewal", authority_end);
+	else if (renewal->ends_s - run->request.now_s >= renewal->window_s)
 		fprintf(run->context->output, "%-8s run deploy again from %.10s on; a certificate ends on %.10s\n",
 		        "renewal", from, end);
 	else if (renewal->ends_s > 0)
@@ -146,22 +170,55 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan
 
 /* ---------------------------------------------------------------------------------------- an issuer */
 
-static int fail_not_issued(const struct deploy_run *run, const struct deploy_plan *plan, const char *path,
+static int read_issuer(const struct deploy_run *run, const cJSON *certificate, struct issuer_status *ret_status,
+                       struct err *err)
+{
+	return issuer_read_progress(run->cluster->client, run->cluster->namespace_name, certificate,
+	                            clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_status, err);
+}
+
+/* Prints each reason once. */
+static int explain_wait(struct deploy_run *run, const cJSON *certificate, struct err *err)
+{
+	_cleanup_(issuer_status_release) struct issuer_status status = { 0 };
+
+	if (read_issuer(run, certificate, &status, err) < 0)
+		return -1;
+	for (size_t i = 0; i < status.unchecked.count; i++)
+		strv_addf(&status.problems, "not checked: %s", status.unchecked.items[i]);
+	for (size_t i = 0; i < status.problems.count; i++) {
+		_cleanup_free_ char *line = xasprintf("Still waiting; %s", status.problems.items[i]);
+
+		if (deploy_is_news(run, line))
+			cmd_notify(run->context, "%s", line);
+	}
+	return 0;
+}
+
+static int fail_not_issued(const struct deploy_run *run, const struct deploy_plan *plan, const cJSON *certificate,
                            struct err *err)
 {
-	_cleanup_json_ cJSON *certificate = NULL;
-	const char *words = "it has no status: check that cert-manager runs";
+	_cleanup_(issuer_status_release) struct issuer_status status = { 0 };
+	_cleanup_free_ char *reasons = NULL, *unchecked = NULL;
 
-	if (kube_get_optional(run->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &certificate,
-	                      err) < 0)
+	if (read_issuer(run, certificate, &status, err) < 0)
 		return -1;
-	JSON_FOR_EACH (condition, json_at(certificate, "status.conditions"))
-		if (json_string_at(condition, "message"))
-			words = json_string_at(condition, "message");
-	err_set(err, ERR_TIMEOUT,
-	        "secret/%s was not issued in time; its Certificate stays, and no server was changed: %s",
-	        plan->tls_secret, words);
-	return err_hint(err, "check the issuer and its CertificateRequests, then run this command again");
+	unchecked = strv_join(&status.unchecked, ", ", " and ");
+	if (status.unchecked.count > 0)
+		strv_addf(&status.problems, "not checked: %s", unchecked);
+	if (status.problems.count == 0)
+		strv_addf(&status.problems, "%s is ready, and cert-manager reports no error", status.issuer);
+	reasons = strv_join(&status.problems, "; ", "; ");
+	err_set(err, ERR_TIMEOUT, "secret/%s was not issued in time: %s", plan->tls_secret, reasons);
+	if (status.request_failed)
+		return printed_hint(
+		    err, cluster_target(run->cluster),
+		    "no server was changed. cert-manager delays its next attempt, so fix the cause, delete "
+		    "the Certificate, and run deploy again: kubectl delete certificates.cert-manager.io %s {namespace}",
+		    run->request.name);
+	return printed_hint(err, cluster_target(run->cluster),
+	                    "no server was changed, and the Certificate stays. Fix the cause and run deploy again; for "
+	                    "details: kubectl describe issuers.cert-manager.io,certificaterequests {namespace}");
 }
 
 int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
@@ -170,6 +227,7 @@ int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct
 	struct apply_object *certificate = deploy_plan_object(plan, "Certificate");
 	struct poller poller = poller_on(run->cluster, INTERVAL_MS, deadline_of(run, ISSUE_TIMEOUT_MS));
 	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, run->cluster->namespace_name, plan->tls_secret);
+	int64_t explain_ms = clock_monotonic_ms() + EXPLAIN_MS;
 
 	if (apply_try_new(run->cluster->client, &plan->objects, options.deadline_ms, err) < 0 ||
 	    apply_send(run->cluster->client, certificate, &options, err) < 0)
@@ -188,7 +246,12 @@ int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct
 		if (!str_is_empty(json_string_at(secret, "data|" MANIFEST_KEY_CERTIFICATE)))
 			return 0;
 		if (poller_is_last(&poller))
-			return fail_not_issued(run, plan, certificate->path, err);
+			return fail_not_issued(run, plan, certificate->json, err);
+		if (clock_monotonic_ms() < explain_ms)
+			continue;
+		if (explain_wait(run, certificate->json, err) < 0)
+			return -1;
+		explain_ms = clock_monotonic_ms() + EXPLAIN_MS;
 	}
 	return -1;
 }

@@ -54,16 +54,25 @@ static void notify_former(const struct deploy_run *run, const struct deploy_plan
 		    run->request.name);
 }
 
-/* The plan after an adoption is the first with the user's options. A change of volumes adopts pods, too. */
+/*
+ * The plan after an adoption is the first with the user's options. A change of volumes adopts pods, too. The plan after
+ * the wait for an issuer is the first that knows the certificate.
+ */
 static void warn(struct deploy_run *run, const struct deploy_plan *plan)
 {
-	if (strv_contains(&run->said, "warnings") ||
-	    !deploy_is_news(run, plan->former.adopts ? "adoption" : "warnings"))
+	const char *stage = "warnings";
+
+	if (plan->former.adopts)
+		stage = "adoption";
+	else if (plan->awaits_issuer)
+		stage = "issuer";
+	if (strv_contains(&run->said, "warnings") || !deploy_is_news(run, stage))
 		return;
-	if (plan->former.summary)
+	if (plan->former.summary && deploy_is_news(run, "former"))
 		notify_former(run, plan);
 	for (size_t i = 0; i < plan->warnings.count; i++)
-		cmd_notify(run->context, "Warning: %s", plan->warnings.items[i]);
+		if (deploy_is_news(run, plan->warnings.items[i]))
+			cmd_notify(run->context, "Warning: %s", plan->warnings.items[i]);
 }
 
 static void print_losses(struct deploy_run *run, const struct deploy_plan *plan)

@@ -239,7 +239,8 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *p
 
 /*
  * When the servers run: renews what is left, lets them load a newer certificate, and updates the plan's ends_s. A failure is a
- * warning, unless a certificate has less than CERTIFICATE_WARN_S left. So is the end of the CA, until health warns of it.
+ * warning, unless a certificate has less than CERTIFICATE_WARN_S left. So is the end of the CA, until health warns of it,
+ * and a CA that expires before another tool renews the certificate.
  */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
 

@@ -2,6 +2,7 @@
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/tls_secret.h"
+#include "consul/observe/issuer.h"
 #include "existing.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -60,31 +61,68 @@ static bool ends_soon(const char *pem, int64_t now_s)
 	       certificate_ends_soon(&certificate, now_s);
 }
 
-/* Returns whether it is due. No certificate lasts longer than its CA. */
-static bool plan_age(const struct deploy_request *request, const struct deploy_existing *existing, const char *suffix,
-                     int64_t ends_s, struct deploy_plan *plan)
+/*
+ * Returns how long before its expiry the agents' certificate is due. The certificate expires with its CA at the latest,
+ * and another issuer renews a short-lived CA only in the last third of the CA's lifetime.
+ */
+static int64_t agents_window_s(const struct deploy_existing *existing)
 {
-	const int64_t authority_ends_s = end_of(existing->authority_pair.certificate);
-	_cleanup_free_ char *end = clock_format_rfc3339(ends_s), *command = NULL;
+	_cleanup_(certificate_chain_release) struct certificate_chain chain = { 0 };
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	int64_t third_s;
 
-	if (ends_s == 0)
-		return false;
-	if (plan->renewal.ends_s == 0 || ends_s < plan->renewal.ends_s)
-		plan->renewal.ends_s = ends_s;
-	if (ends_s - request->now_s >= CERTIFICATE_RENEW_S)
+	if (!existing->renewer || !existing->agents_certificate || !existing->bundle ||
+	    certificate_chain(existing->agents_certificate, existing->bundle, &chain, &unreadable) < 0)
+		return CERTIFICATE_RENEW_S;
+	third_s = (chain.items[1].not_after - chain.items[1].not_before) / 3;
+	return third_s < CERTIFICATE_RENEW_S ? third_s : CERTIFICATE_RENEW_S;
+}
+
+static void set_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal)
+{
+	const int64_t servers_s = existing->renewer ? 0 : end_of(existing->certificate);
+	const int64_t agents_s = end_of(existing->agents_certificate);
+
+	renewal->ends_s = servers_s == 0 || (agents_s > 0 && agents_s < servers_s) ? agents_s : servers_s;
+	renewal->window_s = agents_window_s(existing);
+}
+
+/* Returns the CA that would sign a renewal, or NULL if it is unknown. With another issuer, NAME-ca may be a leftover.
+ */
+static const char *signer_of(const struct deploy_request *request, const struct deploy_existing *existing)
+{
+	struct client_credentials_request keys = { .datacenter = deploy_resolve(request, existing).datacenter,
+		                                   .now_s = request->now_s };
+	_cleanup_err_ struct err unusable = ERR_INIT;
+
+	if (!existing->renewer)
+		return existing->authority_pair.certificate;
+	if (!existing->agents_certificate || deploy_find_agents_authority(request, existing, &keys, &unusable) < 0)
+		return NULL;
+	return keys.authority->certificate;
+}
+
+/* Returns whether it is due. No certificate lasts longer than its CA. */
+static bool plan_age(const struct deploy_request *request, const struct deploy_existing *existing, const char *signer,
+                     const char *suffix, int64_t ends_s, struct deploy_plan *plan)
+{
+	const int64_t authority_ends_s = end_of(signer);
+	const bool has_key = request->authority || (signer && existing->authority_pair.key);
+	_cleanup_free_ char *end = clock_format_rfc3339(ends_s), *fix = NULL;
+
+	if (ends_s == 0 || ends_s - request->now_s >= plan->renewal.window_s)
 		return false;
 	if (authority_ends_s > 0 && authority_ends_s <= ends_s) {
-		command = printed_command(deploy_target(request), "rotate ca");
-		strv_addf(&plan->warnings,
-		          "secret/%s%s cannot be renewed beyond %.10s, because its CA ends. To change the CA: %s",
-		          request->name, suffix, end, command);
+		fix = existing->renewer
+		          ? xstrdup(DEPLOY_RENEW_ISSUERS_CA)
+		          : printed_text(deploy_target(request), "to change the CA: kubectl consul rotate ca {set}");
+		strv_addf(&plan->warnings, "secret/%s%s cannot be renewed beyond %.10s, because its CA ends; %s",
+		          request->name, suffix, end, fix);
 		return false;
 	}
 	strv_addf(&plan->changes, "secret/%s%s: a new certificate for the one that %s on %.10s%s", request->name,
 	          suffix, ends_s < request->now_s ? "expired" : "expires", end,
-	          request->authority || existing->authority_pair.key
-	              ? ""
-	              : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
+	          has_key ? "" : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
 	return true;
 }
 
@@ -92,37 +130,55 @@ void deploy_plan_renewal(const struct deploy_request *request, const struct depl
                          const struct manifest_settings *settings, struct deploy_plan *plan)
 {
 	struct deploy_renewal *renewal = &plan->renewal;
+	const char *signer;
 
 	if (settings->tls_wanted == MANIFEST_TLS_OFF || (existing->tls.known ? !existing->tls.there : !existing->set))
 		return;
 	if (!existing->tls.known)
 		strv_add(&plan->warnings,
 		         "not checked whether the servers' certificate is due for renewal: you may not get its Secret");
+	signer = signer_of(request, existing);
 	renewal->renewer = existing->renewer;
-	renewal->authority_ends = ends_soon(existing->authority_pair.certificate, request->now_s);
+	renewal->authority_ends = ends_soon(signer, request->now_s);
 	renewal->stored_ends_s = end_of(existing->certificate);
+	set_first_expiry(existing, renewal);
 	if (!existing->renewer) {
 		plan_names(existing, settings, plan);
-		renewal->is_old = plan_age(request, existing, "-tls", renewal->stored_ends_s, plan);
+		renewal->is_old = plan_age(request, existing, signer, "-tls", renewal->stored_ends_s, plan);
 	}
-	renewal->agents_are_old = plan_age(request, existing, "-agent", end_of(existing->agents_certificate), plan);
+	renewal->agents_are_old =
+	    plan_age(request, existing, signer, "-agent", end_of(existing->agents_certificate), plan);
 }
 
 int deploy_read_certificates_end(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                                 int64_t *ret_ends_s, struct err *err)
+                                 struct deploy_renewal *renewal, struct err *err)
 {
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
-	int64_t servers_s, agents_s;
 
 	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)
 		return -1;
-	servers_s = existing.renewer ? 0 : end_of(existing.certificate);
-	agents_s = end_of(existing.agents_certificate);
-	*ret_ends_s = servers_s == 0 || (agents_s > 0 && agents_s < servers_s) ? agents_s : servers_s;
+	set_first_expiry(&existing, renewal);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------ another issuer */
+
+static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *issuer, struct deploy_plan *plan)
+{
+	const char *kind = json_string_at(issuer, "kind");
+
+	/* External issuers follow the same naming, for example AWSPCAClusterIssuer. */
+	if (kind && str_ends_with(kind, "ClusterIssuer"))
+		strv_add(&plan->warnings,
+		         "a ClusterIssuer signs for every namespace, and anyone who obtains a certificate with the "
+		         "servers' name from it has full access to Consul, regardless of ACLs; use an Issuer with a "
+		         "dedicated CA: kubectl consul explain certificates");
+	if (existing->renewer && tls_secret_is_own_ca(existing->certificate, existing->bundle))
+		strv_addf(&plan->warnings,
+		          "the certificate in secret/%s is its own CA, so " TLS_SECRET_OWN_CA_EFFECT
+		          "; to move to a CA issuer: kubectl consul explain certificate-self-signed",
+		          plan->tls_secret);
+}
 
 /* A running cluster gets the setting only by its values, since all servers restart for it. */
 void deploy_plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
@@ -141,6 +197,7 @@ void deploy_plan_issuer(const struct deploy_existing *existing, struct manifest_
 	if (settings->tls == MANIFEST_TLS_OFF)
 		return;
 	plan->awaits_issuer = issuer && existing->tls.known && !existing->tls.there;
+	warn_of_issuer(existing, issuer, plan);
 	if (issuer && before && !cJSON_Compare(issuer, before, true))
 		strv_add(&plan->losses, VALUES_ISSUER ": if that issuer has another CA, the servers load it at once, "
 		                                      "and clients with the old CA cannot connect");
@@ -159,6 +216,56 @@ void deploy_plan_issuer(const struct deploy_existing *existing, struct manifest_
 		    &plan->warnings,
 		    "the certificate in secret/%s is not valid for %s, the name that clients and snapshot jobs use",
 		    plan->tls_secret, service);
+}
+
+int deploy_plan_early_expiry(struct kube_client *client, const struct deploy_request *request,
+                             const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
+                             struct err *err)
+{
+	struct early_expiry *expiry = &plan->renewal.early_expiry;
+	_cleanup_free_ char *text = NULL, *command = NULL;
+
+	if (!plan->renewal.renewer)
+		return 0;
+	early_expiry_find(expiry, existing->tls_object, existing->certificate, existing->bundle);
+	if (issuer_read_schedule(client, request->namespace_name, deadline_ms, expiry, err) < 0)
+		return -1;
+	if (!early_expiry_precedes_renewal(expiry))
+		return 0;
+	text = early_expiry_text(expiry, request->now_s);
+	command = early_expiry_command(expiry, deploy_target(request));
+	strv_addf(&plan->warnings, "%s; " EARLY_EXPIRY_FIX "%s%s", text, command ? ": " : "", command ? command : "");
+	return 0;
+}
+
+int deploy_check_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
+                                  struct err *err)
+{
+	struct client_credentials_request keys = { .datacenter = deploy_resolve(request, existing).datacenter,
+		                                   .now_s = request->now_s };
+
+	return existing->bundle ? deploy_find_agents_authority(request, existing, &keys, err) : 0;
+}
+
+/* A cluster that has used the Secret before may keep it, so that the cluster can still be started and changed. */
+static int check_own_ca(const struct deploy_request *request, const struct deploy_existing *existing,
+                        const struct manifest_settings *settings, const char *name, struct err *err)
+{
+	const bool was_used =
+	    existing->set && !existing->mounted.name && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
+
+	if (was_used || !tls_secret_is_own_ca(existing->certificate, existing->bundle))
+		return 0;
+	err_set(err, ERR_REFUSED,
+	        "the certificate in secret/%s is its own CA (self-signed), so " TLS_SECRET_OWN_CA_EFFECT, name);
+	if (!json_get(settings->values, VALUES_ISSUER))
+		return err_hint(err, TLS_SECRET_OWN_CA_FIX ": kubectl consul explain certificates");
+	return printed_hint(err, deploy_target(request),
+	                    TLS_SECRET_OWN_CA_FIX
+	                    ": kubectl consul explain certificates\n"
+	                    "if an earlier issuer has left the Secret, delete it: kubectl delete "
+	                    "certificates.cert-manager.io/%s secret/%s --ignore-not-found {namespace}",
+	                    request->name, name);
 }
 
 static int check_content(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -181,7 +288,7 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 	_cleanup_free_ char *name = values_tls_secret(settings->values, settings->name);
 
 	if (check_content(request, existing, settings->datacenter, err) == 0)
-		return 0;
+		return check_own_ca(request, existing, settings, name, err);
 	err->kind = ERR_REFUSED;
 	err_wrap(err, "secret/%s exists already, but the servers cannot use it", name);
 	if (values_name_tls_secret(settings->values))

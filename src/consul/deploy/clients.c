@@ -2,6 +2,7 @@
 
 #include "consul/manifest/clients.h"
 #include "consul/manifest/user_config.h"
+#include "consul/manifest/values.h"
 #include "consul/model/injector.h"
 #include "consul/model/labels.h"
 #include "consul/security/client_agents.h"
@@ -53,26 +54,38 @@ static int refuse_without_mesh(const struct deploy_request *request, struct err 
 	                    "turn it on (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
 }
 
-static int refuse_without_key(const struct deploy_request *request, struct err *err)
+static int refuse_without_key(const struct deploy_request *request, const struct deploy_existing *existing,
+                              struct err *err)
 {
-	err_set(err, ERR_REFUSED, "secret/%s-ca has no key of the CA, which must sign the client agents' certificate",
-	        request->name);
+	if (existing->renewer)
+		err_set(err, ERR_REFUSED,
+		        "%s issues the servers' certificate, so the plugin does not have the CA's key, which must sign "
+		        "the client agents' certificate",
+		        existing->renewer);
+	else
+		err_set(err, ERR_REFUSED,
+		        "secret/%s-ca has no key of the CA, which must sign the client agents' certificate",
+		        request->name);
 	return err_hint(err, "give your CA with --tls-ca-cert and --tls-ca-key; or turn on the service mesh (deploy "
 	                     "--mesh): then the servers give client agents their certificates");
 }
 
-/* Client agents that get no certificate from the servers have one in their Secret. */
-static int find_authority(const struct deploy_request *request, const struct deploy_existing *existing,
-                          const struct manifest_settings *settings, const struct key_pair **ret_authority,
-                          struct err *err)
+int deploy_find_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
+                                 struct client_credentials_request *keys, struct err *err)
 {
-	*ret_authority = NULL;
-	if (!clients_have_certificate(settings))
-		return 0;
-	*ret_authority = request->authority ? request->authority : &existing->authority_pair;
-	return (*ret_authority)->certificate && (*ret_authority)->key && existing->bundle
-	           ? 0
-	           : refuse_without_key(request, err);
+	_cleanup_free_ char *secret = values_tls_secret(existing->values, request->name);
+
+	keys->authority = request->authority ? request->authority : &existing->authority_pair;
+	keys->bundle = existing->bundle;
+	keys->servers_chain = existing->certificate;
+	if (!keys->authority->certificate || !keys->authority->key)
+		return refuse_without_key(request, existing, err);
+	if (keys->bundle)
+		return client_credentials_check_authority(keys, err);
+	err_set(err, ERR_REFUSED, "cannot read " MANIFEST_KEY_AUTHORITY " of secret/%s, which client agents need",
+	        secret);
+	return printed_hint(err, deploy_target(request), "check the Secret: kubectl describe secret %s {namespace}",
+	                    secret);
 }
 
 static char *documents(const cJSON *objects)
@@ -263,7 +276,6 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	keys.kind = kind == CLIENTS_AGENT ? CLIENT_CREDENTIALS_AGENT : CLIENT_CREDENTIALS_DATAPLANE;
 	keys.datacenter = settings.datacenter;
 	keys.acls = settings.acls != MANIFEST_ACLS_OFF;
-	keys.bundle = existing.bundle;
 	if (kind != CLIENTS_AGENT && !settings.mesh)
 		return refuse_without_mesh(request, err);
 	/* The chart creates its tokens itself. */
@@ -271,7 +283,8 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 		return helm_text(&batch, request, &settings, existing.set, progress, ret_text, err);
 	if (kind != CLIENTS_AGENT)
 		text = dataplane_text(&settings);
-	else if (find_authority(request, &existing, &settings, &keys.authority, err) < 0 ||
+	else if ((clients_have_certificate(&settings) &&
+	          deploy_find_agents_authority(request, &existing, &keys, err) < 0) ||
 	         agents_text(&batch, &settings, existing.set, keep, progress, &text, err) < 0)
 		return -1;
 	if (progress->would_write)
@@ -293,11 +306,8 @@ int clients_renew_agents(struct kube_client *client, const struct deploy_request
 	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)
 		return -1;
 	keys.datacenter = deploy_resolve(request, &existing).datacenter;
-	keys.authority = request->authority ? request->authority : &existing.authority_pair;
-	keys.bundle = existing.bundle;
-	if (!keys.authority->certificate || !keys.authority->key || !keys.bundle)
-		return refuse_without_key(request, err);
-	if (client_credentials_make(client, state, NULL, &keys, progress, deadline_ms, err) < 0)
+	if (deploy_find_agents_authority(request, &existing, &keys, err) < 0 ||
+	    client_credentials_make(client, state, NULL, &keys, progress, deadline_ms, err) < 0)
 		return -1;
 	return client_agents_reload(client, state, keys.bundle, progress, err);
 }

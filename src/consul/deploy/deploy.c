@@ -33,6 +33,7 @@ void deploy_plan_release(struct deploy_plan *plan)
 	strv_release(&plan->kept);
 	strv_release(&plan->changes);
 	strv_release(&plan->changed_keys);
+	early_expiry_release(&plan->renewal.early_expiry);
 	strv_release(&plan->renewal.added);
 	strv_release(&plan->renewal.dropped);
 	cJSON_Delete(plan->definition);
@@ -361,6 +362,8 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	set_acls(request, existing, &settings, plan);
 	deploy_plan_renewal(request, existing, &settings, plan);
 	deploy_plan_issuer(existing, &settings, plan);
+	if (deploy_plan_early_expiry(client, request, existing, deadline_ms, plan, err) < 0)
+		return -1;
 	warn_strategy(existing->set, plan);
 	status = existing->set ? user_config_check_backend(existing->extra, settings.extra, err)
 	                       : manifest_check_volume(&settings, err);

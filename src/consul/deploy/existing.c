@@ -53,6 +53,7 @@ void deploy_existing_release(struct deploy_existing *existing)
 	free(existing->bundle);
 	free(existing->certificate);
 	free_secret(existing->key);
+	json_free_secret(existing->tls_object);
 	free(existing->mounted.name);
 	free(existing->mounted.bundle);
 	free(existing->mounted.certificate);
@@ -176,6 +177,8 @@ static void take_tls(const cJSON *secret, const struct deploy_request *request, 
 	free_secret(existing->key);
 	existing->key = secret_value(secret, MANIFEST_KEY_KEY);
 	existing->renewer = existing->tls.there ? tls_secret_renewer(secret) : NULL;
+	json_free_secret(existing->tls_object);
+	existing->tls_object = json_object("metadata", cJSON_Duplicate(json_get(secret, "metadata"), true), NULL);
 	if (existing->certificate && certificate_read(existing->certificate, &certificate, &ignored) == 0) {
 		replace_string(&existing->certified_datacenter, certificate_datacenter(&certificate.names));
 		replace_string(&existing->certified_domain,

@@ -9,6 +9,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "consul/security/ca.h"
+#include "consul/security/client_credentials.h"
 
 /* Annotation of the StatefulSet: --cluster-domain, for a certificate that is made later. None for the default. */
 #define DEPLOY_ANNOTATION_DOMAIN MANIFEST_ANNOTATION_PREFIX "cluster-domain"
@@ -54,6 +55,7 @@ struct deploy_existing {
 	struct key_pair authority_pair; /* what NAME-ca holds */
 	char *bundle, *certificate, *key; /* of the Secret for TLS that the request leads to, as tls above */
 	const char *renewer;            /* static: tls_secret_renewer of it */
+	cJSON *tls_object;              /* that Secret, with only its metadata */
 	struct {
 		char *name, *bundle, *certificate;
 	} mounted;                      /* the Secret that the servers have, if that is another one */
@@ -214,11 +216,27 @@ int deploy_make_secrets(const struct deploy_request *request, const struct deplo
     __attribute__((warn_unused_result));
 void deploy_secrets_release(struct deploy_secrets *secrets);
 
+/*
+ * Sets the CA that signs the client agents' certificate in keys, with the servers' bundle and chain, all borrowed: the user's CA,
+ * or else NAME-ca. Returns ERR_REFUSED if the CA's key is missing, or if the servers would not trust the certificate.
+ */
+int deploy_find_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
+                                 struct client_credentials_request *keys, struct err *err) __attribute__((warn_unused_result));
+
+/* Checks that the servers trust the user's CA (ERR_REFUSED), when another tool issues the servers' own certificate. */
+int deploy_check_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
+                                  struct err *err) __attribute__((warn_unused_result));
+
 /* Plans the renewal of certificates that exist. The plan's TLS mode is set. */
 void deploy_plan_renewal(const struct deploy_request *request, const struct deploy_existing *existing,
                          const struct manifest_settings *settings, struct deploy_plan *plan);
 
 /* Sets reloads of settings, and what the plan has about another issuer. */
 void deploy_plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings, struct deploy_plan *plan);
+
+/* After deploy_plan_renewal: warns if a CA expires before another tool renews the certificate. Fails only when interrupted. */
+int deploy_plan_early_expiry(struct kube_client *client, const struct deploy_request *request,
+                             const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
+                             struct err *err) __attribute__((warn_unused_result));
 
 #endif

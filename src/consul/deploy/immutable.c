@@ -153,6 +153,8 @@ static int check_authority(const struct deploy_request *request, const struct de
 
 	if (!request->authority)
 		return 0;
+	if (existing->renewer)
+		return deploy_check_agents_authority(request, existing, err);
 	if (!existing->authority_pair.certificate)
 		return check_signer(request, existing, err);
 	if (certificate_read(request->authority->certificate, &given, err) < 0 ||

@@ -23,13 +23,13 @@ void deploy_secrets_release(struct deploy_secrets *secrets)
 	*secrets = (struct deploy_secrets)DEPLOY_SECRETS_INIT;
 }
 
-static int must_be_readable(const struct deploy_request *request, const struct deploy_secret *secret,
+static int must_be_readable(const struct deploy_request *request, const struct deploy_secret *secret, const char *name,
                             const char *suffix, struct err *err)
 {
 	if (secret->known)
 		return 0;
-	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot keep what it contains",
-	        request->name, suffix);
+	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot keep what it contains", name,
+	        suffix);
 	return printed_hint(
 	    err, deploy_target(request),
 	    "a Role must allow \"get\" on \"secrets\"; check: kubectl auth can-i get secrets {namespace}");
@@ -98,13 +98,14 @@ static int check_absent(const struct deploy_existing *existing, const struct man
 static int make_certificates(const struct deploy_request *request, const struct deploy_existing *existing,
                              struct manifest_settings *settings, struct deploy_secrets *secrets, struct err *err)
 {
+	_cleanup_free_ char *tls_name = values_tls_secret(settings->values, request->name);
 	const struct key_pair *signer = NULL;
 
 	if (existing->set && !existing->tls.known && !existing->mounted.name &&
 	    manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
 		return 0; /* the servers run with it */
-	if (must_be_readable(request, &existing->tls, "-tls", err) < 0 ||
-	    must_be_readable(request, &existing->authority, "-ca", err) < 0)
+	if (must_be_readable(request, &existing->tls, tls_name, "", err) < 0 ||
+	    must_be_readable(request, &existing->authority, request->name, "-ca", err) < 0)
 		return -1;
 	if (existing->tls.there) {
 		bool in_use = deploy_has_servers(existing) && !existing->mounted.name &&
@@ -135,8 +136,8 @@ static int make_tokens(const struct deploy_request *request, const struct deploy
 	if (existing->set && manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF && !request->reset_acls &&
 	    (!existing->acl.known || existing->acl.there))
 		return 0;
-	if (must_be_readable(request, &existing->acl, "-acl", err) < 0 ||
-	    must_be_readable(request, &existing->bootstrap, "-acl-bootstrap", err) < 0)
+	if (must_be_readable(request, &existing->acl, request->name, "-acl", err) < 0 ||
+	    must_be_readable(request, &existing->bootstrap, request->name, "-acl-bootstrap", err) < 0)
 		return -1;
 	if (existing->acl.there && existing->bootstrap.there)
 		return 0;

@@ -6,6 +6,7 @@
 #include "consul/health/remedy.h"
 #include "consul/health/conditions.h"
 #include "consul/model/encryption.h"
+#include "consul/model/tls_secret.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -32,6 +33,17 @@ static const char *effect_of(const struct cert_in_use *cert, bool has_expired)
 	return has_expired ? "new connections to that port fail" : "after that day new connections to that port fail";
 }
 
+static void advise_reissue(const struct early_expiry *expiry, const char *reason, struct finding *finding)
+{
+	_cleanup_free_ char *command = early_expiry_command(expiry, finding->target);
+
+	finding_set_cause(finding, "%s; " EARLY_EXPIRY_FIX, reason);
+	if (command)
+		finding_set_command(finding, "%s", command);
+	else
+		remedy_explain(finding);
+}
+
 static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *cert, struct finding *finding)
 {
 	if ((cert->uses & 1u << CERT_USE_RPC) && encryption_has_our_certificates(&diagnosis->state->set) &&
@@ -43,6 +55,7 @@ static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *
 
 static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cert)
 {
+	const struct early_expiry *expiry = &diagnosis->state->diagnostics.certs.early_expiry;
 	int64_t days = certificate_days_left(&cert->certificate, diagnosis->state->taken_at);
 	_cleanup_free_ char *name = NULL, *end = NULL;
 	struct finding *finding;
@@ -60,6 +73,11 @@ static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cer
 		    diagnosis_add(diagnosis, cert->is_leaf ? FINDING_CERTIFICATE_EXPIRES : FINDING_AUTHORITY_EXPIRES,
 		                  NULL, "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days, PLURAL(days),
 		                  DATE_LENGTH, end, cert->certificate.subject, cert->place);
+	if (early_expiry_precedes_renewal(expiry) &&
+	    str_equal(expiry->authority.fingerprint, cert->certificate.fingerprint)) {
+		advise_reissue(expiry, effect_of(cert, days < 0), finding);
+		return;
+	}
 	finding_set_cause(finding, "%s", effect_of(cert, days < 0));
 	advise(diagnosis, cert, finding);
 }
@@ -70,6 +88,42 @@ static void check_trust(struct diagnosis *diagnosis)
 
 	for (size_t i = 0; i < certs->count; i++)
 		check_one(diagnosis, &certs->items[i]);
+}
+
+static bool is_listed(const struct certificates *certs, const struct certificate *certificate)
+{
+	ARRAY_FOR_EACH (cert, certs->items, certs->count)
+		if (str_equal(cert->certificate.fingerprint, certificate->fingerprint))
+			return true;
+	return false;
+}
+
+/* In the CA's last weeks, check_trust reports it with the same fix, if a server has told which files it uses. */
+static void check_early_expiry(struct diagnosis *diagnosis)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+	const struct early_expiry *expiry = &certs->early_expiry;
+	_cleanup_free_ char *text = NULL;
+
+	if (!early_expiry_precedes_renewal(expiry) ||
+	    (certificate_ends_soon(&expiry->authority, diagnosis->state->taken_at) &&
+	     is_listed(certs, &expiry->authority)))
+		return;
+	text = early_expiry_text(expiry, diagnosis->state->taken_at);
+	advise_reissue(expiry, "between these dates a server that restarts cannot connect to the others",
+	               diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
+}
+
+static void check_own_ca(struct diagnosis *diagnosis)
+{
+	struct finding *finding;
+
+	if (!diagnosis->state->diagnostics.certs.is_own_ca)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_SELF_SIGNED, NULL,
+	                        "the servers' certificate is its own CA, so " TLS_SECRET_OWN_CA_EFFECT);
+	finding_guess(finding, "the issuer has the type SelfSigned; " TLS_SECRET_OWN_CA_FIX);
+	remedy_explain(finding);
 }
 
 /* An authority that has expired is the cause, and has its finding. */
@@ -115,6 +169,21 @@ static void check_published(struct diagnosis *diagnosis)
 		        diagnosis->state->set.name, encryption_tls_secret(&diagnosis->state->set)));
 }
 
+static void check_published_expiry(struct diagnosis *diagnosis)
+{
+	const int64_t expires_s = diagnosis->state->diagnostics.certs.published_expires_s;
+	_cleanup_free_ char *date = NULL;
+
+	if (expires_s == 0)
+		return;
+	date = clock_format_rfc3339(expires_s);
+	remedy_plugin(diagnosis, "deploy --secrets=only",
+	              diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_PUBLISHED, NULL,
+	                            "the CA was renewed, but configmap/%s-ca, which clients use, still has the CA "
+	                            "that is valid until %.*s",
+	                            diagnosis->state->set.name, DATE_LENGTH, date));
+}
+
 /* A new cluster makes it a moment after its first election. */
 static void check_mesh(struct diagnosis *diagnosis)
 {
@@ -126,6 +195,8 @@ static void check_mesh(struct diagnosis *diagnosis)
 		                             "the service mesh has no authority: no service gets a certificate"));
 }
 
-const struct diagnosis_check certificate_checks[] = { { .cluster = check_trust },     { .cluster = check_mesh },
-	                                              { .cluster = check_untrusted }, { .cluster = check_unusable },
-	                                              { .cluster = check_published }, { 0 } };
+const struct diagnosis_check certificate_checks[] = {
+	{ .cluster = check_trust },     { .cluster = check_early_expiry },     { .cluster = check_own_ca },
+	{ .cluster = check_mesh },      { .cluster = check_untrusted },        { .cluster = check_unusable },
+	{ .cluster = check_published }, { .cluster = check_published_expiry }, { 0 },
+};

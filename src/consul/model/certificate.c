@@ -249,30 +249,65 @@ static X509 *find_lasting(STACK_OF(X509) * list, X509 *certificate)
 	return found;
 }
 
+void certificate_chain_release(struct certificate_chain *chain)
+{
+	while (chain->count > 0)
+		certificate_release(&chain->items[--chain->count]);
+}
+
+/* Follows the issuers in own until one is in bundle, which becomes *ret_anchor (else NULL). Returns the number of
+ * links. */
+static size_t follow_issuers(STACK_OF(X509) * own, STACK_OF(X509) * bundle, X509 *links[static CERTIFICATE_CHAIN_MAX],
+                             X509 **ret_anchor)
+{
+	size_t count = 0;
+
+	*ret_anchor = NULL;
+	for (X509 *link = own ? sk_X509_value(own, 0) : NULL; link && !*ret_anchor && count < CERTIFICATE_CHAIN_MAX - 1;
+	     link = find_lasting(own, link)) {
+		links[count++] = link;
+		*ret_anchor = find_lasting(bundle, link);
+	}
+	return count;
+}
+
+int certificate_chain_pem(const char *leaf_pem, const char *bundle_pem, char **ret_pem, struct err *err)
+{
+	_cleanup_x509s_ STACK_OF(X509) *own = NULL, *bundle = NULL;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+	X509 *links[CERTIFICATE_CHAIN_MAX], *anchor;
+	size_t count;
+
+	if (certificate_load(leaf_pem, &own, err) < 0)
+		return err_wrap(err, "certificate");
+	if (certificate_load(bundle_pem, &bundle, err) < 0)
+		return err_wrap(err, "certificate authority");
+	count = follow_issuers(own, bundle, links, &anchor);
+	for (size_t i = 0; i < count; i++)
+		certificate_add_pem(&text, links[i]);
+	*ret_pem = buf_detach(&text);
+	return 0;
+}
+
 int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certificate_chain *ret_chain,
                       struct err *err)
 {
 	_cleanup_x509s_ STACK_OF(X509) *own = NULL, *bundle = NULL;
-	X509 *links[CERTIFICATE_CHAIN_MAX], *cert = NULL;
-	size_t count = 0;
+	X509 *links[CERTIFICATE_CHAIN_MAX], *cert;
+	size_t count;
 
 	if (leaf_pem && certificate_load(leaf_pem, &own, err) < 0)
 		return err_wrap(err, "certificate");
 	if (bundle_pem && certificate_load(bundle_pem, &bundle, err) < 0)
 		return err_wrap(err, "certificate authority");
-	for (X509 *link = own ? sk_X509_value(own, 0) : NULL; link && !cert && count < ARRAY_SIZE(links) - 1;
-	     link = find_lasting(own, link)) {
-		links[count++] = link;
-		cert = find_lasting(bundle, link);
-	}
+	count = follow_issuers(own, bundle, links, &cert);
 	*ret_chain = (struct certificate_chain){ .own_count = count };
 	if (bundle)
 		links[count++] = cert ? cert : find_lasting(bundle, NULL);
 	for (; ret_chain->count < count; ret_chain->count++) {
 		if (describe(links[ret_chain->count], &ret_chain->items[ret_chain->count], err) == 0)
 			continue;
-		while (ret_chain->count > 0)
-			certificate_release(&ret_chain->items[--ret_chain->count]);
+		certificate_chain_release(ret_chain);
 		return -1;
 	}
 	return 0;

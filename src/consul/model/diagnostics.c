@@ -129,6 +129,7 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	free(diagnostics->certs.items);
 	err_release(&diagnostics->certs.err);
 	err_release(&diagnostics->certs.unusable);
+	early_expiry_release(&diagnostics->certs.early_expiry);
 	err_release(&diagnostics->certs.mesh_err);
 	strv_release(&diagnostics->federation.lost);
 	err_release(&diagnostics->federation.err);

@@ -7,10 +7,15 @@
 #include "util/clock.h"
 #include "util/json.h"
 
+const char *tls_secret_certificate_name(const cJSON *secret)
+{
+	return json_string_at(secret, "metadata.annotations|cert-manager.io/certificate-name");
+}
+
 /* A tool that has also written the labels has only copied the Secret, as a restore does. kubectl stands for a user. */
 const char *tls_secret_renewer(const cJSON *secret)
 {
-	if (json_at(secret, "metadata.annotations|cert-manager.io/certificate-name"))
+	if (tls_secret_certificate_name(secret))
 		return "cert-manager";
 	if (!manifest_is_ours(secret))
 		return "another tool";
@@ -23,6 +28,23 @@ const char *tls_secret_renewer(const cJSON *secret)
 			return str_starts_with(manager, "cert-manager") ? "cert-manager" : "another tool";
 	}
 	return NULL;
+}
+
+bool tls_secret_is_own_ca(const char *certificate_pem, const char *bundle_pem)
+{
+	_cleanup_x509s_ STACK_OF(X509) *chain = NULL, *bundle = NULL;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	bool is_self_signed;
+	X509 *leaf;
+
+	if (!certificate_pem || !bundle_pem || certificate_load(certificate_pem, &chain, &unreadable) < 0 ||
+	    certificate_load(bundle_pem, &bundle, &unreadable) < 0)
+		return false;
+	leaf = sk_X509_value(chain, 0);
+	is_self_signed = X509_NAME_cmp(X509_get_subject_name(leaf), X509_get_issuer_name(leaf)) == 0 &&
+	                 X509_verify(leaf, X509_get0_pubkey(leaf)) == 1;
+	ERR_clear_error();
+	return is_self_signed || (sk_X509_num(bundle) == 1 && X509_cmp(leaf, sk_X509_value(bundle, 0)) == 0);
 }
 
 static int check_key(X509 *leaf, const char *pem, struct err *err)

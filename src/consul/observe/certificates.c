@@ -221,8 +221,9 @@ void certificates_request(struct kube_batch *batch, const struct cluster_state *
 /* A file that was read, or not. */
 struct file {
 	struct buf text;
-	char *place;  /* NULL: it was not */
-	char *object; /* "secret/consul-tls" */
+	char *place;         /* NULL: it was not */
+	char *object;        /* "secret/consul-tls" */
+	const cJSON *source; /* that object; borrowed */
 };
 
 static void file_release(struct file *file)
@@ -248,6 +249,7 @@ static int read_key(const struct kube_call *call, const struct tls_source *sourc
 		buf_adds(&ret_file->text, value);
 	else if (secret_bytes(call->json, source->key, &ret_file->text, err) < 0)
 		return err_wrap(err, "%s/%s", kind, source->name);
+	ret_file->source = call->json;
 	ret_file->object = xasprintf("%s/%s", kind, source->name);
 	ret_file->place = xasprintf("%s of %s", source->key, ret_file->object);
 	return 0;
@@ -333,20 +335,61 @@ int certificates_check(struct kube_batch *batch, const struct cluster_state *sta
 
 static void take_renewer(struct kube_batch *batch, struct cluster_state *state)
 {
-	const struct kube_call *secret = secret_of(batch, state), *published = published_of(batch, state);
-	const char *bundle = published ? json_string_at(published->json, "data|" MANIFEST_KEY_AUTHORITY) : NULL;
+	const struct kube_call *secret = secret_of(batch, state);
 	struct certificates *certs = &state->diagnostics.certs;
 	_cleanup_free_ char *usual = xasprintf("%s-tls", state->set.name);
-	_cleanup_secret_ char *leaf = NULL;
-	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (secret && secret->json && !err_is_set(&secret->err))
 		certs->renewer = tls_secret_renewer(secret->json);
 	else if (secret && !str_equal(encryption_tls_secret(&state->set), usual))
 		certs->renewer = "another tool";
-	if (secret && bundle && certs->renewer && manifest_is_ours(published->json) && !err_is_set(&certs->unusable) &&
-	    secret_text(secret->json, MANIFEST_KEY_CERTIFICATE, &leaf, &reason) == 0 && leaf)
-		certs->publishes_other_authority = certificate_verify(leaf, bundle, CERTIFICATE_ANY_TIME, &reason) < 0;
+}
+
+/* Returns when the CA of the bundle that verifies leaf expires, or 0 if a text is invalid. */
+static int64_t authority_expires_s(const char *leaf, const char *bundle)
+{
+	_cleanup_(certificate_chain_release) struct certificate_chain chain = { 0 };
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+
+	return certificate_chain(leaf, bundle, &chain, &unreadable) == 0 ? chain.items[chain.count - 1].not_after : 0;
+}
+
+/* A CA that was renewed with the same key still verifies the new certificates, but only until it expires. */
+static void take_published(const cJSON *config_map, const char *leaf, const char *bundle, struct certificates *certs)
+{
+	const char *published = json_string_at(config_map, "data|" MANIFEST_KEY_AUTHORITY);
+	_cleanup_err_ struct err reason = ERR_INIT;
+	int64_t expires_s;
+
+	if (!published || !manifest_is_ours(config_map))
+		return;
+	certs->publishes_other_authority = certificate_verify(leaf, published, CERTIFICATE_ANY_TIME, &reason) < 0;
+	if (certs->publishes_other_authority || str_equal(published, bundle))
+		return;
+	expires_s = authority_expires_s(leaf, published);
+	if (expires_s < authority_expires_s(leaf, bundle))
+		certs->published_expires_s = expires_s;
+}
+
+/* Checks what can go wrong when another tool renews the certificate for RPC. That includes cert-manager with a chart.
+ */
+static void take_renewal(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
+{
+	const struct kube_call *published = published_of(batch, state);
+	struct certificates *certs = &state->diagnostics.certs;
+	_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF }, authorities = { .text = SECRET_BUF };
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+
+	if (err_is_set(&certs->unusable) || read_for_check(batch, state, set, RPC_LEAF, &leaf, &unreadable) < 0 ||
+	    read_for_check(batch, state, set, RPC_AUTHORITIES, &authorities, &unreadable) < 0 || !leaf.place ||
+	    !authorities.place || !(certs->renewer || tls_secret_certificate_name(leaf.source)))
+		return;
+	certs->is_own_ca = tls_secret_is_own_ca(text_of(&leaf), text_of(&authorities));
+	/* A renewal of the certificate does not update a CA that is stored in another object. */
+	if (leaf.source == authorities.source)
+		early_expiry_find(&certs->early_expiry, leaf.source, text_of(&leaf), text_of(&authorities));
+	if (published)
+		take_published(published->json, text_of(&leaf), text_of(&authorities), certs);
 }
 
 static bool all_present(const struct cluster_state *state, const char *path)
@@ -379,4 +422,5 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 	    state->diagnostics.certs.err.kind == ERR_NOT_FOUND)
 		err_release(&state->diagnostics.certs.err);
 	take_renewer(batch, state);
+	take_renewal(batch, state, set);
 }

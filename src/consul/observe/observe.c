@@ -9,6 +9,7 @@
 
 #include "consul/model/injector.h"
 #include "consul/observe/certificates.h"
+#include "consul/observe/issuer.h"
 #include "consul/agent/operation.h"
 #include "consul/agent/query.h"
 #include "consul/discovery/namespace.h"
@@ -681,7 +682,8 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	certificates_take(&run->diagnostics, state, run->set->json);
 	injector_take(&run->diagnostics, state, run->set->json);
 	diagnostics_take_leaders_mesh(state);
-	return 0;
+	return issuer_read_schedule(run->diagnostics.client, state->namespace_name,
+	                            clock_monotonic_ms() + DIAGNOSTICS_MS, &state->diagnostics.certs.early_expiry, err);
 }
 
 /* Everything that the tunnels to the servers need. */

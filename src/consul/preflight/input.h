@@ -2,6 +2,7 @@
 #ifndef CONSUL_PREFLIGHT_INPUT_H
 #define CONSUL_PREFLIGHT_INPUT_H
 
+#include "consul/observe/issuer.h"
 #include "consul/preflight/preflight.h"
 #include "consul/startcheck/startcheck.h"
 #include "util/str.h"
@@ -23,6 +24,7 @@ struct preflight_input {
 		struct trial *items;
 		size_t count;
 	} trials;
+	struct issuer_status issuer;  /* of preflight_certificate, if there is one */
 	struct start_blockers *start; /* gets what is not checked of the pods' start */
 };
 
@@ -51,6 +53,9 @@ char *preflight_claim_name(const struct apply_object *set, const cJSON *template
 
 bool preflight_is_kind(const struct apply_object *object, const char *kind);
 
+/* Returns the Certificate that deploy renders for certificateIssuer, or NULL. */
+const struct apply_object *preflight_certificate(const struct preflight_request *request);
+
 /* The servers that a StatefulSet makes, from which ordinal on: bounded by OBSERVE_SERVERS_MAX. */
 struct ordinals {
 	int64_t start;
@@ -75,9 +80,10 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 
 /* ------------------------------------------------------------------------------------------- checks */
 
+/* A check that says nothing does not apply, and is not shown. */
 typedef void check_facts(const struct preflight_input *input, struct preflight_check *check);
 
 check_facts check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,
-    check_nodes, check_network, check_image;
+    check_nodes, check_network, check_image, check_issuer;
 
 #endif

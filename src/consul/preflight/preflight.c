@@ -27,6 +27,7 @@ static const struct {
 	{ "nodes", check_nodes },
 	{ "network", check_network },
 	{ "image", check_image },
+	{ "issuer", check_issuer },
 };
 
 /* Lists are cut where more would hardly change what is said. */
@@ -52,6 +53,7 @@ static int read_input(struct kube_batch *batch, struct preflight_input *input, s
 {
 	static const char who[] = "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}";
 	const struct preflight_request *request = input->request;
+	const struct apply_object *certificate = preflight_certificate(request);
 	struct kube_call *version = kube_batch_get(batch, xstrdup("/version"));
 
 	input->user_call = kube_batch_add(batch, xstrdup("/apis/authentication.k8s.io/v1/selfsubjectreviews"),
@@ -72,6 +74,9 @@ static int read_input(struct kube_batch *batch, struct preflight_input *input, s
 		return err_wrap(err, "preflight");
 	}
 	input->minor = minor_version(version->json);
+	if (certificate && issuer_read(batch->client, request->namespace_name, certificate->json, batch->deadline_ms,
+	                               &input->issuer, err) < 0)
+		return -1;
 	return trials_run(batch, request->namespace_name, request->objects, &input->trials, err);
 }
 
@@ -80,6 +85,7 @@ static void input_release(struct preflight_input *input)
 	free(input->rights.items);
 	strv_release(&input->rights.strings);
 	free(input->trials.items);
+	issuer_status_release(&input->issuer);
 }
 
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
@@ -97,11 +103,11 @@ int preflight(struct kube_client *client, const struct preflight_request *reques
 	if (read_input(&batch, &input, err) < 0)
 		return -1;
 	for (size_t i = 0; i < ARRAY_SIZE(checks); i++) {
-		struct preflight_check *check = ARRAY_PUSH(ret->items, ret->count);
+		struct preflight_check check = { .name = checks[i].name, .target = input.target };
 
-		check->target = input.target;
-		check->name = checks[i].name;
-		checks[i].look(&input, check);
+		checks[i].look(&input, &check);
+		if (check.text)
+			*ARRAY_PUSH(ret->items, ret->count) = check;
 	}
 	return 0;
 }

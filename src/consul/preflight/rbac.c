@@ -79,6 +79,8 @@ static const struct row {
 	{ SCHEDULES, "create delete", "batch", "jobs", 0, PERMISSION_LATER, NULL },
 	{ SCHEDULES | UNSCHEDULES, "delete", "", "configmaps", 0, PERMISSION_LATER, NULL },
 	{ SCHEDULES | ISSUES, "delete", "", "secrets", 0, PERMISSION_LATER, NULL },
+	{ ISSUES, "get", "cert-manager.io", "issuers", 0, PERMISSION_LATER, NULL },
+	{ ISSUES, "list", "cert-manager.io", "certificaterequests", 0, PERMISSION_LATER, NULL },
 	{ SCHEDULES, "list", "", "limitranges", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "get create update", "coordination.k8s.io", "leases", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "get create patch delete", "", "pods", 0, PERMISSION_LATER, NULL },

@@ -109,14 +109,32 @@ static int store_token(struct making *making, struct err *err)
 
 /* -------------------------------------------------------------------------------------- the certificate */
 
+/* No certificate outlives its CA, so replacing one that expires with the CA gains nothing. */
 static bool is_good(const struct client_credentials_request *request, const char *pem)
 {
-	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT, authority = CERTIFICATE_INIT;
 	_cleanup_err_ struct err reason = ERR_INIT;
 
-	return pem && certificate_verify(pem, request->bundle, request->now_s, &reason) == 0 &&
-	       certificate_read(pem, &certificate, &reason) == 0 &&
-	       certificate.not_after - request->now_s >= CERTIFICATE_RENEW_S;
+	if (!pem || certificate_verify(pem, request->bundle, request->now_s, &reason) < 0 ||
+	    certificate_read(pem, &certificate, &reason) < 0 ||
+	    certificate_read(request->authority->certificate, &authority, &reason) < 0)
+		return false;
+	return certificate.not_after - request->now_s >= CERTIFICATE_RENEW_S ||
+	       certificate.not_after >= authority.not_after;
+}
+
+/* The servers know only their bundle, so an agent must present the intermediates that lead to it. */
+static int add_intermediates(const struct client_credentials_request *request, struct key_pair *pair, struct err *err)
+{
+	_cleanup_free_ char *issuers = NULL, *candidates = NULL;
+	char *chain = NULL;
+
+	if (certificate_bundle(request->authority->certificate, request->servers_chain, &issuers, err) < 0 ||
+	    certificate_bundle(pair->certificate, issuers, &candidates, err) < 0 ||
+	    certificate_chain_pem(candidates, request->bundle, &chain, err) < 0)
+		return -1;
+	replace_string(&pair->certificate, chain);
+	return 0;
 }
 
 static int issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
@@ -131,7 +149,24 @@ static int issue(const struct client_credentials_request *request, struct key_pa
 	strv_add(&names, "localhost");
 	strv_add(&addresses, "127.0.0.1");
 	strv_add(&addresses, "::1");
-	return certificate_issue(request->authority, &wanted, request->now_s, ret_pair, err);
+	if (certificate_issue(request->authority, &wanted, request->now_s, ret_pair, err) < 0)
+		return -1;
+	return add_intermediates(request, ret_pair, err);
+}
+
+int client_credentials_check_authority(const struct client_credentials_request *request, struct err *err)
+{
+	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
+	_cleanup_(certificate_release) struct certificate authority = CERTIFICATE_INIT;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (issue(request, &pair, err) < 0 || certificate_read(request->authority->certificate, &authority, err) < 0)
+		return -1;
+	if (certificate_verify(pair.certificate, request->bundle, CERTIFICATE_ANY_TIME, &reason) == 0)
+		return 0;
+	err_set(err, ERR_REFUSED, "the servers do not trust certificates signed by the CA \"%s\": %s",
+	        authority.subject, reason.message);
+	return err_hint(err, "pass the CA that signs the servers' certificate with --tls-ca-cert and --tls-ca-key");
 }
 
 static int store_certificate(struct making *making, struct err *err)

@@ -112,6 +112,21 @@ tests:
         description: 'To see what to do: kubectl consul health -n shop'
   - {alertname: ConsulCertificateExpires, eval_time: 15m, exp_alerts: *expires}
 
+- name: the CA expires before the renewal, and the certificate is then issued again
+  input_series:
+  - {series: 'consul_agent_tls_cert_expiry{job="shop/consul",instance="a"}', values: 7000000x20}
+  - {series: 'kubectl_consul_finding{namespace="shop",statefulset="consul",name="authority-expires-first"}', values: 1x5 stale}
+  - {series: 'kubectl_consul_finding{namespace="other",statefulset="consul",name="authority-expires"}', values: 1x20}
+  alert_rule_test:
+  - alertname: ConsulCAExpires
+    eval_time: 5m
+    exp_alerts:
+    - exp_labels: *warning
+      exp_annotations:
+        summary: A CA of Consul expires soon, or before the next renewal.
+        description: 'To see what to do: kubectl consul health -n shop'
+  - {alertname: ConsulCAExpires, eval_time: 15m}
+
 - name: a daily job that takes half an hour, beside an overdue one of another cluster
   input_series:
   - &created {series: 'kube_cronjob_created{namespace="shop",cronjob="consul-snapshot"}', values: -900000x150}

@@ -53,6 +53,16 @@ groups:
     annotations:
       summary: The certificate of a Consul server has less than @days@ days left.
       description: "To see what to do: @health@"
+  - alert: ConsulCAExpires
+    # From `health -o openmetrics`: Consul has no metric for the servers' CA.
+    expr: >-
+      count(
+      kubectl_consul_finding{namespace="@namespace@",statefulset="@set@",
+      name=~"authority-(expires-first|expires|expired)"})
+    labels: {severity: warning, job: "@job@"}
+    annotations:
+      summary: A CA of Consul expires soon, or before the next renewal.
+      description: "To see what to do: @health@"
   - alert: ConsulSnapshotTooOld
     # From `health -o openmetrics`, or else from kube-state-metrics.
     expr: >-
