@@ -633,8 +633,11 @@ static void begin(struct world *world)
 		strv_add(&world->word.ranges, "10.0.0.0/16");
 		strv_add(&world->word.ranges, "10.2.1.0/24"); /* wrongly: the server has such an address */
 	}
-	/* After few events, the pods of failed agents are often still running. */
-	run_events(world, world->mix == MIX_MESH && world->has_chart && world->word.is_only_cluster ? 5 : 80);
+	/* A failed agent whose pod is hidden and still runs is too rare by chance. */
+	if (world->mix == MIX_MESH && world->has_chart && world->word.is_only_cluster)
+		world->hidden_name = agent_of(world, FIRST_AGENT)->name;
+	else
+		run_events(world, 80);
 	world->agents_have_failed = true;
 	if (below(world, 2))
 		give_names(world);
