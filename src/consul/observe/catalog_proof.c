@@ -204,7 +204,7 @@ static int search_namespaces(const struct catalog_request *request, const struct
 		               (struct kube_call){ .wants_metadata = true });
 	if (kube_batch_wait_until(&batch, request->deadline_ms, err) < 0)
 		return -1;
-	for (size_t i = 0; i < batch.count; i++) {
+	for (size_t i = 0; i < names->count; i++) {
 		const struct kube_call *call = batch.calls[i];
 
 		if (is_refusal(&call->err))
