@@ -225,7 +225,7 @@ Test(reap_catalog, a_run_that_ends_early_prints_the_command_that_goes_on)
 
 Test(reap_catalog, each_missing_pod_is_requested_once)
 {
-	run(NULL, RUN_ARGV(REAP, "--dry-run"), 0, "150 service instances and 150 login tokens");
+	run(NULL, RUN_ARGV(REAP), 0, "removed: 150 service instances and 150 login tokens");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", SHOP_POD), 150);
 }
 

@@ -20,6 +20,12 @@ struct catalog_request {
 	const struct user_word *word;
 	struct strv *unused; /* as for catalog_judge */
 	int64_t deadline_ms;
+
+	/*
+	 * Optional, sorted. The pods in it are not requested again if the list lacks them, so it must be empty or come from a read
+	 * that has just ended. The read replaces it with the pods that are confirmed to be gone.
+	 */
+	struct strv *gone_pods;
 };
 
 /*

@@ -28,6 +28,8 @@ struct survey {
 	struct catalog catalog;
 	struct entry_list wanted; /* sorted by entry_compare */
 	struct strv unused;       /* names of --dead */
+	struct strv gone_pods;    /* see struct catalog_request */
+	int64_t read_ms;          /* when the read ended */
 };
 
 struct reap_run {
@@ -45,6 +47,7 @@ static void survey_release(struct survey *survey)
 	catalog_release(&survey->catalog);
 	free(survey->wanted.items);
 	strv_release(&survey->unused);
+	strv_release(&survey->gone_pods);
 }
 
 /* --------------------------------------------------------------------------------------------- reading */
@@ -75,6 +78,7 @@ static int read_survey(struct reap_run *run, struct survey *survey, struct err *
 		.with_tokens = options->tokens,
 		.word = &options->word,
 		.unused = &survey->unused,
+		.gone_pods = &survey->gone_pods,
 		.deadline_ms = run->base.deadline_ms,
 	};
 	const struct server *server = NULL;
@@ -86,6 +90,7 @@ static int read_survey(struct reap_run *run, struct survey *survey, struct err *
 		live_show(&run->base.live, "reading Consul's entries, and the pods\n",
 		          "reading Consul's entries, and the pods");
 	status = catalog_read(&request, &survey->catalog, err);
+	survey->read_ms = clock_monotonic_ms();
 	term_live_clear(&run->base.live);
 	if (status < 0 && err->kind == ERR_TOO_LARGE) {
 		err->kind = ERR_REFUSED;
@@ -261,6 +266,9 @@ static int remove_round(struct reap_run *run, struct err *err)
 	int status = 0;
 
 	change_renew_clock(&run->base, 0);
+	/* The list is read again in any case, but a fresh NotFound is not requested twice. */
+	if (clock_monotonic_ms() - run->plan.read_ms < FRESH_MS)
+		strv_add_all(&now.gone_pods, &run->plan.gone_pods);
 	if (read_survey(run, &now, err) < 0)
 		return -1;
 	if (!str_equal(now.state.set.uid, run->plan.state.set.uid))

@@ -68,7 +68,7 @@ static void find_missing_pods(struct lookup *lookup, const char *servers_namespa
 		const char *pod = is_agent ? pod_of_agent(entry->node) : entry->pod;
 
 		if (pod && (index->has_all_pods || strv_search(&index->namespaces, namespace_name)) &&
-		    !pod_index_find(index, namespace_name, pod))
+		    !pod_index_find(index, namespace_name, pod) && !pod_index_is_gone(index, namespace_name, pod))
 			strv_addf(&keys, "%s/%s", namespace_name, pod);
 	}
 	set_keys(lookup, &keys);
@@ -167,10 +167,16 @@ int catalog_confirm_missing(const struct catalog_request *request, struct catalo
 	_cleanup_(lookup_release) struct lookup pods = { .resource = KUBE_PODS, .catalog = catalog, .index = index };
 	_cleanup_(lookup_release) struct lookup nodes = { .resource = KUBE_NODES, .catalog = catalog, .index = index };
 
+	if (request->gone_pods)
+		strv_add_all(&index->gone_pods, request->gone_pods);
 	pod_index_sort(index);
 	find_missing_pods(&pods, request->state->namespace_name);
 	if (look_up(request, &pods, err) < 0)
 		return -1;
+	if (request->gone_pods) {
+		strv_release(request->gone_pods);
+		strv_add_all(request->gone_pods, &index->gone_pods);
+	}
 	find_missing_nodes(&nodes);
 	return look_up(request, &nodes, err);
 }
