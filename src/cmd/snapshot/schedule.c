@@ -308,7 +308,7 @@ static void notify_no_backup(const struct schedule_run *run)
 	                 "kubectl create job %s-snapshot-first --from cronjob/%s-snapshot {namespace}", name, name);
 
 	fflush(run->context->output);
-	cmd_notify(run->context, "No backup exists yet from this schedule. To take the first one now:");
+	cmd_notify(run->context, "No backup exists yet from this schedule. To take one now (kubectl 1.21+):");
 	fprintf(run->context->messages, "  %s\n", command);
 }
 
