@@ -245,6 +245,7 @@ static void revert_if_due(struct walk *walk)
 	walk->reverted_after = 0;
 	before = cJSON_Parse(walk->scene.before);
 	set = json_member(walk->scene.kept.objects, SET_PATH);
+	json_set(json_member(set, "metadata"), "resourceVersion", json_stringf("%d", ++walk->scene.kept.version));
 	json_set(set, "spec", cJSON_Duplicate(json_get(json_get(before, SET_PATH), "spec"), true));
 	json_set(json_member(json_member(set, "metadata"), "labels"), "kustomize.toolkit.fluxcd.io/name",
 	         json_string("infra"));

@@ -39,8 +39,10 @@ void deploy_remember_set(struct deploy_run *run, const struct deploy_plan *plan)
 /* Returns the field that no longer has the value that the run gave it, or NULL. */
 static const char *reverted_field(const struct deploy_run *run, const cJSON *live)
 {
-	static const char strategy[] = "spec.updateStrategy.type";
+	static const char strategy[] = "spec.updateStrategy.type", version[] = "metadata.resourceVersion";
 
+	if (!run->sent.replicas && str_equal(json_string_at(run->sent.set, version), json_string_at(live, version)))
+		return NULL;
 	if (difference_restarts(run->sent.set, live))
 		return "pod template";
 	if (str_equal(json_string_at(run->sent.set, strategy), "OnDelete") &&

@@ -198,6 +198,8 @@ static void keep_replaced(struct apply_object *object, struct strv *warnings)
 	}
 	if (keys.count == 0)
 		return;
+	if (is_secret && !values->child)
+		json_set(object->json, "stringData", NULL);
 	list = strv_join(&keys, ", ", " and ");
 	strv_addf(warnings,
 	          "%s keeps its current %s, which the plugin has changed. To apply the file's "
