@@ -206,7 +206,9 @@ Test(dispatch, the_next_word_completes_the_name_of_a_group)
 
 	expect_output("box", "kubectl consul box");
 	expect_output("box open", "kubectl consul box open|0|none|-||");
-	expect_output("-n prod box -n test open -w x", "kubectl consul box open|1|none|test|x|");
+	expect_output("-n prod box -n test open -w x",
+	              "Warning: --namespace was given more than once; only the last value is used.\n"
+	              "kubectl consul box open|1|none|test|x|");
 	expect_error("box opne", "unknown command \"opne\" for \"kubectl consul box\"",
 	             "\nDid you mean this?\n\topen\n");
 	expect_error("open", "unknown command \"open\" for \"kubectl consul\"",
