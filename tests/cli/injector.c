@@ -269,8 +269,10 @@ Test(injector, the_preflight_tests_the_pod_with_a_label_that_kubectl_has_added)
 	const struct apiserver_request *request;
 	_cleanup_json_ cJSON *pod = NULL;
 	cJSON *set;
+	size_t earlier;
 
 	deploy(MESH);
+	earlier = apiserver_count(kept.server, "POST", "*/pods");
 	set = json_member(kept.objects, SET);
 	json_set(json_member(json_member(json_member(json_member(set, "spec"), "template"), "metadata"), "labels"),
 	         "app", json_string("consul"));
@@ -278,7 +280,8 @@ Test(injector, the_preflight_tests_the_pod_with_a_label_that_kubectl_has_added)
 	         parse_yaml("[{manager: kubectl-patch, operation: Update, fieldsV1: "
 	                    "{'f:spec': {'f:template': {'f:metadata': {'f:labels': {'f:app': {}}}}}}}]"));
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--preflight"), NULL, 0, "no problems found");
-	request = apiserver_find(kept.server, "POST", "*/pods", apiserver_count(kept.server, "POST", "*/pods") - 1);
+	request = apiserver_find(kept.server, "POST", "*/pods", earlier);
+	cr_assert(request && strstr(request->body, "kubectl-consul-preflight"));
 	pod = cJSON_Parse(request->body);
 	cr_expect(str_equal(json_string_at(pod, "metadata.labels.app"), "consul"), "%s", request->body);
 }

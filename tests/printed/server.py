@@ -32,6 +32,10 @@ RESOURCES = {
     "coordination.k8s.io/v1": [("leases", "Lease", True)],
     "networking.k8s.io/v1": [("networkpolicies", "NetworkPolicy", True)],
     "storage.k8s.io/v1": [("storageclasses", "StorageClass", False)],
+    "admissionregistration.k8s.io/v1": [
+        ("mutatingwebhookconfigurations", "MutatingWebhookConfiguration", False),
+        ("validatingwebhookconfigurations", "ValidatingWebhookConfiguration", False),
+    ],
     "authorization.k8s.io/v1": [("selfsubjectaccessreviews", "SelfSubjectAccessReview", False)],
 }
 SHORT = {"persistentvolumeclaims": ["pvc"], "poddisruptionbudgets": ["pdb"]}
