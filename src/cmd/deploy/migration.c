@@ -4,10 +4,10 @@
 #include "consul/agent/operation.h"
 #include "consul/health/assess.h"
 #include "consul/model/labels.h"
+#include "consul/run/state_annotations.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
-#include "consul/run/state_annotations.h"
 
 #define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
 

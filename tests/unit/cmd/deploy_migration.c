@@ -12,11 +12,13 @@
 #include "util/mem.h"
 
 #define AUTOPILOT "/v1/operator/autopilot/configuration"
+#define SET_PATH  "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 
 struct scene {
 	struct cluster *cluster;
 	struct loop *loop;
 	struct kube_client_options client_options;
+	struct global_options global;
 	struct cmd_context context;
 	struct kube_config config;
 	struct consul_cluster handle;
@@ -40,8 +42,10 @@ static void begin(struct scene *scene, const char *version)
 	config->namespace_name = xstrdup("consul");
 	cr_assert_eq(kube_client_new(scene->loop, config, &scene->client_options, &client, &scene->err), 0);
 	scene->handle = cluster_make(client, "consul", "consul", NULL);
+	scene->context.global = &scene->global;
 	scene->context.messages = stderr;
 	scene->deploying.context = &scene->context;
+	scene->set.path = xstrdup(SET_PATH);
 	scene->set.json = json_object(
 	    "metadata", json_object("name", json_string("consul"), "annotations", cJSON_CreateObject(), NULL), NULL);
 }
@@ -55,6 +59,7 @@ static void end(struct scene *scene)
 	kube_config_release(&scene->config);
 	loop_free(scene->loop);
 	cluster_stop(scene->cluster);
+	free(scene->set.path);
 	cJSON_Delete(scene->set.json);
 	cJSON_Delete(scene->set.live);
 	err_release(&scene->err);
@@ -86,8 +91,10 @@ Test(deploy_migration, it_is_off_while_servers_are_replaced_and_on_again)
 		  .answer = { .body = "{\"CleanupDeadServers\":true,\"DisableUpgradeMigration\":true,\"ModifyIndex\":"
 		                      "5}" } },
 		{ .pod = "*", .method = "PUT", .path = AUTOPILOT, .answer = { .body = "true" } },
+		{ .method = "PATCH", .path = SET_PATH, .answer = { .body = "{}" } },
 		{ 0 },
 	};
+	const struct apiserver_request *removal;
 	struct scene scene;
 
 	begin(&scene, "1.18.3+ent");
@@ -102,6 +109,8 @@ Test(deploy_migration, it_is_off_while_servers_are_replaced_and_on_again)
 	cr_assert_eq(deploy_mark_migration(&scene.deploying, &scene.set, &scene.err), 0);
 	cr_expect(is_marked(&scene));
 	expect_switched(&scene, true, "\"DisableUpgradeMigration\":false");
+	removal = apiserver_find(cluster_api(scene.cluster), "PATCH", SET_PATH, 0);
+	cr_expect(removal && strstr(removal->body, "\"" MANIFEST_ANNOTATION_MIGRATION "\":null"));
 	end(&scene);
 }
 
