@@ -26,7 +26,7 @@ RESOURCES = {
         ("statefulsets", "StatefulSet", True), ("controllerrevisions", "ControllerRevision", True),
         ("deployments", "Deployment", True), ("daemonsets", "DaemonSet", True),
     ],
-    "batch/v1": [("cronjobs", "CronJob", True)],
+    "batch/v1": [("cronjobs", "CronJob", True), ("jobs", "Job", True)],
     "policy/v1": [("poddisruptionbudgets", "PodDisruptionBudget", True)],
     "rbac.authorization.k8s.io/v1": [("roles", "Role", True), ("rolebindings", "RoleBinding", True)],
     "coordination.k8s.io/v1": [("leases", "Lease", True)],
@@ -35,6 +35,9 @@ RESOURCES = {
     "admissionregistration.k8s.io/v1": [
         ("mutatingwebhookconfigurations", "MutatingWebhookConfiguration", False),
         ("validatingwebhookconfigurations", "ValidatingWebhookConfiguration", False),
+    ],
+    "cert-manager.io/v1": [
+        ("certificates", "Certificate", True), ("certificaterequests", "CertificateRequest", True), ("issuers", "Issuer", True),
     ],
     "authorization.k8s.io/v1": [("selfsubjectaccessreviews", "SelfSubjectAccessReview", False)],
 }

@@ -27,7 +27,7 @@ COMPOSED = ("manual_repair.c", "rbac.c")
 HELP = re.compile(r"\.help =\s*$")
 
 # Words in capitals that stand for the reader's own.
-PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|CONTAINER|POD|NODE|CLAIM|USER|NAME|IMAGE)\b")
+PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|RELEASE|CONTAINER|POD|NODE|CLAIM|USER|NAME|IMAGE)\b")
 NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b")
 
 # Where a text goes on after a command: punctuation, or one of these words.
@@ -78,6 +78,7 @@ MENTION = re.compile(r"kubectl (?!get |describe |config |consul )[a-z-]+( [a-z]+
 MENTIONS = [
     "kubectl does not find", "kubectl completes", "kubectl asks for", "that of kubectl", ".BR kubectl", "created by kubectl", "Values of kubectl",
     "kubectl drain does that", "kubectl proxy adds", "by kubectl;", "kubectl debug or a snapshot", "kubectl 1.26",
+    "kubectl 1.21", "kubectl 1.24",
     "(kubectl consul deploy --set-config)", "kubectl consul deploy --set-config FILE", "kubectl consul scale <TAB>",
 ]
 
