@@ -195,7 +195,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return self.reply(200, b"words\n", "text/plain")
             return self.reply(*self.one(version, match[3], kind, name, rest))
         if self.command == "POST":
-            return self.reply(201, {**thing(kind, version, "consul"), **json.loads(body), **PARTS.get(kind, {})})
+            sent = {} if "protobuf" in self.headers.get("Content-Type", "") else json.loads(body)
+            return self.reply(201, {**thing(kind, version, "consul"), **sent, **PARTS.get(kind, {})})
         if "watch" in query:
             return self.reply(200, b"")
         wanted = re.search(r"metadata.name=([^,]+)", query.get("fieldSelector", [""])[0])
