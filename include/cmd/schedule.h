@@ -47,6 +47,9 @@ int schedule_try(const struct cmd_context *context, struct consul_cluster *clust
 /* Prints the lines "warning: ..." of a script's output. */
 void schedule_print_warnings(const struct cmd_context *context, const char *output);
 
+/* Prints that the schedule has not saved a snapshot yet, and the command that starts a job now. */
+void schedule_notify_no_backup(const struct cmd_context *context, const struct consul_cluster *cluster);
+
 /* ------------------------------------------------------------ schedule_present.c: no server needs to run */
 
 /* schedule_read_last, which also finds the cluster's name if the user has given none. */

@@ -662,7 +662,7 @@ Test(certificates, the_agents_certificate_is_not_due_under_a_new_ca_of_90_days)
 	use_root(0, 90);
 	start_servers(THEIRS);
 	free(run_with_ca("client", "agent", &authority, 0, "has a new certificate"));
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy again from");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "the client agents' certificate expires on");
 	kept_put_tls(&kept, "consul-ca", of_deploy(), &authority, NULL);
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy again from");
 }

@@ -19,7 +19,8 @@ check 'an administrator grants the printed Role' grant_printed_role
 commit
 check 'Flux applies the render before there are keys' reconcile
 ci deploy --values "$file" --secrets=only --timeout 10m
-expect 'one command creates the keys and sets up the ACLs' 0 '^secret/consul-gossip created' '^HEALTHY'
+expect 'one command creates the keys and sets up the ACLs' 0 '^secret/consul-gossip created' '^HEALTHY' \
+	'No backup exists yet'
 before=$(servers_now)
 measure_start
 check 'the next reconciliation changes nothing' changes_nothing
@@ -29,6 +30,10 @@ ci diff --values "$file"
 expect 'deploy would create the same cluster' 0
 check "diff lists no default and none of Flux's labels, and warns of no change" \
 	test "$out$err" = $'no object would change\nno server is restarted'
+plugin diff --values "$file" -n "$namespace"
+check 'neither does it warn an administrator of a change' test "$code$err" = 0
+plugin snapshot schedule -n "$namespace" --keep 4 --skip-preflight
+expect 'a change of the synced schedule is referred to the values file' 1 'owns cronjob.batch/consul-snapshot: change snapshotSchedule'
 
 check 'the certificate has 20 days left' let_certificate_age
 check 'Flux reconciles' reconcile

@@ -158,6 +158,12 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan
 	if (early_expiry_precedes_renewal(&renewal->early_expiry))
 		fprintf(run->context->output, "%-8s issue the certificate again before its CA expires on %.10s\n",
 		        "renewal", authority_end);
+	else if (renewal->renewer && renewal->ends_s - run->request.now_s >= renewal->window_s)
+		fprintf(run->context->output,
+		        "%-8s left to %s; the client agents' certificate expires on\n"
+		        "%-8s %.10s: run deploy again from %.10s on, with --tls-ca-cert\n"
+		        "%-8s and --tls-ca-key\n",
+		        "renewal", renewal->renewer, "", end, from, "");
 	else if (renewal->ends_s - run->request.now_s >= renewal->window_s)
 		fprintf(run->context->output, "%-8s run deploy again from %.10s on; a certificate ends on %.10s\n",
 		        "renewal", from, end);

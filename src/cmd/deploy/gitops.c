@@ -3,15 +3,15 @@
  * keeps what cannot be made again from it (only): keys, tokens, the published CA, and the claim with the snapshots.
  */
 #include "cmd/common/choose_server.h"
+#include "consul/backup/schedule.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/model/labels.h"
+#include "consul/run/state_annotations.h"
 #include "consul/security/acl.h"
+#include "kube/objects/sync_marks.h"
 #include "kube/rest/patch.h"
 #include "kube/rest/resource.h"
 #include "run.h"
-#include "kube/objects/sync_marks.h"
-#include "consul/run/state_annotations.h"
-#include "consul/backup/schedule.h"
 
 static bool stays_out_of_git(const struct apply_object *object)
 {
@@ -132,6 +132,18 @@ static int add_snapshot_token(const struct deploy_run *run, struct err *err)
 	return 0;
 }
 
+/* The sync creates the CronJob, so this is the first command that sees a new schedule. */
+static void notify_of_new_schedule(const struct deploy_run *run)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+	_cleanup_json_ cJSON *cron_job = NULL;
+
+	if (run->options->schedule.request.is_of_file &&
+	    schedule_read_last(run->cluster, deploy_deadline_ms(run), &cron_job, &unread) == 0 && cron_job &&
+	    !schedule_is_removed(cron_job) && !json_at(cron_job, "status.lastSuccessfulTime"))
+		schedule_notify_no_backup(run->context, run->cluster);
+}
+
 int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	struct deploy_plan *plan = &round->plan;
@@ -157,6 +169,7 @@ int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, stru
 	     add_snapshot_token(run, err) < 0) ||
 	    deploy_finish_certificates(run, plan, err) < 0)
 		return -1;
+	notify_of_new_schedule(run);
 	deploy_print_addresses(run, plan);
 	return 0;
 }

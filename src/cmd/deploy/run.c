@@ -150,6 +150,15 @@ static int apply_round(struct deploy_run *run, struct deploy_round *round, struc
 
 /* ------------------------------------------------------------------------------------------------ rounds */
 
+/* Whether the schedule's objects would change is known only after they have been shown. */
+static int show_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	if (deploy_show_round(run, round, err) < 0)
+		return -1;
+	deploy_warn_of_owner(run, round);
+	return 0;
+}
+
 /* Only a plan that was made with the Lease held, and after the last question, is applied. */
 static int run_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
@@ -157,9 +166,9 @@ static int run_round(struct deploy_run *run, struct deploy_round *round, struct 
 		return deploy_secrets_only(run, round, err);
 	if (deploy_check_not_reverted(run, NULL, err) < 0 || deploy_plan_round(run, round, err) < 0)
 		return -1;
-	deploy_warn_of_owner(run, round);
 	if (deploy_only_shows(run->options))
-		return deploy_show_round(run, round, err);
+		return show_round(run, round, err);
+	deploy_warn_of_owner(run, round);
 	if (deploy_check_round(run, round, err) < 0 || deploy_check_wait(run, round, err) < 0 ||
 	    deploy_check_size(run, &round->plan, err) < 0 || deploy_confirm_round(run, round, err) < 0 ||
 	    lock_round(run, round, err) < 0)

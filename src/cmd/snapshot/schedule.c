@@ -9,6 +9,7 @@
 #include "cmd/common/connect.h"
 #include "consul/model/encryption.h"
 #include "consul/model/labels.h"
+#include "consul/model/owner.h"
 #include "consul/preflight/preflight.h"
 #include "consul/security/acl.h"
 #include "consul/security/client_secret.h"
@@ -227,6 +228,21 @@ static void delete_copy(const struct schedule_run *run)
 		cmd_notify(run->context, "Warning: %s", failure.message);
 }
 
+/* Replaces the hint of a conflict, because `snapshot schedule` has no --force-conflicts. Returns -1. */
+static int hint_at_owner(const struct apply_object *object, struct err *err)
+{
+	_cleanup_(owner_release) struct owner owner = { 0 };
+
+	replace_string(&err->hint, NULL);
+	owner_read(object->live, &owner);
+	if (owner_syncs_render(&owner))
+		return err_hint(err,
+		                "%s owns %s: change " SCHEDULE_KEY " in the values file, and commit the new render",
+		                owner.title, object->resource);
+	return err_hint(err, "another tool or user has changed %s: make this change there, or try again",
+	                object->resource);
+}
+
 static int apply(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
@@ -239,7 +255,9 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 
 	for (size_t i = 0; i < list->count; i++) {
 		if (apply_send(run->cluster->client, &list->items[i], &options, err) < 0)
-			return -1;
+			return err->kind == ERR_CONFLICT && !run->options->request.is_of_file
+			           ? hint_at_owner(&list->items[i], err)
+			           : -1;
 		fprintf(run->context->output, "%s %s%s\n", list->items[i].resource,
 		        apply_change_name(list->items[i].change), dry_run == CMD_DRY_RUN_NONE ? "" : " (dry run)");
 	}
@@ -300,16 +318,16 @@ static bool has_changed(const struct apply_list *list)
 	return false;
 }
 
-static void notify_no_backup(const struct schedule_run *run)
+void schedule_notify_no_backup(const struct cmd_context *context, const struct consul_cluster *cluster)
 {
-	const char *name = cluster_name(run->cluster);
+	const char *name = cluster_name(cluster);
 	_cleanup_free_ char *command =
-	    printed_text(cluster_target(run->cluster),
+	    printed_text(cluster_target(cluster),
 	                 "kubectl create job %s-snapshot-first --from cronjob/%s-snapshot {namespace}", name, name);
 
-	fflush(run->context->output);
-	cmd_notify(run->context, "No backup exists yet from this schedule. To take one now (kubectl 1.21+):");
-	fprintf(run->context->messages, "  %s\n", command);
+	fflush(context->output);
+	cmd_notify(context, "No backup exists yet from this schedule. To take one now (kubectl 1.21+):");
+	fprintf(context->messages, "  %s\n", command);
 }
 
 static int make(struct schedule_run *run, struct err *err)
@@ -383,7 +401,7 @@ static int run_steps(struct schedule_run *run, struct err *err)
 		return -1;
 	if (options->dry_run == CMD_DRY_RUN_NONE && (!run->last || schedule_is_removed(run->last)) &&
 	    !json_at(run->last, "status.lastSuccessfulTime"))
-		notify_no_backup(run);
+		schedule_notify_no_backup(run->context, run->cluster);
 	if (!options->request.is_of_file && !schedule_is_removed(run->last))
 		schedule_warn_if_off(run->context, run->cluster);
 	return 0;
