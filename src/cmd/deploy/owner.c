@@ -29,7 +29,8 @@ void deploy_remember_set(struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const struct apply_object *set = deploy_plan_set(plan);
 
-	if (!set || !set->result || !deploy_is_cluster(plan, set))
+	/* A response that is not the stored object gives nothing to compare with. */
+	if (!set || !json_string_at(set->result, "metadata.name") || !deploy_is_cluster(plan, set))
 		return;
 	cJSON_Delete(run->sent.set);
 	run->sent.set = cJSON_Duplicate(set->result, true);
