@@ -9,6 +9,7 @@
 #include "consul/model/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/owner_advice.h"
+#include "consul/run/state_annotations.h"
 #include "consul/security/known_clients.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
@@ -18,7 +19,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "consul/run/state_annotations.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 #define MARK_MS    ((int64_t)10 * 1000)

@@ -1,7 +1,7 @@
 /* Runs that only show their plan: -o, the diff, --preflight and --dry-run. */
+#include "kube/objects/sync_marks.h"
 #include "run.h"
 #include "util/mem.h"
-#include "kube/objects/sync_marks.h"
 
 #define NO_PROBLEM "no problems found, and nothing was changed; to deploy, omit --preflight"
 

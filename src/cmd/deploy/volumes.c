@@ -3,6 +3,7 @@
 
 #include "cmd/common/confirm.h"
 #include "consul/deploy/record_configmap.h"
+#include "consul/model/owner_advice.h"
 #include "consul/plan/start_guard.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/poller.h"
@@ -14,7 +15,6 @@
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "consul/model/owner_advice.h"
 
 #define OBSERVE_INTERVAL_MS ((int64_t)2000)
 

@@ -9,12 +9,12 @@
 #include "consul/security/client_credentials.h"
 #include "existing.h"
 #include "kube/objects/dry_run_pod.h"
+#include "kube/objects/sync_marks.h"
 #include "kube/objects/template.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
-#include "kube/objects/sync_marks.h"
 
 /* The cluster as it runs, whatever an interrupted deploy wanted. */
 static struct manifest_settings live_settings(const struct deploy_request *request,

@@ -5,10 +5,10 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
 #include "kube/apply/apply.h"
+#include "kube/objects/sync_marks.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "kube/objects/sync_marks.h"
 
 /* Longest value in a loss. */
 #define SHOWN_BYTES 60

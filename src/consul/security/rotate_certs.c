@@ -14,12 +14,12 @@
 #include "consul/security/client_credentials.h"
 #include "consul/security/known_clients.h"
 #include "kube/objects/secret.h"
+#include "kube/objects/sync_marks.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "kube/objects/sync_marks.h"
 
 /* How often a server is told to reload. */
 #define AGAIN_MS   ((int64_t)3000)

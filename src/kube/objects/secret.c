@@ -2,11 +2,11 @@
 
 #include <string.h>
 
+#include "kube/objects/sync_marks.h"
 #include "kube/rest/patch.h"
 #include "util/base64.h"
 #include "util/buf.h"
 #include "util/json.h"
-#include "kube/objects/sync_marks.h"
 
 /* --------------------------------------------------------------------------------------- requests */
 
