@@ -1,15 +1,18 @@
 /*
  * cmd/cli/manual.h - the manual: the pages src/manual/NAME.md, which the build puts into the program. Pure.
  *
- * They are Markdown of these forms only, so that a terminal and man(1) can show them, too:
+ * The pages use only the following Markdown, so that a terminal and man(1) can also show them:
  *
  *     # Title                   the first line
  *     ## Section
+ *     ### Subsection
  *     a paragraph               up to the next empty line
+ *     **emphasis**              in a paragraph or an item; shown without the asterisks
  *     - item, 1. item           its further lines are indented
  *         code                  indented by four spaces; kept as it is
  *     | a | table |             with a header, and a line of dashes below that
  *     [scale](scale.md)         another page: shown as the command that prints it
+ *     [text](scale.md#section)  a section of another page: shown as the text and that command
  */
 #ifndef CMD_CLI_MANUAL_H
 #define CMD_CLI_MANUAL_H
@@ -44,7 +47,15 @@ void manual_show(const struct manual_page *page, const struct term *term, struct
 
 /* ------------------------------------------------------------------------------- for other forms */
 
-enum manual_kind { MANUAL_TITLE, MANUAL_SECTION, MANUAL_PARAGRAPH, MANUAL_ITEM, MANUAL_CODE, MANUAL_TABLE };
+enum manual_kind {
+	MANUAL_TITLE,
+	MANUAL_SECTION,
+	MANUAL_SUBSECTION,
+	MANUAL_PARAGRAPH,
+	MANUAL_ITEM,
+	MANUAL_CODE,
+	MANUAL_TABLE
+};
 
 struct manual_part {
 	enum manual_kind kind;
@@ -56,8 +67,9 @@ bool manual_next(const char **text, struct manual_part *ret_part);
 void manual_part_release(struct manual_part *part);
 
 /*
- * The page's text with each link to a page as before, its name, after: in brackets behind the link's text, or alone if it follows
- * "see" or begins a cell. Of any other link its text is left. New string.
+ * Returns the page's text as a new string, with each link to a page replaced by `before`, the page's name, and `after`.
+ * This reference follows the link's text in parentheses. It replaces the text if the link points to a whole page, and
+ * follows "see" or starts a table cell. Other links are replaced by their text.
  */
 char *manual_linked(const struct manual_page *page, const char *before, const char *after)
     __attribute__((warn_unused_result));

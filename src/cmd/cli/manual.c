@@ -53,9 +53,11 @@ char *manual_linked(const struct manual_page *page, const char *before, const ch
 
 	while ((middle = strstr(text, "]("))) {
 		const char *open = str_last(text, (size_t)(middle - text), '['), *close = strchr(middle, ')');
-		_cleanup_free_ char *target = xstrndup(middle + 2, (size_t)(close - middle - 2));
+		_cleanup_free_ char *target = xstrndup(middle + 2, strcspn(middle + 2, "#)"));
+		bool has_anchor = middle[2 + strlen(target)] == '#';
 		bool is_page = !strchr(target, '/') && str_ends_with(target, ".md");
-		bool only_points = open - text > 3 && (open[-2] == '|' || strncasecmp(open - 4, "see", 3) == 0);
+		bool only_points =
+		    !has_anchor && open - text > 3 && (open[-2] == '|' || strncasecmp(open - 4, "see", 3) == 0);
 
 		buf_addn(&out, text, (size_t)(open - text));
 		if (!is_page || !only_points)
@@ -87,6 +89,8 @@ static enum manual_kind kind_of(const char *text)
 		return MANUAL_TITLE;
 	if (str_starts_with(text, "## "))
 		return MANUAL_SECTION;
+	if (str_starts_with(text, "### "))
+		return MANUAL_SUBSECTION;
 	if (str_starts_with(text, CODE_INDENT))
 		return MANUAL_CODE;
 	if (*text == '|')
@@ -100,6 +104,7 @@ static bool goes_on(enum manual_kind kind, const char *text)
 	switch (kind) {
 	case MANUAL_TITLE:
 	case MANUAL_SECTION:
+	case MANUAL_SUBSECTION:
 		return false;
 	case MANUAL_CODE: /* with empty lines between two of code */
 		return str_starts_with(text + strspn(text, "\n"), CODE_INDENT);
@@ -113,6 +118,22 @@ static bool goes_on(enum manual_kind kind, const char *text)
 	return *text && *text != '\n';
 }
 
+/* Removes the asterisks around emphasized text. Asterisks between backquotes are kept. */
+static void remove_emphasis(char *text)
+{
+	bool is_quoted = false;
+	char *to = text;
+
+	while (*text) {
+		is_quoted = is_quoted != (*text == '`');
+		if (!is_quoted && str_starts_with(text, "**"))
+			text += strlen("**");
+		else
+			*to++ = *text++;
+	}
+	*to = '\0';
+}
+
 bool manual_next(const char **text, struct manual_part *ret_part)
 {
 	const char *at = *text + strspn(*text, "\n");
@@ -123,7 +144,7 @@ bool manual_next(const char **text, struct manual_part *ret_part)
 		return false;
 	ret_part->kind = kind_of(at);
 	keeps_lines = ret_part->kind == MANUAL_CODE || ret_part->kind == MANUAL_TABLE;
-	if (ret_part->kind == MANUAL_TITLE || ret_part->kind == MANUAL_SECTION)
+	if (ret_part->kind == MANUAL_TITLE || ret_part->kind == MANUAL_SECTION || ret_part->kind == MANUAL_SUBSECTION)
 		at += strspn(at, "# ");
 	do {
 		size_t length = strcspn(at, "\n");
@@ -135,6 +156,8 @@ bool manual_next(const char **text, struct manual_part *ret_part)
 		at += length + (at[length] == '\n');
 	} while (goes_on(ret_part->kind, at));
 	ret_part->text = buf_detach(&out);
+	if (!keeps_lines)
+		remove_emphasis(ret_part->text);
 	*text = at;
 	return true;
 }
@@ -256,6 +279,7 @@ static void show_part(const struct manual_part *part, const struct term *term, s
 	switch (part->kind) {
 	case MANUAL_TITLE:
 	case MANUAL_SECTION:
+	case MANUAL_SUBSECTION:
 		term_add_styled(out, term, TERM_BOLD, capitals ? capitals : text);
 		buf_addc(out, '\n');
 		break;

@@ -268,13 +268,16 @@ static void add_part(const struct manual_part *part, bool begins, struct buf *ou
 	_cleanup_buf_ struct buf table = BUF_TEXT;
 	size_t mark = strcspn(part->text, " ") + 1;
 
-	if (!begins && part->kind != MANUAL_SECTION && part->kind != MANUAL_ITEM)
+	if (!begins && part->kind != MANUAL_SECTION && part->kind != MANUAL_SUBSECTION && part->kind != MANUAL_ITEM)
 		buf_adds(out, ".PP\n");
 	switch (part->kind) {
 	case MANUAL_TITLE:
 		break;
 	case MANUAL_SECTION:
 		add_macro("SH", capitals, out);
+		break;
+	case MANUAL_SUBSECTION:
+		add_macro("SS", part->text, out);
 		break;
 	case MANUAL_PARAGRAPH:
 		add_prose(part->text, out);
@@ -310,7 +313,7 @@ void man_topic(const struct manual_page *page, const char *version, const char *
 	while (manual_next(&text, &part)) {
 		if (part.kind != MANUAL_TITLE)
 			add_part(&part, begins, out);
-		begins = part.kind == MANUAL_TITLE || part.kind == MANUAL_SECTION;
+		begins = part.kind == MANUAL_TITLE || part.kind == MANUAL_SECTION || part.kind == MANUAL_SUBSECTION;
 		manual_part_release(&part);
 	}
 	buf_adds(out, ".SH SEE ALSO\n.BR kubectl\\-consul (1)\n");

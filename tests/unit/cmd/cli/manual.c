@@ -1,6 +1,7 @@
 /* The manual's pages: they can be shown everywhere, and what they say to type exists. include/cmd/cli/manual.h. */
 #include <criterion/criterion.h>
 
+#include <ctype.h>
 #include <unistd.h>
 
 #include "cmd/cmd.h"
@@ -32,6 +33,29 @@ Test(manual, a_page_in_a_terminal)
 	                 "- first goes on\n- second\n1. numbered\n\n    code  --x\n\n    more\n\n"
 	                 "MORE, `QUOTED`\n\n"
 	                 "TO            OPTION\ngo            -f A\nstand still   --wait\n");
+}
+
+static const struct manual_page with_subsection = {
+	"sample",
+	"# A title\n\n### A subsection\n\n**Note:** Keep `**`. See [Holds](backup.md#holds) and [Limits](#limits).\n",
+};
+
+Test(manual, a_terminal_shows_subsections_emphasis_and_anchors_without_markup)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	manual_show(&with_subsection, &(struct term){ .utf8 = true }, &out);
+	cr_expect_str_eq(buf_text(&out), "A title\n\nA subsection\n\n"
+	                                 "Note: Keep `**`. See Holds (`kubectl consul explain backup`) and Limits.\n");
+}
+
+Test(manual, a_man_page_shows_subsections_emphasis_and_anchors_without_markup)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	man_topic(&with_subsection, "1.2.3", "2026-11-23", &out);
+	cr_expect_not_null(strstr(buf_text(&out), "\n.SS \"A subsection\"\nNote: Keep"), "%s", buf_text(&out));
+	cr_expect_not_null(strstr(buf_text(&out), "Holds (kubectl\\-consul\\-backup(7))"), "%s", buf_text(&out));
 }
 
 Test(manual, the_last_column_of_a_table_is_wrapped)
@@ -139,14 +163,47 @@ Test(manual, no_name_means_two_things)
 
 /* ------------------------------------------------------------------------------------------- links */
 
-static void expect_links(const char *name, const char *directory, const char *text)
+/* Returns whether a heading of the page has this anchor, as GitHub derives it from the heading. */
+static bool has_anchor(const char *page, const char *anchor)
 {
-	while ((text = strstr(text, "]("))) {
-		size_t length = strcspn(text += 2, ")#");
-		_cleanup_free_ char *target = xasprintf("%s/%.*s", directory, (int)length, text);
+	while (*page) {
+		_cleanup_free_ char *line = str_next_line(&page);
+		_cleanup_buf_ struct buf derived = BUF_TEXT;
 
-		cr_expect(length == 0 || access(target, F_OK) == 0 || str_starts_with(text, "https://"), "%s: %s", name,
-		          target);
+		if (*line != '#')
+			continue;
+		for (const char *at = line + strspn(line, "# "); *at; at++)
+			if (isalnum((unsigned char)*at) || strchr(" -_", *at))
+				buf_addc(&derived, *at == ' ' ? '-' : (char)tolower((unsigned char)*at));
+		if (str_equal(buf_text(&derived), anchor))
+			return true;
+	}
+	return false;
+}
+
+static void expect_links(const char *path)
+{
+	_cleanup_buf_ struct buf page = BUF_TEXT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	const char *slash = strrchr(path, '/');
+
+	cr_assert_eq(file_read(path, &page, &err), 0, "%s", err.message);
+	for (const char *link = buf_text(&page); (link = strstr(link, "]("));) {
+		size_t length = strcspn(link += 2, ")#");
+		_cleanup_free_ char *target =
+		    length == 0 ? xstrdup(path)
+		                : xasprintf("%.*s%.*s", slash ? (int)(slash + 1 - path) : 0, path, (int)length, link);
+		_cleanup_free_ char *anchor =
+		    link[length] == '#' ? xstrndup(link + length + 1, strcspn(link + length + 1, ")")) : NULL;
+		_cleanup_buf_ struct buf linked = BUF_TEXT;
+
+		if (str_starts_with(link, "https://"))
+			continue;
+		cr_expect_eq(access(target, F_OK), 0, "%s: there is no file %s", path, target);
+		if (anchor && file_read(target, &linked, &err) == 0)
+			cr_expect(has_anchor(buf_text(&linked), anchor), "%s: %s has no heading #%s", path, target,
+			          anchor);
+		err_release(&err);
 	}
 }
 
@@ -156,11 +213,14 @@ Test(manual, links_lead_somewhere)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_assert_eq(file_read("README.md", &readme, &err), 0, "tests run in the top directory");
-	expect_links("README.md", ".", buf_text(&readme));
+	expect_links("README.md");
+	expect_links("src/README.md");
+	expect_links(".github/CONTRIBUTING.md");
 	for (const struct manual_page *page = manual_pages; page->name; page++) {
-		_cleanup_free_ char *link = xasprintf("](" PAGES_DIR "/%s.md)", page->name);
+		_cleanup_free_ char *path = xasprintf(PAGES_DIR "/%s.md", page->name);
+		_cleanup_free_ char *link = xasprintf("](%s)", path);
 
-		expect_links(page->name, PAGES_DIR, page->text);
+		expect_links(path);
 		cr_expect_not_null(strstr(buf_text(&readme), link), "README.md does not list %s", page->name);
 	}
 }
