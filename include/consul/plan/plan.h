@@ -1,24 +1,29 @@
 /*
  * consul/plan/plan.h - (state, goal) -> the next step, or done, or a wait, or a refusal that names the rule. Pure.
  *
- * The program stores no state between steps: an interrupted run can be started again, and continues from what the state
- * shows. Each step is checked against these safety rules, here and nowhere else (to remove a dead server needs a leader,
- * a quorum and agreement only: 4, 5 and 6):
+ * The plugin stores no state between steps: an interrupted run can be started again, and continues from what the state
+ * shows. Each step is checked against these safety rules, here and nowhere else. Removing a dead server requires only a
+ * leader, a quorum and agreement (rules 4, 5 and 6). src/manual/safety.md lists the same rules with the same numbers.
  *
- * 1. A step must leave at least as many live voters as the quorum of the peer set that it leads to.
- * 2. One change of the peer set at a time. The next one starts when the last shows in raft on every live server, all
- *    voters are stable, and no rolling update is in progress.
- * 3. A pod is gone when its UID is gone, not when it is Terminating. Pods are never force-deleted.
- * 4. A server that could return (its ordinal is within the replicas, or its pod exists) is never removed from raft,
- *    unless the user names it. An unknown peer may be such a server while one of them is not in raft.
- * 5. Without a leader, or while leaders or peer sets disagree, the program changes nothing.
- * 6. A server that does not answer counts as dead.
+ * 1. Every step must leave a quorum: at least as many live voters as the resulting peer set requires.
+ * 2. Only one server changes at a time. The next step waits until every live server shows the previous change in Raft,
+ *    all voters are stable, and no rolling update is in progress.
+ * 3. A pod counts as deleted only when Kubernetes has removed it: its UID is gone, and it is not just Terminating. Pods
+ *    are never force-deleted.
+ * 4. A server that could return is not removed from Raft, unless the user specifies it by name. It could return if its pod
+ *    exists or its ordinal is within the replicas. An unknown peer may be such a server while one of them is not in Raft.
+ * 5. Nothing changes without a leader that all servers agree on. The servers must also agree on the peer set.
+ * 6. A server that does not respond is treated as dead.
  * 7. The last copy of the data is never erased: see consul/plan/data_guard.h.
- * 8. No server is stopped or added if it is known that it would not start: see consul/plan/start_guard.h.
- * 9. No live server is stopped, and none is added, while writes do not commit, or would not without it.
- * 10. The same while a server that starts could not connect to the others: a certificate of RPC has expired.
- * 11. A voter counts only while it is seen to store what the leader commits.
- * 12. A plan says what applications will lose, and loses nothing that can be kept: see consul/plan/applications.h.
+ * 8. No server is stopped or added if it is known that its new pod would not start, or would not become a voter: see
+ *    consul/plan/start_guard.h.
+ * 9. No live server is stopped, and no server is added, while writes are not committed. A server is also not stopped if
+ *    the remaining servers could not commit writes.
+ * 10. No live server is stopped, and no server is added, while a starting server could not connect to the other servers:
+ *     a certificate for RPC has expired, or it would load a CA that did not sign their certificates.
+ * 11. A voter counts toward the quorum only while the plugin can confirm that it stores committed log entries.
+ * 12. The plan reports what applications will lose, and the command preserves whatever can be preserved: see
+ *     consul/plan/applications.h.
  *
  * Scaling down starts with the highest ordinal, and only while all other servers are live voters. A leader first transfers
  * leadership, if this Consul can do that. A server that leaves on SIGTERM, and whose sudden failure the quorum would
