@@ -28,7 +28,10 @@ RESOURCES = {
     ],
     "batch/v1": [("cronjobs", "CronJob", True), ("jobs", "Job", True)],
     "policy/v1": [("poddisruptionbudgets", "PodDisruptionBudget", True)],
-    "rbac.authorization.k8s.io/v1": [("roles", "Role", True), ("rolebindings", "RoleBinding", True)],
+    "rbac.authorization.k8s.io/v1": [
+        ("roles", "Role", True), ("rolebindings", "RoleBinding", True),
+        ("clusterroles", "ClusterRole", False), ("clusterrolebindings", "ClusterRoleBinding", False),
+    ],
     "coordination.k8s.io/v1": [("leases", "Lease", True)],
     "networking.k8s.io/v1": [("networkpolicies", "NetworkPolicy", True)],
     "storage.k8s.io/v1": [("storageclasses", "StorageClass", False)],
