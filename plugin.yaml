@@ -1,4 +1,4 @@
-# The manifest for krew. Packing a release fills in what stands between @ signs; until there is one, install from source.
+# The manifest for krew. `make krew-install` and `make release` fill in the placeholders between @ signs.
 apiVersion: krew.googlecontainertools.github.com/v1alpha2
 kind: Plugin
 metadata:
@@ -6,12 +6,12 @@ metadata:
 spec:
   version: "@VERSION@"
   homepage: "@HOMEPAGE@"
-  shortDescription: Run Consul servers and trust their quorum
+  shortDescription: Deploy, check and repair Consul servers
   description: |
-    Deploys Consul servers on Kubernetes so that planned restarts are clean
-    leaves and readiness means "is a raft voter", and judges any cluster of
-    Consul servers: it asks every server itself, joins what Kubernetes, gossip
-    and raft know, and says what is wrong, why, and what to type next.
+    Deploys, scales, upgrades, backs up and repairs Consul servers, and refuses
+    any step that could cause a loss of quorum. The health check compares the
+    state of Kubernetes, gossip and Raft, and reports each problem with its
+    cause and the command that fixes it.
   caveats: |
     To complete commands, options and names with the TAB key, run:
       kubectl consul completion install

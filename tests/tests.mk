@@ -262,7 +262,8 @@ debian:
 krew:
 	$(Q)tests/run krew
 
-# What a release must be; see tests/packaging/dist/check.sh.
+# What a release must be; see tests/packaging/dist/check.sh. A release always has a homepage.
+dist-check: export HOMEPAGE := $(or $(HOMEPAGE),https://localhost/kubectl-consul)
 dist-check: dist build/release/suites/cli
 	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/run dist $(VERSION) $(DIST) $(PLATFORMS)
 

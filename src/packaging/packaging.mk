@@ -10,13 +10,15 @@ static:
 	$(Q)libraries=$$(src/packaging/static/libraries $(PLATFORM)) && \
 		$(MAKE) --no-print-directory VARIANT=static LIBRARIES=$$libraries all $(ALSO)
 
-# build/dist: the archives, their checksums, and plugin.yaml filled in. RELEASE_URL is where they will be.
-HOMEPAGE      ?= https://example.com/kubectl-consul
-RELEASE_URL   ?= $(HOMEPAGE)/releases/download/v$(VERSION)
+# The https address of the repository. While it is empty, packages name no homepage, and `make release` refuses to run.
+HOMEPAGE      ?=
+# Where the archives will be. krew requires this address even if it installs a local archive.
+RELEASE_URL   ?= $(or $(HOMEPAGE),https://unpublished.invalid)/releases/download/v$(VERSION)
+export HOMEPAGE RELEASE_URL
+
+# build/dist: the archives, their checksums, and plugin.yaml filled in.
 DIST          := build/dist
 
-dist: export HOMEPAGE := $(HOMEPAGE)
-dist: export RELEASE_URL := $(RELEASE_URL)
 dist:
 	$(Q)for platform in $(PLATFORMS); do $(MAKE) --no-print-directory static PLATFORM=$$platform || exit 1; done
 	$(Q)rm -rf build/release/pages # their date is that of the last commit
@@ -26,15 +28,12 @@ dist:
 
 # This machine's archive, installed by the user's own krew.
 .PHONY: krew-install
-krew-install: export HOMEPAGE := $(HOMEPAGE)
-krew-install: export RELEASE_URL := $(RELEASE_URL)
 krew-install:
 	$(Q)BUILD_WITH="$(MAKE) $(JOBS)" src/packaging/krew/install $(VERSION) $(NATIVE)
 
 # A package for this machine's Debian, of the dynamic binary, in build/deb: what `make install` installs.
 DEB           := build/deb
 
-deb: export HOMEPAGE := $(HOMEPAGE)
 deb: export MAINTAINER ?= $(or $(shell git log -1 --format='%an <%ae>' 2>/dev/null),kubectl-consul <root@localhost>)
 deb: all
 	$(Q)src/packaging/deps packages dpkg-dev
@@ -47,8 +46,6 @@ INDEX_URL     ?= $(HOMEPAGE)-index.git
 SIGNING_KEY   ?= $(HOME)/.ssh/id_ed25519
 
 release: export VERSION := $(VERSION)
-release: export HOMEPAGE := $(HOMEPAGE)
-release: export RELEASE_URL := $(RELEASE_URL)
 release: export INDEX_URL := $(INDEX_URL)
 release: export SIGNING_KEY := $(SIGNING_KEY)
 release: export MAINTAINER = $(shell git for-each-ref --format='%(taggername) %(taggeremail)' refs/tags/$(TAG))
