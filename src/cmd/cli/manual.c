@@ -46,6 +46,14 @@ char *manual_capitals(const char *text)
 	return capitals;
 }
 
+/* Returns whether the link that starts at `link` in `text` follows the word "see", or starts a table cell. */
+static bool is_bare_reference(const char *text, const char *link)
+{
+	while (link > text && (link[-1] == ' ' || link[-1] == '\n'))
+		link--;
+	return link - text >= 3 && (link[-1] == '|' || strncasecmp(link - 3, "see", 3) == 0);
+}
+
 char *manual_linked(const struct manual_page *page, const char *before, const char *after)
 {
 	struct buf out = BUF_TEXT;
@@ -56,8 +64,7 @@ char *manual_linked(const struct manual_page *page, const char *before, const ch
 		_cleanup_free_ char *target = xstrndup(middle + 2, strcspn(middle + 2, "#)"));
 		bool has_anchor = middle[2 + strlen(target)] == '#';
 		bool is_page = !strchr(target, '/') && str_ends_with(target, ".md");
-		bool only_points =
-		    !has_anchor && open - text > 3 && (open[-2] == '|' || strncasecmp(open - 4, "see", 3) == 0);
+		bool only_points = !has_anchor && is_bare_reference(page->text, open);
 
 		buf_addn(&out, text, (size_t)(open - text));
 		if (!is_page || !only_points)
