@@ -172,7 +172,7 @@ Test(certificates, deploy_renews_in_the_last_third)
 Test(certificates, deploy_keeps_a_younger_one_and_says_when_to_return)
 {
 	start_with_days_left(123);
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy again from");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy after");
 	cr_expect_eq(days_left(), 123);
 	cr_expect_eq(reloads(), 0);
 }
@@ -664,7 +664,7 @@ Test(certificates, the_agents_certificate_is_not_due_under_a_new_ca_of_90_days)
 	free(run_with_ca("client", "agent", &authority, 0, "has a new certificate"));
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "the client agents' certificate expires on");
 	kept_put_tls(&kept, "consul-ca", of_deploy(), &authority, NULL);
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy again from");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "run deploy after");
 }
 
 Test(certificates, deploy_renews_the_agents_certificate_with_the_renewed_intermediate)
@@ -677,6 +677,6 @@ Test(certificates, deploy_renews_the_agents_certificate_with_the_renewed_interme
 	free(run_with_ca("client", "agent", &old, 0, "has a new certificate"));
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "--tls-ca-cert");
 	free(run_with_ca("deploy", "--yes", &old, 1, "renew the issuer's CA"));
-	free(run_with_ca("deploy", "--yes", &renewed, 0, "run deploy again from"));
+	free(run_with_ca("deploy", "--yes", &renewed, 0, "run deploy after"));
 	expect_servers_trust_agents_in(80);
 }

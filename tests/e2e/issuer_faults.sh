@@ -85,7 +85,7 @@ check 'the chain is still valid after the old intermediate has expired' openssl 
 check 'health has no warning' has_no_warning
 check 'the Certificate is ready again' kube wait --for condition=Ready certificate/consul --timeout 5m
 deploy_with intermediate
-expect "deploy does not call the agents' certificate overdue" 0 "agents' certificate expires on" 'run deploy again from'
+expect "deploy does not call the agents' certificate overdue" 0 "agents' certificate expires on" 'run deploy after'
 check 'the agents get a certificate from the renewed intermediate' reissued_by consul-agent apply_agents
 check 'an agent still writes' until_true 120 agent_writes second
 measured 'the renewal of the intermediate'

@@ -161,14 +161,14 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan
 	else if (renewal->renewer && renewal->ends_s - run->request.now_s >= renewal->window_s)
 		fprintf(run->context->output,
 		        "%-8s left to %s; the client agents' certificate expires on\n"
-		        "%-8s %.10s: run deploy again from %.10s on, with --tls-ca-cert\n"
+		        "%-8s %.10s: run deploy after %.10s, with --tls-ca-cert\n"
 		        "%-8s and --tls-ca-key\n",
 		        "renewal", renewal->renewer, "", end, from, "");
 	else if (renewal->ends_s - run->request.now_s >= renewal->window_s)
-		fprintf(run->context->output, "%-8s run deploy again from %.10s on; a certificate ends on %.10s\n",
+		fprintf(run->context->output, "%-8s run deploy after %.10s; a certificate expires on %.10s\n",
 		        "renewal", from, end);
 	else if (renewal->ends_s > 0)
-		fprintf(run->context->output, "%-8s %s; a certificate ends on %.10s\n", "renewal",
+		fprintf(run->context->output, "%-8s %s; a certificate expires on %.10s\n", "renewal",
 		        renewal->has_failed ? "overdue" : "needs a new CA", end);
 	else if (renewal->renewer)
 		fprintf(run->context->output, "%-8s left to %s\n", "renewal", renewal->renewer);
