@@ -62,7 +62,7 @@ check_binary_linux() { # PLATFORM FILE
 # only for them.
 check_binary_darwin() { # PLATFORM FILE
 	local oldest
-	oldest=$(sed -n 's/.*macOS \([0-9]*\) or newer.*/\1.0/p' src/manual/install.md)
+	oldest=$(sed -n 's/.*macOS \([0-9]*\) or newer.*/\1.0/p' src/manual/release.md)
 	check "$1: Mach-O, position-independent" "$here/macho.py" "$2" machine "${1#*-}"
 	check "$1: linked to libSystem only" "$here/macho.py" "$2" libraries /usr/lib/libSystem.B.dylib
 	check "$1: runs on macOS $oldest" "$here/macho.py" "$2" oldest "$oldest"
