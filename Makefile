@@ -39,7 +39,7 @@ Test
   make lint         format, clang-tidy, cppcheck, shellcheck, layers
   make asan         tests with AddressSanitizer and UBSan
   make sim          plans against random faults; SEEDS=3000, or one: SEED=7
-  make screens      write the manual's blocks that show the program's output
+  make screens      regenerate the manual's output and the README's picture
   make bench        measure speed and memory; needs an idle machine
   make test-NAME    one group of long tests; see tests/groups.txt
   make test-all     every group, before a release; RESUME=1 after a failure

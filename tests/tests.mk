@@ -45,10 +45,11 @@ unit: $(UNIT)
 cli: $(BINARY) $(BUILD)/suites/cli
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/run suites $(BUILD)/suites/cli
 
-# Writes the blocks of the manual that show what the program prints; `cli` checks them.
+# Writes the output that the manual shows, and the README's picture. `cli` and `test-core` check them.
 .PHONY: screens
 screens: $(BINARY) $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/run suites $(BUILD)/suites/cli
+	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES=tests/e2e/screens.sh
 
 # What people paste: every command that the program prints.
 .PHONY: printed

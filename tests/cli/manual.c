@@ -1,7 +1,7 @@
 /*
- * The manual and the README show what the program prints. A block that begins with "$ kubectl consul" is what that
- * command prints about a scripted cluster, on a terminal. `make screens` writes these blocks. Those of the tutorial
- * are of a real cluster: tests/e2e/tutorial.sh checks them.
+ * A block of the manual that starts with "$ kubectl consul" shows what that command prints on a terminal. This file
+ * checks the blocks that come from scripted clusters, and writes them for `make screens`. Every other block must come
+ * from a real cluster: from tests/e2e/screens.sh, or from tests/e2e/tutorial.sh for the tutorial.
  */
 #include "cli.h"
 
@@ -50,8 +50,8 @@ struct screen {
 };
 
 static const struct screen screens[] = {
-	{ "README.md", "health -n consul", { TLS, .servers = crashing, .count = 3, .leader = 3 } },
 	{ "src/manual/health.md", "health -n consul", { TLS, .servers = well, .count = 3 } },
+	{ "src/manual/troubleshooting.md", "health -n consul", { TLS, .servers = crashing, .count = 3, .leader = 3 } },
 	{ "src/manual/scale.md",
 	  "scale 5 -n consul --dry-run",
 	  { TLS, .servers = well, .count = 3, .api.routes = checks } },
@@ -125,6 +125,18 @@ static const struct screen *find_screen(const char *page, const char *line)
 	return NULL;
 }
 
+/* Returns whether tests/e2e/screens.sh generates the block that starts with this line. */
+static bool is_from_real_cluster(const char *page, const char *line)
+{
+	const char *name = str_starts_with(page, "src/manual/") ? page + strlen("src/manual/") : page;
+	_cleanup_free_ char *call = xasprintf("screen %.*s '%s'", (int)strcspn(name, "."), name, line + strlen(PROMPT));
+	_cleanup_buf_ struct buf script = BUF_TEXT;
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_assert_eq(file_read("tests/e2e/screens.sh", &script, &err), 0, "%s", err.message);
+	return strstr(buf_text(&script), call) != NULL;
+}
+
 /* The page with all its screens as they are today. A block goes on until text that is not indented. Returns their
  * number. */
 static size_t make_page(const char *page, const char *text, struct buf *out)
@@ -134,7 +146,7 @@ static size_t make_page(const char *page, const char *text, struct buf *out)
 
 	strv_split(&lines, text, '\n');
 	for (size_t i = 0; i + 1 < lines.count; i++) {
-		if (!str_starts_with(lines.items[i], PROMPT)) {
+		if (!str_starts_with(lines.items[i], PROMPT) || is_from_real_cluster(page, lines.items[i])) {
 			buf_addf(out, "%s\n", lines.items[i]);
 			continue;
 		}
