@@ -74,7 +74,7 @@ struct command {
 	const char *name;     /* "health"; "snapshot save" of the group "snapshot" */
 	const char *alias;    /* another word that runs it, and is not in help or completion; NULL: none */
 	bool is_group;        /* the next word completes the name; without one, run prints the help */
-	const char *group;    /* heading in the overview, "Cluster"; NULL: not listed there */
+	const char *group;    /* heading in the overview, "Other Commands"; NULL: not listed there */
 	const char *summary;  /* one line, no full stop */
 	const char *also;     /* "members list": words that users may type instead; NULL: none */
 	const char *operands; /* usage: "CODE...", NULL: none are allowed */
@@ -194,8 +194,8 @@ extern const char *const cmd_dry_run_choices[]; /* "none", "client", "server" */
 	OPTION(type_, member_, OPTION_CHOICE, "dry-run", .choices = cmd_dry_run_choices,                               \
 	       .default_text = "none", .bare_text = "client",                                                          \
 	       .wrong_choice = "Invalid dry-run value ($). Must be \"none\", \"server\", or \"client\".",              \
-	       .help = "Must be \"none\", \"server\", or \"client\". --dry-run alone means client: only show what "    \
-		       "would change. With server, the API server checks the changes as well, and saves nothing.")
+	       .help = "Must be \"none\", \"server\", or \"client\". With client (or no value), only show what "       \
+	               "would change. With server, the API server also validates the changes without saving them.")
 
 #define CMD_WRONG_OUTPUT(formats_)                                                                                     \
 	"unable to match a printer suitable for the output format \"$\", allowed formats are: " formats_

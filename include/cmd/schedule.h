@@ -27,12 +27,13 @@ extern const struct option schedule_option_table[];
 /* The rows for a struct snapshot_remote, but that of its path. */
 #define SCHEDULE_REMOTE_OPTIONS(type_, member_)                                                                        \
 	OPTION(type_, member_.secret, OPTION_STRING, "remote-secret", .key = "remoteSecret", .value_name = "NAME",     \
-	       .help = "Secret with rclone's settings: the key rclone.conf, or variables. Its keys are also files "    \
-		       "in /remote."),                                                                                 \
+	       .help = "Secret with the rclone configuration, either in the key rclone.conf or as environment "        \
+	               "variables. Each key is also mounted as a file in /remote."),                                   \
 	OPTION(type_, member_.account, OPTION_STRING, "service-account", .key = "serviceAccount", .value_name = "NAME",\
-	       .help = "ServiceAccount of the pods, such as one with a cloud's workload identity."),                   \
+	       .help = "ServiceAccount for the pods that access the snapshots, for example to use a cloud "            \
+	               "provider's workload identity."),                                                               \
 	OPTION(type_, member_.image, OPTION_STRING, "rclone-image", .key = "rcloneImage", .value_name = "IMAGE",       \
-	       .help = "Image with rclone and sh. " RCLONE_IMAGE " unless given.")
+	       .help = "Container image that provides rclone and sh. Defaults to " RCLONE_IMAGE ".")
 
 /* Notes in the request which of the options were given whose zero is a value. */
 void schedule_note_given(struct schedule_request *request, const struct option_words *words);

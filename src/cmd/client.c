@@ -6,13 +6,15 @@
 static const struct option agent_option_table[] = {
 	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA, if the cluster does not have its key."),
-	CLIENT_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	              .help = "Certificate (PEM) of your own CA, to sign the agents' certificate. Use this option if "
+	                      "the CA's private key is not stored in the cluster."),
+	CLIENT_OPTION(
+	    authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
+	    .help = "Unencrypted private key (PEM) of your own CA. The key is used for signing and is not stored."),
 	CLIENT_OPTION(keeps_registrations, OPTION_FLAG, "keep-registrations",
-	              .help =
-	                  "Keep registered services and checks in a hostPath volume, so that they survive a rollout. "
-	                  "By default new agents do if the namespace allows it, and existing ones stay as they are."),
+	              .help = "Store registered services and checks in a hostPath volume, so that they survive a "
+	                      "rollout of the agents. By default, new agents get the volume if the namespace allows "
+	                      "it, and existing agents keep their current setting."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };
@@ -44,7 +46,7 @@ static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, 
 const struct command cmd_client = {
 	.name = "client",
 	.is_group = true,
-	.group = "Consul",
+	.group = "Access, Debugging and Backup Commands",
 	.summary = "Connect applications, DNS, Prometheus and client agents",
 	.also = "clients connect token",
 	.operands = "KIND",
@@ -53,7 +55,7 @@ const struct command cmd_client = {
 
 const struct command cmd_client_agent = {
 	.name = "client agent",
-	.summary = "Print the manifest of a client agent on each node",
+	.summary = "Print a manifest that runs a client agent on each node",
 	.options = agent_option_table,
 	.options_size = sizeof(struct client_options),
 	.run = run_as_deploy,
@@ -61,7 +63,7 @@ const struct command cmd_client_agent = {
 
 const struct command cmd_client_dataplane = {
 	.name = "client dataplane",
-	.summary = "Print the settings of consul-dataplane",
+	.summary = "Print pod settings for consul-dataplane",
 	.options = plain_option_table,
 	.options_size = sizeof(struct client_options),
 	.run = run_as_deploy,
@@ -69,7 +71,7 @@ const struct command cmd_client_dataplane = {
 
 const struct command cmd_client_helm = {
 	.name = "client helm",
-	.summary = "Print values for HashiCorp's chart, with these servers",
+	.summary = "Print values for HashiCorp's Helm chart to use these servers",
 	.options = plain_option_table,
 	.options_size = sizeof(struct client_options),
 	.run = run_as_deploy,

@@ -225,7 +225,7 @@ static int run_completion(const struct cmd_context *context, int *ret_exit_code,
 const struct command cmd_completion = {
 	.name = "completion",
 	.group = "Other Commands",
-	.summary = "Switch completion with TAB on or off",
+	.summary = "Enable or disable shell completion",
 	.operands = "install|uninstall",
 	.operands_min = 1,
 	.operands_max = 1,

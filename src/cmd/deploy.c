@@ -40,7 +40,7 @@ static int run_deploy(const struct cmd_context *context, int *ret_exit_code, str
 
 const struct command cmd_deploy = {
 	.name = "deploy",
-	.group = "Cluster",
+	.group = "Cluster Management Commands",
 	.summary = "Create or update a cluster of Consul servers",
 	.also = "install create apply init",
 	.options = deploy_option_table,

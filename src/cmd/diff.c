@@ -6,16 +6,17 @@
 
 static const struct option diff_option_table[] = {
 	DIFF_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
-	            .help = "YAML or JSON file that describes the cluster; - for standard input."),
+	            .help = "Values file (YAML or JSON) that describes the cluster, or - for standard input."),
 	DIFF_OPTION(replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
-	            .complete = COMPLETE_SIZE, .help = "Number of servers, instead of that in the file."),
+	            .complete = COMPLETE_SIZE, .help = "Number of servers. Overrides the values file."),
 	DIFF_OPTION(image, OPTION_STRING, "image", .value_name = "IMAGE",
-	            .help = "Container image of the servers, instead of that in the file."),
+	            .help = "Container image of the servers. Overrides the values file."),
 	DIFF_OPTION(via_versions, OPTION_FLAG, "via-versions",
-	            .help = "Show an upgrade in several steps, as `upgrade --via-versions` takes them."),
+	            .help =
+	                "Show an upgrade through intermediate versions, as `upgrade --via-versions` would perform it."),
 	DIFF_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
 	            .help = "Show what `deploy --force-conflicts` would overwrite."),
-	DIFF_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Do not check for problems first."),
+	DIFF_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Skip the preflight checks."),
 	{ 0 },
 };
 
@@ -34,7 +35,7 @@ static int run_diff(const struct cmd_context *context, int *ret_exit_code, struc
 
 const struct command cmd_diff = {
 	.name = "diff",
-	.group = "Cluster",
+	.group = "Cluster Management Commands",
 	.summary = "Show what deploy would change",
 	.also = "plan drift",
 	.options = diff_option_table,

@@ -28,12 +28,12 @@ struct exec_options {
 
 static const struct option exec_option_table[] = {
 	OPTION(struct exec_options, pod, OPTION_STRING, "pod", .value_name = "POD", .complete = COMPLETE_SERVER,
-	       .help = "Run it in this server. In the leader unless given."),
+	       .help = "Server pod in which to run the command. Defaults to the leader."),
 	OPTION(struct exec_options, stdin_wanted, OPTION_FLAG, "stdin", .letter = 'i',
-	       .help = "Pass standard input to the command, up to its end. An argument \"-\" does so, too."),
+	       .help = "Pass standard input to the command, until end of file. Implied if an argument is \"-\"."),
 	OPTION(struct exec_options, is_local, OPTION_FLAG, "local",
-	       .help = "The arguments are a program on your machine, such as consul or terraform. It gets a tunnel to "
-	               "a server, and Consul's environment variables."),
+	       .help = "Run the arguments as a program on your machine, such as consul or terraform. Consul's "
+	               "environment variables point the program to a tunnel to a server."),
 	{ 0 },
 };
 
@@ -225,8 +225,8 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 
 const struct command cmd_exec = {
 	.name = "exec",
-	.group = "Consul",
-	.summary = "Run Consul's own command in a server, or a local program",
+	.group = "Access, Debugging and Backup Commands",
+	.summary = "Run a consul CLI command in a server, or a local program",
 	.also = "kv cli consul run terraform",
 	.operands = "[--] ARGUMENT...",
 	.passes_operands = true,

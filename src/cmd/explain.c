@@ -135,7 +135,7 @@ static void add_words(const struct cmd_context *context, struct buf *out)
 	for (const struct glossary_word *word = glossary; word->name; word++)
 		strv_add(&names, word->name);
 	list = strv_join(&names, ", ", " and ");
-	text = xasprintf("Words that are explained: %s.\nTo read about a code, a page or a word: %s TOPIC", list,
+	text = xasprintf("Glossary terms: %s.\nUse \"%s TOPIC\" to read about a page, finding or term.", list,
 	                 context->title);
 	buf_addc(out, '\n');
 	term_add_wrapped(out, text, term_prose_width(term), "");
@@ -258,7 +258,7 @@ static int run_explain(const struct cmd_context *context, int *ret_exit_code, st
 const struct command cmd_explain = {
 	.name = "explain",
 	.group = "Other Commands",
-	.summary = "Show the manual, or explain a finding or a word",
+	.summary = "Show the manual, or explain a finding or a term",
 	.operands = "[TOPIC...]",
 	.operands_max = SIZE_MAX,
 	.operand = COMPLETE_TOPIC,

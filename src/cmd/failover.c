@@ -48,26 +48,24 @@ static const struct option failover_option_table[] = {
 	       .help = "Crash the leader. This is the default."),
 	OPTION(struct failover_options, rounds, OPTION_INT, "rounds", .min = 1, .max = ROUNDS_MAX, .value_name = "N",
 	       .default_text = "1",
-	       .help =
-	           "Repeat the crash N times, each time when the cluster is healthy again, and print the distribution "
-	           "of the times."),
+	       .help = "Crash a server N times, and print the distribution of the measured times. Each round starts "
+	               "when the cluster is healthy again."),
 	OPTION(struct failover_options, probe, OPTION_FLAG, "probe",
-	       .help =
-	           "Write and read keys through the other servers meanwhile, and report how long that failed and "
-	           "whether writes were lost. The keys are below kubectl-consul/probe/ and are removed at the end."),
+	       .help = "Write and read keys through the other servers during the test, and report how long requests "
+	               "failed and whether writes were lost. The keys have the prefix kubectl-consul/probe/ and are "
+	               "deleted afterwards."),
 	OPTION(struct failover_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help =
-	           "Save a snapshot of Consul's data to this file before the first crash. The file must not exist yet, "
-	           "and will contain all secrets of the cluster."),
+	       .help = "Save a snapshot of Consul's data to this new file before the first crash. The file contains "
+	               "all secrets stored in Consul."),
 	CHANGE_OPTION_YES(struct failover_options, yes),
-	OPTION(
-	    struct failover_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
-	    .default_text = "none", .bare_text = "client",
-	    .wrong_choice = "Invalid dry-run value ($). Must be \"none\" or \"client\": the API server cannot try out "
-	                    "a crash.",
-	    .help = "Must be \"none\" or \"client\" (--dry-run alone). With client, only check whether a crash is safe "
-	            "now, and show which server it would be."),
+	OPTION(struct failover_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
+	       .default_text = "none", .bare_text = "client",
+	       .wrong_choice =
+	           "Invalid dry-run value ($). Must be \"none\" or \"client\": the API server cannot try out "
+	           "a crash.",
+	       .help = "Must be \"none\" or \"client\". With client (or no value), only check whether a crash is safe "
+	               "now, and show which server would be crashed."),
 	OPTION(struct failover_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
 	       .default_text = "table", .wrong_choice = CMD_WRONG_OUTPUT("json,table,yaml"),
 	       .help = "Output format. One of: (table, json, yaml)."),
@@ -441,8 +439,8 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 
 const struct command cmd_failover = {
 	.name = "failover",
-	.group = "Cluster",
-	.summary = "Crash a server on purpose, and measure how the cluster recovers",
+	.group = "Cluster Management Commands",
+	.summary = "Crash a server on purpose and measure the recovery",
 	.also = "crash kill drill",
 	.options = failover_option_table,
 	.options_size = sizeof(struct failover_options),

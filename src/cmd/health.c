@@ -46,32 +46,32 @@ struct health_options {
 };
 
 static const struct option health_option_table[] = {
-	OPTION(struct health_options, all, OPTION_FLAG, "all-namespaces", .letter = 'A',
-	       .help = "Check the Consul clusters of all namespaces: one line for each, the worst first."),
+	OPTION(
+	    struct health_options, all, OPTION_FLAG, "all-namespaces", .letter = 'A',
+	    .help =
+	        "Check the Consul clusters in all namespaces. Prints one line per cluster, the least healthy first."),
 	OPTION(struct health_options, watch, OPTION_FLAG, "watch", .letter = 'w',
-	       .help = "After the first check, keep checking and show every change, until Ctrl-C."),
+	       .help = "After the first check, keep checking and show every change until you press Ctrl-C."),
 	OPTION(struct health_options, wait, OPTION_FLAG, "wait",
-	       .help = "Wait until the cluster is HEALTHY, at most --timeout (5m unless given; then exit code 124)."),
+	       .help = "Wait until the cluster is HEALTHY. Exits with code 124 after --timeout, which defaults to 5m."),
 	OPTION(struct health_options, deep, OPTION_FLAG, "deep",
-	       .help = "Also check each server's data volume, memory, CPU limit and connections, Consul's DNS, and "
-	               "service instances. Implied by -o wide, "
-	               "nagios and openmetrics; all but DNS also when something is wrong."),
+	       .help = "Also check each server's data volume, memory, CPU limit and connections, as well as Consul DNS "
+	               "and service instances. Implied by -o wide, -o nagios and -o openmetrics. If a problem is "
+	               "found, all of these checks except DNS run automatically."),
 	OPTION(struct health_options, members, OPTION_FLAG, "members",
-	       .help = "Show the member list of `consul members` once, and the servers that have another one."),
+	       .help = "Show the gossip member list, like `consul members`. Also reports the servers whose member list "
+	               "differs."),
 	OPTION(struct health_options, fail_on, OPTION_CHOICE, "fail-on", .choices = fail_on_choices,
 	       .default_text = "degraded",
-	       .help =
-	           "The first verdict with an exit code that is not 0: degraded (3; critical is 2) or critical (2)."),
+	       .help = "The least severe verdict that causes a non-zero exit code: degraded or critical. With "
+	               "critical, a DEGRADED cluster exits with code 0 instead of 3."),
 	OPTION(struct health_options, no_headers, OPTION_FLAG, "no-headers",
 	       .help = "Print tables without their header line."),
 	OPTION(struct health_options, output, OPTION_STRING, "output", .letter = 'o', .choices = health_format_names,
 	       .default_text = "table",
 	       .help = "Output format. One of: (table, wide, name, json, yaml, jsonpath, nagios, openmetrics). wide "
-	               "also shows "
-	               "notes. With nagios the exit codes are those of a monitoring plugin: 0 HEALTHY, 1 DEGRADED, 2 "
-	               "CRITICAL, "
-	               "3 "
-	               "the cluster could not be checked."),
+	               "also shows notes. nagios uses the exit codes of a monitoring plugin: 0 HEALTHY, 1 DEGRADED, 2 "
+	               "CRITICAL or UNKNOWN, 3 the cluster could not be checked."),
 	OPTION(struct health_options, template, OPTION_STRING, "template", .value_name = "TEMPLATE",
 	       .help =
 	           "Template string to use with -o=jsonpath, as -o=jsonpath=TEMPLATE. The template format is that of "
@@ -426,8 +426,8 @@ static int fail_health(const struct cmd_context *context, char *const *words, in
 const struct command cmd_health = {
 	.name = "health",
 	.alias = "status",
-	.group = "Cluster",
-	.summary = "Check every server, and say what is wrong and what to do",
+	.group = "Cluster Management Commands",
+	.summary = "Check every server, and report problems and their fixes",
 	.also = "members list get check info",
 	.options = health_option_table,
 	.options_size = sizeof(struct health_options),

@@ -122,7 +122,7 @@ void cmd_print_help(const struct cmd_context *context, const struct command *com
 	         command->operands ? " " : "", command->operands ? command->operands : "");
 	page = xstrndup(command->name, strcspn(command->name, " "));
 	if (manual_find(page))
-		buf_addf(&out, "Use \"%s explain %s\" for the page of the manual.\n", context->program->name, page);
+		buf_addf(&out, "Use \"%s explain %s\" to read the manual page.\n", context->program->name, page);
 	add_global_pointer(context, &out);
 	print(context, &out);
 }

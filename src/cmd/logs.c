@@ -29,15 +29,17 @@ struct logs_options {
 
 static const struct option logs_option_table[] = {
 	OPTION(struct logs_options, follow, OPTION_FLAG, "follow", .letter = 'f',
-	       .help = "Go on with what the servers write, until Ctrl-C."),
+	       .help = "Stream new log lines until you press Ctrl-C."),
 	OPTION(struct logs_options, since_ms, OPTION_DURATION, "since",
-	       .help = "Only lines that are not older than this: 5s, 2m, 3h."),
+	       .help = "Only print lines newer than a relative duration like 5s, 2m, or 3h."),
 	OPTION(struct logs_options, tail, OPTION_INT, "tail", .min = 0, .max = 1000000, .value_name = "N",
-	       .help = "At most the last N lines of each server. 20 unless --since, --errors or --previous is given."),
+	       .help = "Number of recent lines to print for each server. Defaults to 20, unless you pass --since, "
+	               "--errors or --previous."),
 	OPTION(struct logs_options, errors, OPTION_FLAG, "errors",
-	       .help = "Only warnings and errors: each once, with how often and by which servers it was logged."),
+	       .help = "Only print warnings and errors. Each message is printed once, with its count and the servers "
+	               "that logged it."),
 	OPTION(struct logs_options, previous, OPTION_FLAG, "previous", .letter = 'p',
-	       .help = "The log of each server's container before its last restart."),
+	       .help = "Print the logs of the previous instance of each server's container."),
 	{ 0 },
 };
 
@@ -359,7 +361,7 @@ static int run_logs(const struct cmd_context *context, int *ret_exit_code, struc
 
 const struct command cmd_logs = {
 	.name = "logs",
-	.group = "Consul",
+	.group = "Access, Debugging and Backup Commands",
 	.summary = "Print the logs of all servers in one stream",
 	.operands = "[POD...]",
 	.operands_max = OBSERVE_SERVERS_MAX,

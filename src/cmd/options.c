@@ -15,6 +15,6 @@ static int run_options(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_options = {
 	.name = "options",
-	.summary = "Print the list of options that every command has",
+	.summary = "Print the list of options inherited by all commands",
 	.run = run_options,
 };

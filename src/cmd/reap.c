@@ -17,30 +17,34 @@ static const char *const output_choices[] = { "table", "wide", "json", NULL };
 
 static const struct option reap_option_table[] = {
 	CHANGE_OPTION_YES(struct reap_options, yes),
-	REAP_OPTION(prune, OPTION_FLAG, "prune",
-	            .help = "Also remove members that have left. Consul does that itself after 72 hours."),
+	REAP_OPTION(
+	    prune, OPTION_FLAG, "prune",
+	    .help = "Also remove members with the status \"left\". Consul removes them automatically after 72 hours."),
 	REAP_OPTION(services, OPTION_FLAG, "services",
-	            .help = "Instead of servers, remove the service instances of dead pods, their proxies, and the "
-	                    "empty virtual nodes of deleted nodes."),
+	            .help = "Remove the service instances and proxies of dead pods, and the empty virtual nodes of "
+	                    "deleted Kubernetes nodes. No servers are removed."),
 	REAP_OPTION(agents, OPTION_FLAG, "agents",
-	            .help = "Instead of servers, remove failed client agents whose pod and node are gone."),
-	REAP_OPTION(tokens, OPTION_FLAG, "tokens", .help = "Instead of servers, remove the login tokens of dead pods."),
-	REAP_OPTION(word.is_only_cluster, OPTION_FLAG, "only-cluster",
-	            .help = "You confirm that no other Kubernetes cluster uses this datacenter."),
-	REAP_OPTION(word.ranges, OPTION_LIST, "pod-cidr", .value_name = "RANGE",
-	            .help = "You confirm that only pods of this cluster have addresses in this range, such as "
-	                    "10.244.0.0/16, and that no proxy hides pods from you. Can be repeated."),
-	REAP_OPTION(word.methods, OPTION_LIST, "auth-method", .value_name = "NAME",
 	            .help =
-	                "You confirm that only pods of this cluster log in with this auth method. Can be repeated."),
-	REAP_OPTION(word.names, OPTION_LIST, "dead", .value_name = "NAME",
-	            .help = "You confirm that this unknown entry is dead, as -o wide names it. A node without a live "
-	                    "agent includes its "
-	                    "unknown instances; a service means those with a failing check, unless they are in "
-	                    "maintenance. Can be repeated."),
+	                "Remove failed client agents whose pod and node have been deleted. No servers are removed."),
+	REAP_OPTION(tokens, OPTION_FLAG, "tokens",
+	            .help = "Remove the ACL login tokens of dead pods. No servers are removed."),
+	REAP_OPTION(word.is_only_cluster, OPTION_FLAG, "only-cluster",
+	            .help = "Confirm that no other Kubernetes cluster uses this Consul datacenter."),
+	REAP_OPTION(word.ranges, OPTION_LIST, "pod-cidr", .value_name = "RANGE",
+	            .help =
+	                "Confirm that only pods of this Kubernetes cluster have addresses in this range, such as "
+	                "10.244.0.0/16. This also confirms that no access proxy hides pods from you. Can be repeated."),
+	REAP_OPTION(
+	    word.methods, OPTION_LIST, "auth-method", .value_name = "NAME",
+	    .help = "Confirm that only pods of this Kubernetes cluster log in with this auth method. Can be repeated."),
+	REAP_OPTION(
+	    word.names, OPTION_LIST, "dead", .value_name = "NAME",
+	    .help = "Confirm that an entry with the state \"unknown\" is dead. Use the name that -o wide shows. Naming "
+	            "a node without a live agent also selects its unknown instances. Naming a service selects its "
+	            "instances that have a failing check and are not in maintenance mode. Can be repeated."),
 	REAP_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "table",
 	            .wrong_choice = CMD_WRONG_OUTPUT("json,table,wide"),
-	            .help = "Output format, with --services, --agents or --tokens. One of: (table, wide, json)."),
+	            .help = "Output format for --services, --agents and --tokens. One of: (table, wide, json)."),
 	CHANGE_OPTION_SNAPSHOT(struct reap_options, snapshot_path),
 	CHANGE_OPTION_DRY_RUN(struct reap_options, dry_run),
 	{ 0 },
@@ -128,8 +132,8 @@ static int run_reap(const struct cmd_context *context, int *ret_exit_code, struc
 
 const struct command cmd_reap = {
 	.name = "reap",
-	.group = "Cluster",
-	.summary = "Remove dead servers, or what dead pods have left",
+	.group = "Cluster Management Commands",
+	.summary = "Remove dead servers, or entries left by dead pods",
 	.also = "force-leave prune clean",
 	.operands = "[SERVER...]",
 	.operands_max = OBSERVE_SERVERS_MAX,

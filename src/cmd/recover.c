@@ -31,22 +31,20 @@ struct recover_options {
 
 static const struct option recover_option_table[] = {
 	OPTION(struct recover_options, yes, OPTION_FLAG, "yes", .letter = 'y',
-	       .help = "Carry out the recovery. Without it the command only shows what it would do."),
+	       .help = "Perform the recovery. Without this option, the command only shows what it would do."),
 	OPTION(struct recover_options, directory, OPTION_STRING, "save", .value_name = "DIR",
 	       .complete = COMPLETE_DIRECTORY,
-	       .help =
-	           "Before any change, save the raft directory of the server whose data is kept as DIR/POD.tar. The "
-	           "file must not exist yet, and will contain all secrets of the cluster."),
+	       .help = "Before any change, save the Raft directory of the server with the newest data as DIR/POD.tar. "
+	               "The file must not exist yet. It contains all secrets stored in Consul."),
 	OPTION(struct recover_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help =
-	           "Before any change, save a snapshot of Consul's data to this file. The file must not exist yet, and "
-	           "will contain all secrets of the cluster. If the server makes no snapshot, as after a restart, its "
-	           "raft directory is saved as FILE.raft/POD.tar."),
+	       .help = "Before any change, save a snapshot of Consul's data to this new file. The file contains all "
+	               "secrets stored in Consul. If the server cannot create a snapshot, for example after a restart, "
+	               "its Raft directory is saved as FILE.raft/POD.tar instead."),
 	OPTION(struct recover_options, force, OPTION_FLAG, "force",
-	       .help =
-	           "Recover without servers that may return or may have newer data: data that only they have is lost. "
-	           "It does not help while there is a leader, or if there are two clusters."),
+	       .help = "Recover without the servers that may return or may have newer data. Data that exists only on "
+	               "those servers is lost. The command still refuses if there is a leader, or if the servers form "
+	               "two clusters."),
 	{ 0 },
 };
 
@@ -414,7 +412,7 @@ static int run_recover(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_recover = {
 	.name = "recover",
-	.group = "Cluster",
+	.group = "Cluster Management Commands",
 	.summary = "Recover a cluster that has lost the majority of its servers",
 	.also = "repair rescue",
 	.options = recover_option_table,

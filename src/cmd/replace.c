@@ -24,10 +24,10 @@ struct replace_options {
 };
 
 static const struct option replace_option_table[] = {
-	OPTION(struct replace_options, all, OPTION_FLAG, "all", .help = "All servers, the leader last."),
+	OPTION(struct replace_options, all, OPTION_FLAG, "all", .help = "Replace all servers, the leader last."),
 	OPTION(struct replace_options, older_than, OPTION_STRING, "older-than", .value_name = "TIME",
-	       .help = "Only servers whose claims were created earlier than this: a time such as 2026-01-31T10:00:00Z, "
-	               "or an age such as 2h."),
+	       .help = "Only replace servers whose PVCs were created before this time. Accepts a timestamp such as "
+	               "2026-01-31T10:00:00Z, or an age such as 2h."),
 	CHANGE_OPTION_YES(struct replace_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct replace_options, dry_run),
 	CHANGE_OPTION_SNAPSHOT(struct replace_options, snapshot_path),
@@ -176,8 +176,8 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_replace = {
 	.name = "replace",
-	.group = "Cluster",
-	.summary = "Give a server a new, empty volume",
+	.group = "Cluster Management Commands",
+	.summary = "Replace a server's volume with a new, empty one",
 	.operands = "[POD...]",
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,

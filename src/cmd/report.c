@@ -27,9 +27,10 @@ struct report_options {
 
 static const struct option report_option_table[] = {
 	OPTION(struct report_options, overwrite, OPTION_FLAG, "overwrite",
-	       .help = "Replace the file if it exists. The old one stays until the new one is complete."),
+	       .help = "Replace the file if it exists. The old file is kept until the new file is complete."),
 	OPTION(struct report_options, tail, OPTION_INT, "tail", .min = 0, .max = 1000000, .value_name = "N",
-	       .default_text = "20000", .help = "The last N lines of each log. 0 leaves the logs out."),
+	       .default_text = "20000",
+	       .help = "Number of recent lines to include from each log. Use 0 to omit the logs."),
 	{ 0 },
 };
 
@@ -235,8 +236,8 @@ static int run_report(const struct cmd_context *context, int *ret_exit_code, str
 
 const struct command cmd_report = {
 	.name = "report",
-	.group = "Consul",
-	.summary = "Save one archive without secrets, to attach to a ticket",
+	.group = "Access, Debugging and Backup Commands",
+	.summary = "Save a diagnostic archive that contains no secrets",
 	.also = "debug bundle dump support diagnostics",
 	.operands = "[FILE|-]",
 	.operands_max = 1,

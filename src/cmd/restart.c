@@ -26,12 +26,11 @@ struct restart_options {
 
 static const struct option restart_option_table[] = {
 	OPTION(struct restart_options, older_than, OPTION_STRING, "older-than", .value_name = "TIME",
-	       .help = "Only servers whose pods were created earlier than this: a time such as 2026-01-31T10:00:00Z, "
-	               "or an age "
-	               "such as 2h. All servers unless given."),
+	       .help = "Only restart servers whose pods were created before this time. Accepts a timestamp such as "
+	               "2026-01-31T10:00:00Z, or an age such as 2h. By default, all servers are restarted."),
 	OPTION(struct restart_options, force, OPTION_FLAG, "force",
-	       .help =
-	           "Roll out an update that is held back even if Consul does not support that upgrade or downgrade."),
+	       .help = "Roll out an update that a partition holds back, even if Consul does not support that upgrade "
+	               "or downgrade."),
 	CHANGE_OPTION_YES(struct restart_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct restart_options, dry_run),
 	CHANGE_OPTION_SKIP_PREFLIGHT(struct restart_options, skip_preflight),
@@ -141,8 +140,8 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_restart = {
 	.name = "restart",
-	.group = "Cluster",
-	.summary = "Restart all servers or some, one at a time",
+	.group = "Cluster Management Commands",
+	.summary = "Restart some or all servers, one at a time",
 	.operands = "[POD...]",
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,

@@ -28,24 +28,25 @@ static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL 
 static const struct option rotate_option_table[] = {
 	OPTION(struct rotation, files.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help =
-	           "Certificate (PEM) of your own CA, to sign with. If it is not the CA in use, the cluster changes "
-	           "to it."),
+	       .help = "Certificate (PEM) of your own CA, which signs the server certificate. If this is not the "
+	               "current CA, the cluster switches to it."),
 	OPTION(struct rotation, files.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	       .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	       .help = "Unencrypted private key (PEM) of the CA in --tls-ca-cert. The key is used for signing and is "
+	               "not stored."),
 	OPTION(struct rotation, key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help = "To change from your own CA to another one: the private key of the current CA. It is used to "
-	               "sign, and not stored."),
+	       .help = "Private key of the current CA, for switching from your own CA to another CA. The key is "
+	               "used for signing and is not stored."),
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
-	       .help = "Another DNS domain of the Kubernetes cluster, for the names in the servers' certificate. By "
-	               "default the certificate keeps all its names."),
+	       .help = "New Kubernetes DNS domain for the names in the server certificate. By default, the certificate "
+	               "keeps all its names."),
 	OPTION(struct rotation, pauses, OPTION_FLAG, "pause",
-	       .help = "Stop `rotate ca` when the servers trust both CAs, so that clients can get the new one. Run it "
-	               "again without this option to finish. On a terminal this is the default if clients are known."),
+	       .help = "Stop `rotate ca` as soon as the servers trust both CAs, so that you can distribute the new CA "
+	               "to clients. To finish, run the command again without this option. On a terminal, pausing is "
+	               "the default if the plugin finds clients."),
 	OPTION(struct rotation, force, OPTION_FLAG, "force",
-	       .help = "Overwrite the Secret also if another tool, such as cert-manager, has taken it over. Without "
-	               "it, the servers only load that tool's certificate."),
+	       .help = "Overwrite the servers' TLS Secret even if another tool, such as cert-manager, manages it. "
+	               "Without this option, the servers only reload that tool's certificate."),
 	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
@@ -393,8 +394,8 @@ static int run_rotate(const struct cmd_context *context, int *ret_exit_code, str
 
 const struct command cmd_rotate = {
 	.name = "rotate",
-	.group = "Cluster",
-	.summary = "Renew the certificates, the CA or the gossip key, without a restart",
+	.group = "Cluster Management Commands",
+	.summary = "Rotate certificates, the CA or the gossip key without restarts",
 	.also = "renew rekey",
 	.operands = "certs|ca|gossip-key",
 	.operands_min = 1,

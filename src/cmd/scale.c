@@ -25,15 +25,15 @@ static const struct option scale_option_table[] = {
 	CHANGE_OPTION_DRY_RUN(struct scale_options, dry_run),
 	CHANGE_OPTION_SNAPSHOT(struct scale_options, snapshot_path),
 	OPTION(struct scale_options, delete_claims, OPTION_FLAG, "delete-claims",
-	       .help =
-	           "Delete the data (PersistentVolumeClaims) of removed servers, and old data that a new server would "
-	           "find. By default it is kept, and used again."),
+	       .help = "Delete the PersistentVolumeClaims (PVCs) of removed servers. When scaling up, delete old PVCs "
+	               "that the new servers would otherwise use. By default, PVCs are kept and reused."),
 	OPTION(struct scale_options, force, OPTION_FLAG, "force",
-	       .help = "Allow an even number of servers, or fewer than 3, and new servers with data older than 7 days, "
-	               "which Consul refuses by default. All other safety rules still apply."),
+	       .help = "Allow an even number of servers, or fewer than 3. Also allow new servers to reuse data older "
+	               "than 7 days, which Consul rejects by default. All other safety rules still apply."),
 	CHANGE_OPTION_SKIP_PREFLIGHT(struct scale_options, skip_preflight),
 	OPTION(struct scale_options, replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX,
-	       .value_name = "N", .complete = COMPLETE_SIZE, .help = "The same as N, for users of `kubectl scale`."),
+	       .value_name = "N", .complete = COMPLETE_SIZE,
+	       .help = "Number of servers. An alternative to the argument N, as in `kubectl scale`."),
 	{ 0 },
 };
 
@@ -88,7 +88,7 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 
 const struct command cmd_scale = {
 	.name = "scale",
-	.group = "Cluster",
+	.group = "Cluster Management Commands",
 	.summary = "Change the number of servers without losing the quorum",
 	.also = "resize replicas",
 	.operands = "N",

@@ -22,7 +22,7 @@ struct shell_options {
 
 static const struct option shell_option_table[] = {
 	OPTION(struct shell_options, pod, OPTION_STRING, "pod", .value_name = "POD", .complete = COMPLETE_SERVER,
-	       .help = "Open it in this server. In the leader unless given."),
+	       .help = "Server pod in which to open the shell. Defaults to the leader."),
 	{ 0 },
 };
 
@@ -73,7 +73,7 @@ static int run_shell(const struct cmd_context *context, int *ret_exit_code, stru
 
 const struct command cmd_shell = {
 	.name = "shell",
-	.group = "Consul",
+	.group = "Access, Debugging and Backup Commands",
 	.summary = "Open a shell in a server",
 	.also = "sh bash attach",
 	.options = shell_option_table,

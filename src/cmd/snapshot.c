@@ -4,7 +4,7 @@
 const struct command cmd_snapshot = {
 	.name = "snapshot",
 	.is_group = true,
-	.group = "Consul",
+	.group = "Access, Debugging and Backup Commands",
 	.summary = "Save, verify, restore and schedule snapshots",
 	.also = "backup save restore dump export import",
 	.operands = "COMMAND",

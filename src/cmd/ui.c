@@ -30,10 +30,11 @@ struct ui {
 
 static const struct option ui_option_table[] = {
 	OPTION(struct ui_options, port, OPTION_INT, "port", .max = 65535, .value_name = "PORT",
-	       .help = "The local port, at 127.0.0.1. Any free port unless given."),
-	OPTION(struct ui_options, no_browser, OPTION_FLAG, "no-browser", .help = "Only print the address."),
+	       .help = "Local port to listen on at 127.0.0.1. Defaults to any free port."),
+	OPTION(struct ui_options, no_browser, OPTION_FLAG, "no-browser",
+	       .help = "Only print the address, without opening a browser."),
 	OPTION(struct ui_options, pod, OPTION_STRING, "pod", .value_name = "POD", .complete = COMPLETE_SERVER,
-	       .help = "Use the web interface of this server. The leader's unless given."),
+	       .help = "Server pod whose web interface to open. Defaults to the leader."),
 	{ 0 },
 };
 
@@ -138,7 +139,7 @@ static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct 
 
 const struct command cmd_ui = {
 	.name = "ui",
-	.group = "Consul",
+	.group = "Access, Debugging and Backup Commands",
 	.summary = "Open Consul's web interface in the browser",
 	.also = "web browser dashboard port-forward",
 	.options = ui_option_table,

@@ -63,16 +63,17 @@ struct uninstall_options {
 
 static const struct option uninstall_option_table[] = {
 	OPTION(struct uninstall_options, data, OPTION_FLAG, "delete-data",
-	       .help = "Also delete the servers' data (PersistentVolumeClaims), and the record of their settings."),
+	       .help = "Also delete the servers' data (PersistentVolumeClaims) and the ConfigMap that records their "
+	               "settings."),
 	OPTION(struct uninstall_options, keys, OPTION_FLAG, "delete-keys",
-	       .help = "Also delete the Secrets: gossip key, certificates, ACL tokens. Data that is kept needs them."),
+	       .help = "Also delete the Secrets with the gossip key, certificates and ACL tokens. If you keep the "
+	               "data, you need these Secrets to use it again."),
 	OPTION(struct uninstall_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help = "First save a snapshot of Consul's data to this file, which must not exist yet. It holds every "
-	               "secret of "
-	               "the cluster."),
+	       .help = "Save a snapshot of Consul's data to this new file before deleting anything. The file contains "
+	               "all secrets stored in Consul."),
 	OPTION(struct uninstall_options, yes, OPTION_FLAG, "yes", .letter = 'y',
-	       .help = "Do not ask before the first deletion. A script needs it."),
+	       .help = "Do not ask for confirmation. Required in scripts."),
 	CHANGE_OPTION_DRY_RUN(struct uninstall_options, dry_run),
 	{ 0 },
 };
@@ -730,8 +731,8 @@ static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, 
 
 const struct command cmd_uninstall = {
 	.name = "uninstall",
-	.group = "Cluster",
-	.summary = "Delete a cluster that deploy made",
+	.group = "Cluster Management Commands",
+	.summary = "Delete a cluster created by deploy",
 	.also = "delete remove destroy undeploy",
 	.options = uninstall_option_table,
 	.options_size = sizeof(struct uninstall_options),

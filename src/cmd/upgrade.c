@@ -14,27 +14,27 @@
 
 static const struct option upgrade_option_table[] = {
 	UPGRADE(via_versions, OPTION_FLAG, "via-versions",
-	        .help =
-	            "If Consul cannot be upgraded to VERSION in one step, take all steps: one rolling upgrade after "
-	            "the other, each within --timeout. A snapshot of Consul's data is saved first."),
+	        .help = "Upgrade through intermediate versions if Consul cannot be upgraded to VERSION directly. A "
+	                "snapshot is saved first. --timeout applies to each rolling upgrade separately."),
 	UPGRADE(rollback, OPTION_FLAG, "rollback",
-	        .help = "Go back to the previous pod template and its configuration."),
+	        .help = "Roll back to the previous pod template and its Consul configuration."),
 	UPGRADE(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
-	        .help = "First save a snapshot of Consul's data to this new file. It contains all secrets of the "
-	                "cluster. With --via-versions the default is NAMESPACE-NAME-VERSION-TIME.snap in the current "
-	                "directory."),
+	        .help = "Save a snapshot of Consul's data to this new file before the upgrade. The file contains all "
+	                "secrets stored in Consul. With --via-versions, defaults to NAMESPACE-NAME-VERSION-TIME.snap "
+	                "in the current directory."),
 	UPGRADE(force, OPTION_FLAG, "force",
-	        .help = "Do it even if Consul does not support this upgrade or downgrade."),
+	        .help = "Proceed even if Consul does not support this upgrade or downgrade."),
 	UPGRADE(diff, OPTION_FLAG, "diff", .help = "Only show what would change, and which servers would be replaced."),
 	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
 	UPGRADE(preflight, OPTION_FLAG, "preflight",
-	        .help = "Only check for problems. The image is checked in a pod, which is then deleted."),
-	UPGRADE(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Do not check for problems first."),
+	        .help = "Only run the preflight checks. The image is tested in a temporary pod."),
+	UPGRADE(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Skip the preflight checks."),
 	UPGRADE(force_conflicts, OPTION_FLAG, "force-conflicts",
 	        .help = "Overwrite fields that another tool has set to other values."),
 	UPGRADE(yes, OPTION_FLAG, "yes", .letter = 'y',
-	        .help = "Do not ask before settings of users and other tools are removed, or before a step that "
-	                "proxies or the license must be ready for."),
+	        .help =
+	            "Do not ask for confirmation. Otherwise, the command asks before it removes settings made by users "
+	            "or other tools, and before an upgrade step that requires updated proxies or a new license."),
 	{ 0 },
 };
 
@@ -212,8 +212,8 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_upgrade = {
 	.name = "upgrade",
-	.group = "Cluster",
-	.summary = "Change to another version of Consul, or go back",
+	.group = "Cluster Management Commands",
+	.summary = "Upgrade Consul to another version, or roll back",
 	.also = "update rollback downgrade",
 	.operands = "[VERSION]",
 	.operands_max = 1,

@@ -93,7 +93,7 @@ static int run_version(const struct cmd_context *context, int *ret_exit_code, st
 const struct command cmd_version = {
 	.name = "version",
 	.group = "Other Commands",
-	.summary = "Print the version of this program",
+	.summary = "Print the version of the plugin",
 	.options = option_table,
 	.options_size = sizeof(struct version_options),
 	.run = run_version,

@@ -107,13 +107,12 @@ struct answer_case {
 Test(completion, needs_no_cluster_where_the_tables_tell)
 {
 	static const struct answer_case cases[] = {
-		{ { "rea" }, "reap\tRemove dead servers, or what dead pods have left\n:4\n" },
+		{ { "rea" }, "reap\tRemove dead servers, or entries left by dead pods\n:4\n" },
 		{ { "scale", "" },
 		  "1\ttolerates no failure\n3\ttolerates 1 failure\n5\ttolerates 2 failures\n7\ttolerates 3 "
 		  "failures\n:4\n" },
 		{ { "scale", "--delete" },
-		  "--delete-claims\tDelete the data (PersistentVolumeClaims) of removed servers, and old data that a "
-		  "new server would find\n:4\n" },
+		  "--delete-claims\tDelete the PersistentVolumeClaims (PVCs) of removed servers\n:4\n" },
 		{ { "health", "--output=n" }, "name\nnagios\n:4\n" },
 		{ { "-na", "health", "--namespace=b", "--output=n" }, "name\nnagios\n:4\n" },
 		{ { "explain", "CON402" }, "CON402\tThe cluster has no leader\n:4\n" },

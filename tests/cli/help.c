@@ -57,5 +57,7 @@ Test(help, a_group_of_commands_has_no_empty_line)
 {
 	_cleanup_free_ char *overview = output_of(NULL, RUN_ARGV("--help"));
 
-	cr_expect(strstr(overview, "\n\nConsul:\n  client ") && !strstr(overview, "\n\n "), "%s", overview);
+	cr_expect(strstr(overview, "\n\nAccess, Debugging and Backup Commands:\n  client ") &&
+	              !strstr(overview, "\n\n "),
+	          "%s", overview);
 }

@@ -255,7 +255,7 @@ Test(scale, help_tells_of_the_exit_codes)
 
 	cli_run(NULL, RUN_ARGV("scale", "-h"), &result);
 	cr_assert_eq(result.exit_code, 0);
-	cli_assert_says(&result, "4 refused by a safety rule; 124 not done in time; 130 interrupted");
+	cli_assert_says(&result, "4 refused by a safety rule; 124 timed out; 130 interrupted");
 	cli_assert_says(&result, "kubectl consul scale N [options]");
 	cli_assert_says(&result, "-y, --yes");
 	run_result_release(&result);

@@ -139,19 +139,18 @@ extern const char *const change_dry_run_choices[]; /* "none", "client" */
 #define CHANGE_OPTION_SNAPSHOT(type_, member_)                                                                         \
 	{ .name = "snapshot", .kind = OPTION_STRING, OPTION_AT(type_, member_), .value_name = "FILE",                  \
 	  .complete = COMPLETE_FILE,                                                                                   \
-	  .help = "Save a snapshot of Consul's data to this new file before the first change. It contains all "        \
-	          "secrets of the cluster." }
+	  .help = "Save a snapshot of Consul's data to this new file before the first change. The file contains "      \
+	          "all secrets stored in Consul." }
 
 #define CHANGE_OPTION_SKIP_PREFLIGHT(type_, member_)                                                                   \
 	{ .name = "skip-preflight", .kind = OPTION_FLAG, OPTION_AT(type_, member_),                                    \
-	  .help = "Do not check whether new pods can start, for example if nodes are added later." }
+	  .help = "Do not check whether new pods can start, for example if nodes will be added later." }
 
 #define CHANGE_OPTION_DRY_RUN(type_, member_)                                                                          \
 	{ .name = "dry-run", .kind = OPTION_CHOICE, OPTION_AT(type_, member_), .choices = change_dry_run_choices,      \
 	  .default_text = "none", .bare_text = "client",                                                               \
 	  .wrong_choice = "Invalid dry-run value ($). Must be \"none\" or \"client\": the API server cannot test "     \
 	                  "what Consul will do.",                                                                      \
-	  .help = "Must be \"none\" or \"client\". --dry-run alone means client: only show the steps, with the "       \
-	          "quorum before and after each." }
+	  .help = "Must be \"none\" or \"client\". With client (or no value), only show the plan and change nothing." }
 
 #endif

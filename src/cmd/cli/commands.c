@@ -23,5 +23,5 @@ COMMANDS(DECLARE)
 
 const struct command *const cmd_commands[] = { COMMANDS(ADDRESS) NULL };
 
-const char cmd_description[] = "Run Consul servers on Kubernetes without losing their quorum: deploy and upgrade them, "
-                               "check their health, change their number, and find out how to repair what is wrong.";
+const char cmd_description[] = "Run Consul servers on Kubernetes without losing quorum. Deploy, upgrade and scale the "
+                               "servers, check their health, and diagnose and repair problems.";

@@ -26,7 +26,7 @@ const struct option global_option_table[] = {
 	           "User extras to impersonate for the operation, this flag can be repeated to specify multiple values "
 	           "for the same key."),
 	GLOBAL(cache_dir, OPTION_STRING, "cache-dir", .value_name = "DIRECTORY", .complete = COMPLETE_DIRECTORY,
-	       .help = "Default cache directory. Not used: this program keeps no cache."),
+	       .help = "Default cache directory. Ignored, because the plugin keeps no cache."),
 	GLOBAL(certificate_authority, OPTION_STRING, "certificate-authority", .value_name = "FILE",
 	       .complete = COMPLETE_FILE, .help = "Path to a cert file for the certificate authority"),
 	GLOBAL(client_certificate, OPTION_STRING, "client-certificate", .value_name = "FILE", .complete = COMPLETE_FILE,
@@ -46,9 +46,9 @@ const struct option global_option_table[] = {
 	       .help = "Path to the kubeconfig file to use for CLI requests."),
 	GLOBAL(name, OPTION_STRING, "name", .value_name = "STATEFULSET", .default_text = "consul",
 	       .complete = COMPLETE_SET,
-	       .help =
-	           "StatefulSet of the Consul servers. If it does not exist, and only one StatefulSet in the namespace "
-	           "runs Consul servers, that one is used."),
+	       .help = "Name of the StatefulSet that runs the Consul servers. If you omit this option and there is no "
+	               "StatefulSet named consul, the plugin uses the only StatefulSet in the namespace that runs "
+	               "Consul servers."),
 	GLOBAL(namespace_name, OPTION_STRING, "namespace", .letter = 'n', .value_name = "NAMESPACE",
 	       .complete = COMPLETE_NAMESPACE, .help = "If present, the namespace scope for this CLI request"),
 	GLOBAL(password, OPTION_STRING, "password", .value_name = "PASSWORD",
@@ -61,7 +61,7 @@ const struct option global_option_table[] = {
 	GLOBAL(server, OPTION_STRING, "server", .letter = 's', .value_name = "URL",
 	       .help = "The address and port of the Kubernetes API server"),
 	GLOBAL(timeout_ms, OPTION_DURATION, "timeout",
-	       .help = "The length of time to wait before giving up on the whole command, zero means the command's own "
+	       .help = "The length of time to wait before giving up on the whole command. Zero means the command's "
 	               "default. Any other values should contain a corresponding time unit (e.g. 1s, 2m, 3h)."),
 	GLOBAL(tls_server_name, OPTION_STRING, "tls-server-name", .value_name = "NAME",
 	       .help =
@@ -70,19 +70,19 @@ const struct option global_option_table[] = {
 	GLOBAL(token, OPTION_STRING, "token", .value_name = "TOKEN",
 	       .help = "Bearer token for authentication to the API server"),
 	GLOBAL(token_file, OPTION_STRING, "token-file", .value_name = "FILE", .complete = COMPLETE_FILE,
-	       .help =
-	           "File with the Consul ACL token on its first line. By default the token is in CONSUL_HTTP_TOKEN, in "
-	           "the file CONSUL_HTTP_TOKEN_FILE, or in the Secret that deploy or HashiCorp's chart has made."),
+	       .help = "Path to a file with the Consul ACL token on its first line. If omitted, the plugin uses "
+	               "CONSUL_HTTP_TOKEN, then the file named by CONSUL_HTTP_TOKEN_FILE, then the Secret created by "
+	               "`deploy` or by HashiCorp's Helm chart."),
 	GLOBAL(user, OPTION_STRING, "user", .value_name = "NAME", .complete = COMPLETE_USER,
 	       .help = "The name of the kubeconfig user to use"),
 	GLOBAL(username, OPTION_STRING, "username", .value_name = "NAME",
 	       .help = "Username for basic authentication to the API server"),
 	GLOBAL(verbosity, OPTION_INT, "v", .letter = 'v', .max = VERBOSITY_MAX,
-	       .help = "number for the log level verbosity; from 6 on each request is logged"),
+	       .help = "Number for the log level verbosity. At level 6 or higher, every request is logged."),
 	GLOBAL(via, OPTION_CHOICE, "via", .choices = via_choices, .default_text = "auto",
-	       .help =
-	           "How to reach the Consul servers: \"tunnel\" uses their HTTP API through pods/portforward, \"exec\" "
-	           "runs the consul CLI in their containers through pods/exec, \"auto\" tries both in this order."),
+	       .help = "How to connect to the Consul servers. \"tunnel\" calls their HTTP API through port forwarding "
+	               "(pods/portforward). \"exec\" runs the consul CLI in their containers (pods/exec). \"auto\" "
+	               "tries tunnel first, then exec."),
 	{ 0 },
 };
 

@@ -18,34 +18,36 @@ struct meaning {
 };
 
 static const struct meaning exit_codes[] = {
-	{ "0", "Done, or nothing to do. Of health: the cluster is HEALTHY." },
-	{ "1", "An error, which standard error explains, or an answer that was not yes. Of diff: something differs." },
-	{ "2", "Of health: CRITICAL, there is no quorum or no leader; or no server answered. Of diff: an error." },
-	{ "3", "Of health: DEGRADED, there is a quorum, but something is broken or missing." },
-	{ "4", "Refused by a safety rule; nothing was changed by the step that was refused." },
-	{ "124", "Not done within --timeout." },
-	{ "130", "Interrupted by Ctrl-C; what was begun goes on in the cluster." },
+	{ "0", "Success, or nothing to do. For health, the cluster is HEALTHY." },
+	{ "1", "The command failed (see standard error), or you did not confirm. For diff, there are differences." },
+	{ "2", "For health, the cluster is CRITICAL (no leader, no quorum, or writes do not commit) or UNKNOWN (no "
+	       "server responded). For diff, an error occurred." },
+	{ "3", "For health, the cluster is DEGRADED: it has a quorum, but something is broken or missing." },
+	{ "4", "A safety rule refused a step. The refused step changed nothing." },
+	{ "124", "The command timed out (see --timeout)." },
+	{ "130", "The command was interrupted by Ctrl-C. Changes that have already started continue in the cluster." },
 };
 
 static const struct meaning environment[] = {
-	{ "KUBECONFIG", "Kubeconfig files, separated by colons; without it ~/.kube/config." },
-	{ "CONSUL_HTTP_TOKEN", "ACL token to show to the Consul servers." },
-	{ "CONSUL_HTTP_TOKEN_FILE", "File whose first line is that token." },
-	{ "HTTPS_PROXY, HTTP_PROXY, NO_PROXY", "Proxy for the API server, and the hosts that are reached without it." },
+	{ "KUBECONFIG", "Colon-separated list of kubeconfig files. Defaults to ~/.kube/config." },
+	{ "CONSUL_HTTP_TOKEN", "ACL token for requests to the Consul servers." },
+	{ "CONSUL_HTTP_TOKEN_FILE", "Path to a file with the ACL token on its first line." },
+	{ "HTTPS_PROXY, HTTP_PROXY, NO_PROXY",
+	  "Proxy for connections to the API server, and the hosts that bypass the proxy." },
 	{ "SSL_CERT_FILE, SSL_CERT_DIR",
-	  "Certificate authorities of the system, where the kubeconfig names none for the cluster." },
-	{ "KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT",
-	  "The API server, in a pod, where there is no kubeconfig but a service account." },
-	{ "NO_COLOR", "If set, nothing is coloured." },
-	{ "COLUMNS, TERM, LC_ALL, LC_CTYPE, LANG", "Width, abilities and characters of the terminal." },
+	  "Location of the system's CA certificates. Used if the kubeconfig specifies no CA for the cluster." },
+	{ "KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT", "Address of the API server. Used when the plugin runs in "
+	                                                      "a pod that has a service account and no kubeconfig." },
+	{ "NO_COLOR", "If set, disables colored output." },
+	{ "COLUMNS, TERM, LC_ALL, LC_CTYPE, LANG", "Width, capabilities and character encoding of the terminal." },
 };
 
 static const struct meaning files[] = {
-	{ "~/.kube/config", "The kubeconfig, unless --kubeconfig or KUBECONFIG names others." },
+	{ "~/.kube/config", "The default kubeconfig. --kubeconfig and KUBECONFIG override it." },
 	{ "/var/run/secrets/kubernetes.io/serviceaccount",
-	  "Token, authority and namespace of a pod's service account." },
-	{ COMPLETE_FILE_NAME,
-	  "Beside the program on PATH: the link to it that kubectl asks for completion. See completion install." },
+	  "Token, CA certificate and namespace of a pod's service account." },
+	{ COMPLETE_FILE_NAME, "A link to the plugin that provides shell completion. The command completion install "
+	                      "creates the link in the plugin's directory on PATH." },
 };
 
 /* -------------------------------------------------------------------------------------------- text */
@@ -222,15 +224,15 @@ static void add_examples(const struct program *program, struct buf *out)
 void man_page(const struct program *program, const char *version, const char *date, struct buf *out)
 {
 	buf_addf(out, ".TH KUBECTL\\-CONSUL 1 %s \"kubectl\\-consul %s\" \"User Commands\"\n", date, version);
-	buf_adds(out, ".SH NAME\nkubectl\\-consul \\- Consul servers on Kubernetes\n");
+	buf_adds(out, ".SH NAME\nkubectl\\-consul \\- operate Consul servers on Kubernetes\n");
 	add_synopsis(program, out);
 	buf_adds(out, ".SH DESCRIPTION\n");
 	add_paragraphs(program->description, ".PP", out);
-	buf_adds(out, ".PP\nThis is a plugin of\n.BR kubectl (1),\nwhich runs it as ");
+	buf_adds(out, ".PP\nThis is a plugin for\n.BR kubectl (1).\nRun it as ");
 	man_text(program->name, out);
 	buf_adds(out, ".\n");
 	add_commands(program, out);
-	buf_adds(out, ".SH OPTIONS\nEvery command has these, and \\-\\-help.\n");
+	buf_adds(out, ".SH OPTIONS\nEvery command accepts \\-\\-help and the following options.\n");
 	add_options(global_option_table, out);
 	add_meanings("EXIT STATUS", exit_codes, ARRAY_SIZE(exit_codes), out);
 	add_meanings("ENVIRONMENT", environment, ARRAY_SIZE(environment), out);

@@ -15,19 +15,21 @@ enum { SERVICE_NAME_MAX = 63, PREFIX_IN_NAME_MAX = 60, LOCK_RIGHTS = 2, PREFIXES
 static const char *const through_choices[] = { "auto", "agent", "servers", NULL };
 
 static const struct option app_option_table[] = {
-	CLIENT_OPTION(namespace_name, OPTION_STRING, "to-namespace", .value_name = "NAMESPACE",
-	              .complete = COMPLETE_NAMESPACE,
-	              .help = "Namespace of the application, which gets the Secret. Default: that of the servers."),
+	CLIENT_OPTION(
+	    namespace_name, OPTION_STRING, "to-namespace", .value_name = "NAMESPACE", .complete = COMPLETE_NAMESPACE,
+	    .help =
+	        "Namespace of the application, in which the Secret is created. Defaults to the servers' namespace."),
 	CLIENT_OPTION(
 	    key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
-	    .help = "Let the token read, write and lock the keys that begin with this, such as web/. Can be repeated."),
+	    .help =
+	        "Allow the token to read, write and lock the keys with this prefix, such as web/. Can be repeated."),
 	CLIENT_OPTION(policies, OPTION_LIST, "policy", .value_name = "NAME",
-	              .help = "Attach this ACL policy, which must exist, to the token. Can be repeated."),
+	              .help = "Attach this existing ACL policy to the token. Can be repeated."),
 	CLIENT_OPTION(through, OPTION_CHOICE, "through", .choices = through_choices, .default_text = "auto",
-	              .help =
-	                  "Where the address leads: to the client agent on the pod's node (agent), or to the servers. "
-	                  "With auto, a new Secret leads to the agents if they run, and an existing one stays."),
-	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke its tokens, and delete the Secret."),
+	              .help = "What the application connects to: \"agent\" for the client agent on the pod's node, or "
+	                      "\"servers\". With \"auto\", a new Secret points to the client agents if they are "
+	                      "running, and an existing Secret keeps its address."),
+	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke the application's tokens and delete its Secret."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };
@@ -220,7 +222,7 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 
 const struct command cmd_client_app = {
 	.name = "client app",
-	.summary = "Give an application a Secret with address, CA and token",
+	.summary = "Create a Secret that connects an application to Consul",
 	.operands = "NAME",
 	.operands_min = 1,
 	.operands_max = 1,

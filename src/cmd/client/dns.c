@@ -17,7 +17,8 @@ static const struct acl_grant grant = {
 };
 
 static const struct option dns_option_table[] = {
-	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Take the rights away again that this command has given."),
+	CLIENT_OPTION(remove, OPTION_FLAG, "remove",
+	              .help = "Revoke the permissions that this command granted to the anonymous token."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };
@@ -129,7 +130,7 @@ static int run_dns(const struct cmd_context *context, int *ret_exit_code, struct
 
 const struct command cmd_client_dns = {
 	.name = "client dns",
-	.summary = "Let DNS answer under ACLs, and print the block for CoreDNS",
+	.summary = "Allow DNS queries under ACLs, and print the CoreDNS settings",
 	.options = dns_option_table,
 	.options_size = sizeof(struct client_options),
 	.run = run_dns,

@@ -16,12 +16,14 @@ enum { RULES_MINOR = 14, TOLERANT_SIZE = 3 };
 static const struct option prometheus_option_table[] = {
 	CLIENT_OPTION(
 	    namespace_name, OPTION_STRING, "to-namespace", .value_name = "NAMESPACE", .complete = COMPLETE_NAMESPACE,
-	    .help = "Namespace of the Secret, the PodMonitor and the PrometheusRule; without the operator, that of "
-	            "Prometheus. Default: that of the servers."),
+	    .help = "Namespace for the Secret, the PodMonitor and the PrometheusRule. If you do not use the Prometheus "
+	            "Operator, specify the namespace in which Prometheus runs. Defaults to the servers' namespace."),
 	CLIENT_OPTION(format, OPTION_CHOICE, "format", .choices = format_choices, .default_text = "operator",
-	              .help = "What to print: a PodMonitor and a PrometheusRule (operator), a part of prometheus.yml "
-	                      "(scrape-config), or a rules file (rules), which needs no Secret."),
-	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke its tokens, and delete the Secret."),
+	              .help =
+	                  "What to print. \"operator\" prints a PodMonitor and a PrometheusRule. \"scrape-config\" "
+	                  "prints a section of prometheus.yml. \"rules\" prints a rules file, which needs no Secret."),
+	CLIENT_OPTION(remove, OPTION_FLAG, "remove",
+	              .help = "Revoke the tokens created for Prometheus and delete the Secret."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };
@@ -149,7 +151,7 @@ static int run_prometheus(const struct cmd_context *context, int *ret_exit_code,
 
 const struct command cmd_client_prometheus = {
 	.name = "client prometheus",
-	.summary = "Let Prometheus scrape the servers, and print alert rules",
+	.summary = "Let Prometheus scrape the servers, and print alerting rules",
 	.options = prometheus_option_table,
 	.options_size = sizeof(struct client_options),
 	.run = run_prometheus,

@@ -29,8 +29,8 @@ struct client_options {
 #define CLIENT_OPTION_DRY_RUN                                                                                          \
 	CLIENT_OPTION(dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices, .default_text = "none",    \
 	              .bare_text = "client",                                                                           \
-	              .help = "Must be \"none\" or \"client\". --dry-run alone means client: print the same, and "     \
-	                      "change nothing. The permissions to write are not checked.")
+	              .help = "Must be \"none\" or \"client\". With client (or no value), print the usual output "     \
+	                      "but change nothing. Write permissions are not checked.")
 
 struct client_run {
 	const struct cmd_context *context;

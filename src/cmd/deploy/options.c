@@ -23,105 +23,104 @@ const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL
 
 const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "YAML or JSON file that describes the cluster; - for standard input. An option wins over "
-	                      "it. See `kubectl consul explain values`."),
+	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
+	                      "`kubectl consul explain values`."),
 	DEPLOY_OPTION(replicas, OPTION_INT, "replicas", .key = "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX,
 	              .value_name = "N", .complete = COMPLETE_SIZE,
-	              .help = "Number of servers: 3 (the default) or 5. An existing cluster is scaled last, as by "
-	                      "`kubectl consul scale`."),
+	              .help =
+	                  "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled after all "
+	                  "other changes, as by `kubectl consul scale`."),
 	DEPLOY_OPTION(image, OPTION_STRING, "image", .key = "image", .value_name = "IMAGE",
-	              .help = "Container image of the servers, or only its version (1.21). Default: " MANIFEST_IMAGE
-	                      " for a new cluster, otherwise no change."),
-	DEPLOY_OPTION(
-	    acls, OPTION_FLAG, "acls", .key = "acls",
-	    .help =
-	        "Enable ACLs: requests need a token. The Secret NAME-acl-bootstrap gets the management token, for the "
-	        "other commands. A running cluster allows requests without a token until --acl-default-policy deny."),
+	              .help =
+	                  "Container image of the servers, or only a version such as 1.21. Defaults to " MANIFEST_IMAGE
+	                  " for a new cluster."),
+	DEPLOY_OPTION(acls, OPTION_FLAG, "acls", .key = "acls",
+	              .help = "Enable ACLs. The management token is stored in the Secret NAME-acl-bootstrap, where "
+	                      "other commands read it. An existing cluster allows requests without a token until you "
+	                      "set --acl-default-policy deny."),
 	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh", .key = "mesh",
 	              .help = "Enable the service mesh: Consul's CA for services and client agents, and gRPC ports for "
-	                      "consul-dataplane. Running servers restart, one at a time."),
+	                      "consul-dataplane. A change restarts the servers."),
 	DEPLOY_OPTION(metrics, OPTION_FLAG, "metrics", .key = "metrics",
-	              .help = "Enable metrics for Prometheus: see `kubectl consul explain monitoring`. In a running "
-	                      "cluster all servers restart, one at a time."),
+	              .help = "Enable metrics for Prometheus. A change restarts the servers. See `kubectl consul "
+	                      "explain monitoring`."),
 	DEPLOY_OPTION(
 	    storage_size, OPTION_STRING, "storage-size", .key = "storageSize", .value_name = "SIZE",
-	    .help =
-	        "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE
-	        ". In a running cluster the volumes expand, or else are replaced one at a time. They do not shrink."),
+	    .help = "Size of each server's volume, " MANIFEST_STORAGE_SIZE
+	            " by default. Existing volumes are expanded if possible, or else replaced. Volumes cannot shrink."),
 	DEPLOY_OPTION(storage_class, OPTION_STRING, "storage-class", .key = "storageClass", .value_name = "NAME",
 	              .complete = COMPLETE_STORAGE_CLASS,
-	              .help = "StorageClass of the volumes. Default: the default class of Kubernetes. In a running "
-	                      "cluster the volumes are replaced, one at a time."),
-	DEPLOY_OPTION(
-	    preflight, OPTION_FLAG, "preflight",
-	    .help = "Only check for problems. Change nothing. A new image is checked in a pod, which is then deleted."),
+	              .help = "StorageClass of the volumes. Defaults to the default StorageClass. A change replaces "
+	                      "the existing volumes, one at a time."),
+	DEPLOY_OPTION(preflight, OPTION_FLAG, "preflight",
+	              .help = "Only run the preflight checks. A new image is tested in a temporary pod."),
 	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
 	DEPLOY_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = deploy_output_choices,
 	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
-	              .help = "Only print the objects, as yaml, json, or name. For a new cluster this includes its "
-	                      "keys and tokens. Existing Secrets are left out."),
+	              .help = "Only print the objects, as yaml, json, or name. For a new cluster, the output includes "
+	                      "its keys and tokens. Existing Secrets are omitted."),
 	DEPLOY_OPTION(secrets, OPTION_CHOICE, "secrets", .choices = secrets_choices, .default_text = "all",
-	              .help = "For GitOps. none: -o prints the same objects each time, without keys. only: create and "
-	                      "renew the keys. See `kubectl consul explain gitops`."),
+	              .help = "For GitOps. \"none\" makes -o print reproducible objects without keys. \"only\" creates "
+	                      "and renews the keys. See `kubectl consul explain gitops`."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
-	              .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes "
-	                      "on while the servers make progress. Running servers are only replaced with --wait."),
+	              .help = "Wait until all servers are voters, then show their health. Without --timeout, wait as "
+	                      "long as the servers make progress. Replacing running servers requires --wait."),
 	DEPLOY_OPTION(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Save a snapshot of Consul's data to this new file before an existing cluster is "
-	                      "changed. It contains all secrets of the cluster."),
+	              .help = "Save a snapshot to this new file before changing an existing cluster. The file contains "
+	                      "all secrets stored in Consul."),
 
 	DEPLOY_OPTION(tls, OPTION_FLAG, "tls", .key = "tls", .heading = "TLS, keys and tokens",
-	              .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all "
-	                      "servers are replaced three times, one at a time."),
+	              .help = "Encrypt RPC and the HTTP API (the default for a new cluster). Enabling TLS in an "
+	                      "existing cluster restarts each server three times."),
 	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
 	DEPLOY_OPTION(acl_default_policy, OPTION_CHOICE, "acl-default-policy", .key = "aclDefaultPolicy",
 	              .choices = policy_choices,
-	              .help = "For requests without a token or a rule: deny (default for a new cluster) or allow. "
-	                      "Enables ACLs. A change restarts the servers, one at a time."),
+	              .help = "Policy for requests that no ACL rule covers: deny (the default for a new cluster) or "
+	                      "allow. Implies --acls. A change restarts the servers."),
 	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
-	              .help = "Create another management token if it was lost, by Consul's reset of the ACL bootstrap, "
-	                      "which needs pods/exec. Other tokens stay valid."),
+	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap. Requires the "
+	                      "pods/exec permission. Other tokens remain valid."),
 	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA for the servers. Default: a new CA."),
+	              .help = "Certificate (PEM) of your own CA. By default, a new CA is created."),
 	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Unencrypted private key (PEM) of that CA. It signs, and is not stored."),
+	              .help = "Unencrypted private key (PEM) of your own CA. The key is not stored."),
 	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .key = "clusterDomain", .value_name = "DOMAIN",
-	              .help = "DNS domain of Kubernetes, for the names in the servers' certificate. Default for a new "
-	                      "cluster: " CERTIFICATE_DOMAIN ". `rotate certs` changes it."),
+	              .help = "Kubernetes DNS domain for the names in the server certificate, " CERTIFICATE_DOMAIN
+	                      " by default. To change it later, use `rotate certs`."),
 
-	DEPLOY_OPTION(
-	    files, OPTION_LIST, "filename", .heading = "Your own files, and other options", .letter = 'f',
-	    .value_name = "FILE", .complete = COMPLETE_FILE,
-	    .help = "Apply the Kubernetes objects in this file or directory instead of the built-in ones, and "
-	            "wait for their Consul servers. YAML or JSON, - for standard input. May be given several times."),
+	DEPLOY_OPTION(files, OPTION_LIST, "filename", .heading = "Custom manifests and other options", .letter = 'f',
+	              .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Apply the objects in this YAML or JSON file or directory instead of the built-in "
+	                      "objects, and wait for their Consul servers. Use - for standard input. Can be repeated."),
 	DEPLOY_OPTION(recursive, OPTION_FLAG, "recursive", .letter = 'R',
-	              .help = "Also read the directories inside the directories of -f."),
+	              .help = "Process the directory used in -f, --filename recursively."),
 	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "More Consul settings, in HCL or JSON: a file, - for standard input, or text ('log_level "
-	                      "= \"DEBUG\"'). They replace those given before; {} removes them. Consul checks them "
-	                      "first; servers restart one at a time."),
+	              .help = "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
+	                      "('log_level = \"DEBUG\"'). Replaces earlier additional settings; {} removes them. "
+	                      "Consul validates the settings before servers restart."),
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
-	              .help = "Only print the values of the cluster, as a file for --values. With =all also its number "
+	              .help = "Only print the cluster's values, as a file for --values. With =all, include the number "
 	                      "of servers, image, TLS, ACLs, volumes and schedule."),
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
-	              .help = "Do not ask before removing servers, or what users and tools have set."),
+	              .help = "Do not ask for confirmation, for example before removing servers or settings made by "
+	                      "users and other tools."),
 	DEPLOY_OPTION(datacenter, OPTION_STRING, "datacenter", .key = "datacenter", .value_name = "NAME",
 	              .help =
 	                  "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
 	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "File with the license of Consul Enterprise, for the Secret NAME-license. To renew the "
-	                      "license, give the new file: no server restarts."),
+	              .help = "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
+	                      "license, pass the new file. No server restarts for a renewal."),
 	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .key = "licenseSecret", .value_name = "NAME",
-	              .help = "Your own Secret that has this license under the key \"" MANIFEST_KEY_LICENSE "\"."),
+	              .help = "Existing Secret with the Enterprise license in the key \"" MANIFEST_KEY_LICENSE "\"."),
 	DEPLOY_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
 	              .help = "Overwrite fields that another tool has set to other values. The number of servers is "
 	                      "never overwritten."),
 	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight",
-	              .help = "Do not check for problems first, for example if nodes are added later."),
+	              .help = "Skip the preflight checks, for example if nodes will be added later."),
 
 	/* Other commands do these jobs: src/manual/compatibility.md lists them. */
 	DEPLOY_OPTION(diff, OPTION_FLAG, "diff", .hidden = true),

@@ -14,9 +14,11 @@ struct fetch_options {
 
 static const struct option fetch_option_table[] = {
 	OPTION(struct fetch_options, saved, OPTION_STRING, "saved", .value_name = "TIME",
-	       .help = "Take the snapshot of this time, as `snapshot list` shows it, instead of the newest."),
+	       .help = "Fetch the snapshot that was saved at this time, as shown by `snapshot list`. Defaults to the "
+	               "newest snapshot."),
 	OPTION(struct fetch_options, series, OPTION_STRING, "series", .value_name = "SERIES",
-	       .help = "Take a snapshot of this series, as `snapshot list` shows it. Each schedule has its own."),
+	       .help = "Fetch a snapshot from this series, as shown by `snapshot list`. A series identifies the "
+	               "snapshots of one schedule."),
 	PLACES_OPTIONS(struct fetch_options),
 	OPTION(struct fetch_options, overwrite, OPTION_FLAG, "overwrite", .help = "Replace the file if it exists."),
 	{ 0 },

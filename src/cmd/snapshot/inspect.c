@@ -57,7 +57,7 @@ static int run_inspect(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_snapshot_inspect = {
 	.name = "snapshot inspect",
-	.summary = "Check a snapshot, and show what it has",
+	.summary = "Check a snapshot file and summarize its contents",
 	.operands = "FILE|-",
 	.operands_min = 1,
 	.operands_max = 1,

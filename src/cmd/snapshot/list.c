@@ -20,7 +20,7 @@ static const struct option list_option_table[] = {
 	PLACES_OPTIONS(struct list_options),
 	OPTION(struct list_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
 	       .default_text = "", .value_name = "wide|json", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
-	       .help = "Output format. One of: (wide, json). wide shows all columns, and the names of the files."),
+	       .help = "Output format. One of: (wide, json). wide shows all columns, including the file names."),
 	{ 0 },
 };
 
@@ -175,7 +175,7 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 
 const struct command cmd_snapshot_list = {
 	.name = "snapshot list",
-	.summary = "List the scheduled snapshots, in the claim and the remote",
+	.summary = "List the scheduled snapshots in the PVC and the remote",
 	.options = list_option_table,
 	.options_size = sizeof(struct list_options),
 	.run = run_list,

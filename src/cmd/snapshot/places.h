@@ -11,7 +11,8 @@
 
 #define PLACES_OPTIONS(type_)                                                                                          \
 	OPTION(type_, from.path, OPTION_STRING, "from", .value_name = "REMOTE",                                        \
-	       .help = "Read only this remote of rclone, such as s3:bucket/folder. It needs no schedule."),            \
+	       .help = "Read snapshots only from this rclone remote, such as s3:bucket/folder. No snapshot "           \
+	               "schedule is required."),                                                                       \
 	    SCHEDULE_REMOTE_OPTIONS(type_, from)
 
 /* Starts as zeros, and must not move. */

@@ -33,17 +33,16 @@
 
 static const struct option restore_option_table[] = {
 	OPTION(struct restore_options, key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
-	       .help = "Restore only the keys with this prefix that are missing or differ; / for all keys. Repeat the "
-	               "option for several prefixes. Other data is not changed."),
+	       .help = "Restore only the keys with this prefix that are missing or differ. Use / for all keys. Other "
+	               "data is not changed. Can be repeated."),
 	OPTION(struct restore_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help = "First save the present data to this file, which must not exist yet."),
+	       .help = "Save a snapshot of the current data to this new file before restoring."),
 	CHANGE_OPTION_YES(struct restore_options, yes),
 	OPTION(struct restore_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
 	       .default_text = "none", .bare_text = "client",
 	       .wrong_choice = "Invalid dry-run value ($). Must be \"none\" or \"client\".",
-	       .help =
-	           "Must be \"none\" or \"client\". --dry-run alone means client: only show what would be replaced."),
+	       .help = "Must be \"none\" or \"client\". With client (or no value), only show what would be replaced."),
 	{ 0 },
 };
 
@@ -448,7 +447,7 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 
 const struct command cmd_snapshot_restore = {
 	.name = "snapshot restore",
-	.summary = "Restore all data from a snapshot, or some keys",
+	.summary = "Restore all data or selected keys from a snapshot",
 	.operands = "FILE|-",
 	.operands_min = 1,
 	.operands_max = 1,

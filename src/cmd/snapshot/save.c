@@ -19,7 +19,7 @@ struct save_options {
 
 static const struct option save_option_table[] = {
 	OPTION(struct save_options, overwrite, OPTION_FLAG, "overwrite",
-	       .help = "Replace the file if it exists. The old one stays until the new one is complete."),
+	       .help = "Replace the file if it exists. The old file is kept until the new file is complete."),
 	{ 0 },
 };
 

@@ -33,48 +33,56 @@
 const struct option schedule_option_table[] = {
 	OPTION(struct schedule_options, request.cron, OPTION_STRING, "schedule", .key = "schedule",
 	       .value_name = "CRON",
-	       .help = "When to save a snapshot, in cron's format, most often in UTC. \"" SCHEDULE_CRON
-	               "\" unless given: each day at 3:00."),
+	       .help = "When to save a snapshot, in cron format. Most Kubernetes clusters interpret the time as UTC. "
+	               "Defaults to \"" SCHEDULE_CRON "\" (daily at 3:00)."),
 	OPTION(struct schedule_options, request.keep, OPTION_INT, "keep", .key = "keep", .min = 1,
-	       .max = SCHEDULE_KEEP_MAX, .help = "How many of the newest snapshots to keep. 7 unless given."),
+	       .max = SCHEDULE_KEEP_MAX, .help = "Number of most recent snapshots to keep. Defaults to 7."),
 	OPTION(struct schedule_options, request.periods[KEEP_DAILY], OPTION_INT, "keep-daily", .key = "keepDaily",
 	       .max = SCHEDULE_KEEP_MAX,
-	       .help = "Also keep the last snapshot of each day, for so many days that have one."),
+	       .help = "Also keep the last snapshot of each day, for this many days. Days without a snapshot are not "
+	               "counted."),
 	OPTION(struct schedule_options, request.periods[KEEP_WEEKLY], OPTION_INT, "keep-weekly", .key = "keepWeekly",
-	       .max = SCHEDULE_KEEP_MAX, .help = "The same for weeks, which begin on Monday."),
+	       .max = SCHEDULE_KEEP_MAX,
+	       .help = "Also keep the last snapshot of each week, for this many weeks. Weeks start on Monday, and "
+	               "weeks without a snapshot are not counted."),
 	OPTION(struct schedule_options, request.periods[KEEP_MONTHLY], OPTION_INT, "keep-monthly", .key = "keepMonthly",
-	       .max = SCHEDULE_KEEP_MAX, .help = "The same for months."),
+	       .max = SCHEDULE_KEEP_MAX,
+	       .help = "Also keep the last snapshot of each month, for this many months. Months without a snapshot are "
+	               "not counted."),
 	OPTION(struct schedule_options, request.max_holds, OPTION_INT, "max-holds", .key = "maxHolds",
 	       .max = SCHEDULE_KEEP_MAX,
-	       .help = "Hold the snapshots from before a data loss for at most this many losses. 4 unless given; 0 "
-	               "disables holds."),
+	       .help =
+	           "Maximum number of data losses for which snapshots are held. A job that detects a data loss holds "
+	           "(does not delete) the snapshots from before the loss. Defaults to 4. Use 0 to disable holds."),
 	OPTION(struct schedule_options, request.to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
-	       .help = "Copy each snapshot to this remote of rclone, such as s3:bucket/folder. '' ends that."),
+	       .help =
+	           "Copy each snapshot to this rclone remote, such as s3:bucket/folder. Use --to '' to stop copying."),
 	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, request.to),
 	OPTION(struct schedule_options, request.prunes_remote, OPTION_FLAG, "prune-remote", .key = "pruneRemote",
-	       .help = "The jobs remove old snapshots from the remote. On unless --prune-remote=false, which is for a "
-	               "bucket that removes them itself."),
+	       .help = "Delete old snapshots from the remote. Enabled by default. Use --prune-remote=false if the "
+	               "bucket deletes old files itself."),
 	OPTION(struct schedule_options, request.verifies, OPTION_FLAG, "verify", .key = "verify",
-	       .help =
-	           "Each job restores its snapshot into a throwaway server first. On unless --verify=false: it needs "
-	           "as much memory as a server."),
-	OPTION(struct schedule_options, request.storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
-	       .value_name = "SIZE",
-	       .help =
-	           "Size of the claim, which must have room for one snapshot more than are kept. " SCHEDULE_STORAGE_SIZE
-	           " unless given. A new schedule with --to has no claim unless given; 0 ends the use of one."),
+	       .help = "Test each snapshot by restoring it into a temporary server before storing it. Enabled by "
+	               "default. The test restore needs as much memory as a server; use --verify=false to skip it."),
+	OPTION(
+	    struct schedule_options, request.storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
+	    .value_name = "SIZE",
+	    .help =
+	        "Size of the PVC, which must fit all kept snapshots plus one more. Defaults to " SCHEDULE_STORAGE_SIZE
+	        ". A new schedule with --to has a PVC only if you specify a size. Use 0 to stop using the PVC."),
 	OPTION(struct schedule_options, request.storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
 	       .value_name = "CLASS", .complete = COMPLETE_STORAGE_CLASS,
-	       .help = "StorageClass of the claim. The default class of the Kubernetes cluster unless given."),
-	OPTION(struct schedule_options, show, OPTION_FLAG, "show",
-	       .help = "Show the present schedule, and change nothing."),
+	       .help = "StorageClass of the PVC. Defaults to the default StorageClass of the Kubernetes cluster."),
+	OPTION(struct schedule_options, show, OPTION_FLAG, "show", .help = "Only show the current schedule."),
 	OPTION(struct schedule_options, remove, OPTION_FLAG, "remove", .key = "remove",
-	       .help = "Remove the schedule. The saved snapshots stay."),
+	       .help = "Remove the schedule. The stored snapshots are kept."),
 	OPTION(struct schedule_options, release, OPTION_FLAG, "release",
-	       .help = "Let the jobs remove the snapshots that they hold since a loss of data. Shows them, and asks."),
-	OPTION(struct schedule_options, yes, OPTION_FLAG, "yes", .letter = 'y', .help = "With --release: do not ask."),
+	       .help = "Allow the jobs to delete the snapshots that are held because of a data loss. Lists the "
+	               "snapshots and asks for confirmation."),
+	OPTION(struct schedule_options, yes, OPTION_FLAG, "yes", .letter = 'y',
+	       .help = "Do not ask for confirmation of --release."),
 	OPTION(struct schedule_options, skips_try, OPTION_FLAG, "skip-preflight",
-	       .help = "Do not try the servers and the remote from a pod first."),
+	       .help = "Skip the preflight checks, which test access to the servers and the remote from a pod."),
 	CMD_OPTION_DRY_RUN(struct schedule_options, dry_run),
 	{ 0 },
 };
@@ -432,7 +440,7 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 
 const struct command cmd_snapshot_schedule = {
 	.name = "snapshot schedule",
-	.summary = "Save snapshots regularly, to a claim or an object store",
+	.summary = "Schedule regular snapshots to a PVC or an object store",
 	.options = schedule_option_table,
 	.options_size = sizeof(struct schedule_options),
 	.run = run_schedule,

@@ -20,8 +20,8 @@ struct verify_options {
 
 static const struct option verify_option_table[] = {
 	OPTION(struct verify_options, image, OPTION_STRING, "image", .value_name = "IMAGE",
-	       .help =
-	           "Image of the throwaway server, such as that of the next version. The servers' image unless given."),
+	       .help = "Container image of the temporary server, for example the version that you plan to upgrade to. "
+	               "Defaults to the servers' image."),
 	{ 0 },
 };
 
@@ -149,7 +149,7 @@ static int run_verify(const struct cmd_context *context, int *ret_exit_code, str
 
 const struct command cmd_snapshot_verify = {
 	.name = "snapshot verify",
-	.summary = "Rehearse a restore in a throwaway server",
+	.summary = "Test a restore in a temporary server",
 	.operands = "FILE|-",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -230,8 +230,8 @@ static const char overview[] = "Tries things.\n"
                                "  probe           Try the table\n"
                                "\n"
                                "Other Commands:\n"
-                               "  explain         Show the manual, or explain a finding or a word\n"
-                               "  version         Print the version of this program\n"
+                               "  explain         Show the manual, or explain a finding or a term\n"
+                               "  version         Print the version of the plugin\n"
                                "\n"
                                "Usage:\n"
                                "  kubectl consul COMMAND [options]\n"
@@ -258,9 +258,9 @@ static const char probe_help[] = "Try the table of commands.\n\n"
                                  "Options:\n"
                                  "    -w, --watch=false:\n\tGo on.\n\n"
                                  "    --dry-run='none':\n"
-                                 "\tMust be \"none\", \"server\", or \"client\". --dry-run alone means client:\n"
-                                 "\tonly show what would change. With server, the API server checks the\n"
-                                 "\tchanges as well, and saves nothing.\n"
+                                 "\tMust be \"none\", \"server\", or \"client\". With client (or no value), only\n"
+                                 "\tshow what would change. With server, the API server also validates the\n"
+                                 "\tchanges without saving them.\n"
                                  "\n"
                                  "    -f, --filename=[]:\n\tF.\n\n"
                                  "Usage:\n"
@@ -280,7 +280,7 @@ Test(dispatch, help_is_wrapped_for_a_terminal)
 {
 	struct outcome outcome = run_with("probe -h", (struct term){ .is_tty = true, .utf8 = true, .width = 60 });
 
-	cr_expect_not_null(strstr(outcome.output, "\tMust be \"none\", \"server\", or \"client\". --dry-run\n\talone"));
+	cr_expect_not_null(strstr(outcome.output, "\tMust be \"none\", \"server\", or \"client\". With client\n\t(or"));
 	release(&outcome);
 }
 
