@@ -21,8 +21,11 @@ static const struct meaning exit_codes[] = {
 	{ "0", "Success, or nothing to do. For health, the cluster is HEALTHY." },
 	{ "1", "The command failed (see standard error), or you did not confirm. For diff, there are differences." },
 	{ "2", "For health, the cluster is CRITICAL (no leader, no quorum, or writes do not commit) or UNKNOWN (no "
-	       "server responded). For diff, an error occurred." },
-	{ "3", "For health, the cluster is DEGRADED: it has a quorum, but something is broken or missing." },
+	       "server responded). The commands deploy, upgrade, rotate and snapshot restore also return this "
+	       "code if the cluster is CRITICAL or UNKNOWN after their change. For diff, an error occurred." },
+	{ "3", "For health, the cluster is DEGRADED: it has a quorum, but something is broken or missing. The "
+	       "commands deploy, upgrade, rotate and snapshot restore also return this code if the cluster is "
+	       "DEGRADED after their change." },
 	{ "4", "A safety rule refused a step. The refused step changed nothing." },
 	{ "124", "The command timed out (see --timeout)." },
 	{ "130", "The command was interrupted by Ctrl-C. Changes that have already started continue in the cluster." },
