@@ -15,7 +15,7 @@ lab_node "$node" stop
 names_server() { plugin health -n "$namespace" && [ "$code" = 3 ] && grep 'consul-1 ' <<<"$out"; }
 check 'health names the server' until_true 60 names_server
 
-commands() { sed -n '/^## A node will never return/,/^## M/s/^    kubectl/kubectl/p' src/manual/recover.md; }
+commands() { sed -n '/^## Replace a server on a lost node/,/^## /s/^    kubectl/kubectl/p' src/manual/recover.md; }
 # On a terminal, where the question gets a "y".
 run_command() { # LINE
 	commands | sed "$1!d; s/NODE/$node/; s/-n consul/-n $namespace/" >"$scratch/command"
