@@ -94,11 +94,10 @@ static int begin(struct save_run *run, struct err *err)
 
 static int fail_as_denied(const struct server *server, const char *words, struct err *err)
 {
-	err_set(err, ERR_FORBIDDEN,
-	        "pod %s: Consul refuses the snapshot (%s): it needs a management token (acl = write)", server->name,
-	        words);
+	err_set(err, ERR_FORBIDDEN, "pod %s: Consul refuses the snapshot (%s): it needs a token with acl = \"write\"",
+	        server->name, words);
 	err->cause = ERR_CAUSE_ACL;
-	return err_hint(err, "use such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
+	return err_hint(err, "pass such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
 }
 
 /* A follower is asked only if no leader answers. It may still name one that is dead. */

@@ -281,10 +281,10 @@ Test(backup, is_denied_by_both_ways)
 	apiserver_add(world.server, denied, exec_denied, NULL);
 	expect_failure(
 	    save(VIA_TUNNEL), ERR_FORBIDDEN,
-	    "pod consul-0: Consul refuses the snapshot (Permission denied): it needs a management token (acl = write)");
-	expect_failure(save(VIA_EXEC), ERR_FORBIDDEN, "it needs a management token (acl = write)");
+	    "pod consul-0: Consul refuses the snapshot (Permission denied): it needs a token with acl = \"write\"");
+	expect_failure(save(VIA_EXEC), ERR_FORBIDDEN, "it needs a token with acl = \"write\"");
 	expect_hint("CONSUL_HTTP_TOKEN");
-	expect_failure(save(VIA_NONE), ERR_FORBIDDEN, "it needs a management token (acl = write)");
+	expect_failure(save(VIA_NONE), ERR_FORBIDDEN, "it needs a token with acl = \"write\"");
 	cr_assert_eq(strncmp(world.err.message, "pod consul-0: Consul refuses", 28), 0, "%s", world.err.message);
 	expect_hint("CONSUL_HTTP_TOKEN");
 }
