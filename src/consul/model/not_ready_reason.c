@@ -201,6 +201,16 @@ static bool says_more(const char *reason, const char *message)
 	return !str_is_one_of(reason, told_by_status);
 }
 
+/* A pod that is being deleted still has the events from its start, which do not explain why it is slow to stop. */
+static bool is_about_stop(const char *reason, const char *message)
+{
+	static const char *const reasons[] = { "FailedKillPod", "FailedPreStopHook", "ExceededGracePeriod",
+		                               "NodeNotReady", NULL };
+
+	(void)message;
+	return str_is_one_of(reason, reasons);
+}
+
 /* Containerd and CRI-O pass on these words of the container runtime. */
 #define EXEC_FAILED "exec failed: "
 
@@ -214,6 +224,15 @@ static bool is_about_probe(const char *reason, const char *message)
 }
 
 typedef bool tells(const char *reason, const char *message);
+
+static tells *choose_events(const struct server *server, const struct not_ready *not_ready)
+{
+	if (server->pod.deleting)
+		return is_about_stop;
+	if (server_is_running(server))
+		return is_about_probe;
+	return not_ready->broken ? is_about_pull : says_more;
+}
 
 /* The newest event about the object with this uid that fits. */
 static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
@@ -245,12 +264,9 @@ static char *probe_cause(const char *message)
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
                          struct not_ready *not_ready)
 {
-	bool running = server_is_running(server);
+	bool running = server_is_running(server) && !server->pod.deleting;
 	const cJSON *event = newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : state->set.uid,
-	                                  running             ? is_about_probe
-	                                  : not_ready->broken ? is_about_pull
-	                                                      : says_more,
-	                                  state->taken_at);
+	                                  choose_events(server, not_ready), state->taken_at);
 	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 	_cleanup_free_ char *shown = NULL;
 

@@ -6,6 +6,8 @@
 #include "unit/consul/sample.h"
 #include "consul/deploy/deploy.h"
 #include "consul/model/labels.h"
+#include "consul/model/not_ready_reason.h"
+#include "util/json.h"
 #include "util/clock.h"
 #include "util/mem.h"
 
@@ -370,6 +372,28 @@ Test(deploy_explain, a_probe_that_only_fails_says_nothing)
 	        "Readiness probe failed: cat: /a: No such file or directory") "," EVENT("uid-2", "FailedMount",
 	                                                                                "22:13:00", "earlier") "]}",
 	    false, "2/3 servers are ready; consul-2: a voter, not ready yet");
+}
+
+static void expect_stopping(const char *events_json, const char *reason)
+{
+	_cleanup_json_ cJSON *events = cJSON_Parse(events_json);
+	struct not_ready not_ready = { .reason = xstrdup("stopping"), .needs_events = true };
+	struct cluster_state snapshot;
+
+	rolled_out(&snapshot);
+	snapshot.servers[2].pod.deleting = true;
+	not_ready_add_event(events, &snapshot, &snapshot.servers[2], &not_ready);
+	cr_expect_str_eq(not_ready.reason, reason);
+	cr_expect_not(not_ready.broken);
+	not_ready_release(&not_ready);
+	cluster_state_release(&snapshot);
+}
+
+Test(deploy_explain, a_stopping_pod_is_explained_only_by_events_about_its_stop)
+{
+	expect_stopping("{\"items\":[" EVENT("uid-2", "FailedMount", "22:13:00", "at its start") "]}", "stopping");
+	expect_stopping("{\"items\":[" EVENT("uid-2", "FailedPreStopHook", "22:13:00", "exit 1") "]}",
+	                "stopping: FailedPreStopHook: exit 1");
 }
 
 Test(deploy_explain, an_image_gets_its_cause)
