@@ -9,15 +9,16 @@
  *  - Enterprise: from one long-term support release to the next (1.15, 1.18, 1.21); to 2.0 from 1.21.7 or later only.
  *    [Upgrade instructions; Upgrade Consul to v2.0.x]
  *  - A server supports the proxies of the line before it, and may refuse older ones. [Envoy proxy configuration]
- *  - Within a line every fix release may follow any other. No version promises a way back to an earlier line, and none from
- *    Enterprise to Community: a server that meets an entry it does not know does not start. (Consul's fsm/fsm.go)
+ *  - Within a line every fix release may follow any other. No version promises a way back to an earlier line, and none
+ * from Enterprise to Community: a server that meets an entry it does not know does not start. (Consul's fsm/fsm.go)
  *
  * A line that is newer than this table may follow the table's newest line, with a warning.
  *
- * Where the fix releases in the table come from: 1.8 to 1.20 are the newest tags of Community Edition in the release data of
- * endoflife.date; 1.21.5, 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul in use in public files; of Enterprise
- * 1.18.12, 1.19.10 and 1.20.8 are in the list of releases.hashicorp.com, 1.21.7 in the documentation. Looked up in December
- * 2026. For the other lines Enterprise is taken to have the same number, since both were released together.
+ * Where the fix releases in the table come from: 1.8 to 1.20 are the newest tags of Community Edition in the release
+ * data of endoflife.date; 1.21.5, 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul in use in public files; of
+ * Enterprise 1.18.12, 1.19.10 and 1.20.8 are in the list of releases.hashicorp.com, 1.21.7 in the documentation. Looked
+ * up in December 2026. For the other lines Enterprise is taken to have the same number, since both were released
+ * together.
  */
 #ifndef CONSUL_DEPLOY_UPGRADE_PATH_H
 #define CONSUL_DEPLOY_UPGRADE_PATH_H
@@ -76,20 +77,21 @@ bool upgrade_version_read(const char *text, struct upgrade_version *ret_version)
 char *upgrade_version_text(const struct upgrade_version *version) __attribute__((warn_unused_result));
 
 /*
- * The version that the name of an image tells, by its tag. False: it tells none ("latest", a digest alone, a private tag).
- * A repository with "enterprise" in its name has that edition, whatever the tag says.
+ * The version that the name of an image tells, by its tag. False: it tells none ("latest", a digest alone, a private
+ * tag). A repository with "enterprise" in its name has that edition, whatever the tag says.
  */
 bool upgrade_image_version(const char *image, struct upgrade_version *ret_version);
 
 /*
- * The name of the same image in another version: registry and repository stay, and of the tag all but the number
- * ("v2.1.0-ent" becomes "v1.21.7-ent"); a digest goes. Of an image that tells its version. New string.
+ * Returns the name of the image in another version, as a new string. The image's tag must contain a version. Only that
+ * number changes ("v2.1.0-ent" becomes "v1.21.7-ent"), and a digest is removed. The repository is kept, except that
+ * Docker's discontinued "consul" becomes "hashicorp/consul" for versions after 1.15.
  */
 char *upgrade_image_at(const char *image, const struct upgrade_version *version) __attribute__((warn_unused_result));
 
 /*
- * The image that the user means: a version alone ("1.21", "v1.21.7-ent") is that version of the image like; anything else
- * is the name of an image. New string; NULL for NULL.
+ * The image that the user means: a version alone ("1.21", "v1.21.7-ent") is that version of the image like; anything
+ * else is the name of an image. New string; NULL for NULL.
  */
 char *upgrade_image_for(const char *given, const char *like) __attribute__((warn_unused_result));
 

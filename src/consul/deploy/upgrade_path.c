@@ -6,6 +6,7 @@
 
 #include "consul/manifest/image_reference.h"
 #include "util/mem.h"
+#include "util/str.h"
 
 /* Larger numbers, such as a date, are no version of Consul. */
 enum { NUMBER_MAX = 999 };
@@ -259,22 +260,35 @@ bool upgrade_image_version(const char *image, struct upgrade_version *ret_versio
 	return true;
 }
 
+/* Returns the repository that has this version, as a new string. Docker's own image "consul" ends with Consul 1.15. */
+static char *repository_for(const char *image, const struct upgrade_version *version)
+{
+	static const char *const discontinued[] = { "consul", "library/consul", "docker.io/consul",
+		                                    "docker.io/library/consul", NULL };
+	_cleanup_free_ char *repository = xstrndup(image, image_reference_repository_length(image));
+
+	if (!str_is_one_of(repository, discontinued) || (version->major == 1 && version->minor <= 15))
+		return TAKE(repository);
+	return xasprintf("%shashicorp/consul", str_starts_with(repository, "docker.io/") ? "docker.io/" : "");
+}
+
 char *upgrade_image_at(const char *image, const struct upgrade_version *version)
 {
 	_cleanup_free_ char *tag = image_reference_tag(image);
 	struct upgrade_version number = { version->major, version->minor, version->fix, false }, old;
 	_cleanup_free_ char *text = upgrade_version_text(&number);
+	_cleanup_free_ char *repository = repository_for(image, version);
 	const char *rest = "";
 	bool told = tag && read_version(tag, &old, &rest);
 
 	assert(told);
-	return xasprintf("%.*s:%s%s%s", (int)image_reference_repository_length(image), image,
-	                 told && *tag == 'v' ? "v" : "", text, rest);
+	return xasprintf("%s:%s%s%s", repository, told && *tag == 'v' ? "v" : "", text, rest);
 }
 
 char *upgrade_image_for(const char *given, const char *like)
 {
 	struct upgrade_version wanted, has;
+	_cleanup_free_ char *repository = NULL;
 	const char *rest;
 	char *image;
 
@@ -282,8 +296,9 @@ char *upgrade_image_for(const char *given, const char *like)
 		return xstrdup_null(given);
 	if (!*rest && upgrade_image_version(like, &has))
 		return upgrade_image_at(like, &wanted);
-	image = xasprintf("%.*s%s:%s", (int)image_reference_repository_length(like), like,
-	                  wanted.enterprise && !strstr(like, "enterprise") ? "-enterprise" : "", given);
+	repository = repository_for(like, &wanted);
+	image = xasprintf("%s%s:%s", repository, wanted.enterprise && !strstr(like, "enterprise") ? "-enterprise" : "",
+	                  given);
 	/* "1.21.7+ent" is how Consul says it; a tag has no plus. */
 	for (char *at = image; *at; at++)
 		*at = *at == '+' ? '-' : *at;

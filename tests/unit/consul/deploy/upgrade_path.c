@@ -262,6 +262,26 @@ Test(upgrade_path, images_keep_their_repository)
 	}
 }
 
+Test(upgrade_path, versions_after_1_15_come_from_the_repository_of_hashicorp)
+{
+	static const struct {
+		const char *current, *given, *image;
+	} rows[] = {
+		{ "consul:1.14.11", "1.15.4", "consul:1.15.4" },
+		{ "consul:1.14.11", "1.16.6", "hashicorp/consul:1.16.6" },
+		{ "consul:latest", "1.16.6", "hashicorp/consul:1.16.6" },
+		{ "docker.io/library/consul:1.14.11", "2.1.0", "docker.io/hashicorp/consul:2.1.0" },
+		{ "registry.example/library/consul:1.14.11", "1.16.6", "registry.example/library/consul:1.16.6" },
+		{ "consul:1.14.11", "consul:1.16.6", "consul:1.16.6" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_free_ char *image = upgrade_image_for(rows[i].given, rows[i].current);
+
+		cr_expect_str_eq(image, rows[i].image);
+	}
+}
+
 /* A new cluster begins with the newest line that is known. */
 Test(upgrade_path, the_default_image_tells_its_version)
 {
