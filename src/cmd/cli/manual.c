@@ -1,5 +1,6 @@
 #include "cmd/cli/manual.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "util/mem.h"
@@ -67,7 +68,9 @@ char *manual_linked(const struct manual_page *page, const char *before, const ch
 		bool only_points = !has_anchor && is_bare_reference(page->text, open);
 
 		buf_addn(&out, text, (size_t)(open - text));
-		if (!is_page || !only_points)
+		if (has_anchor && isupper((unsigned char)open[1])) /* The text is the title of a section. */
+			buf_addf(&out, "\"%.*s\"", (int)(middle - open - 1), open + 1);
+		else if (!is_page || !only_points)
 			buf_addn(&out, open + 1, (size_t)(middle - open - 1));
 		if (is_page)
 			buf_addf(&out, "%s%s%.*s%s%s", only_points ? "" : " (", before,
@@ -197,7 +200,8 @@ static void add_unheld(const char *text, struct buf *out)
 
 /* ------------------------------------------------------------------------------------------ tables */
 
-/* The cells of one line, without blanks around them and marks of code in them. */
+/* Splits a row into trimmed cells. Backquotes are kept only in the last column, where they set code apart from prose.
+ */
 static void split_row(const char *line, size_t length, struct strv *cells)
 {
 	_cleanup_free_ char *copy = xstrndup(line, length);
@@ -208,11 +212,13 @@ static void split_row(const char *line, size_t length, struct strv *cells)
 	for (size_t i = 1; i + 1 < parts.count && cells->count < COLUMNS_MAX; i++) {
 		char *cell = parts.items[i] + strspn(parts.items[i], " "), *to = cell;
 		size_t end = strlen(cell);
+		bool is_prose;
 
 		while (end > 0 && cell[end - 1] == ' ')
 			end--;
+		is_prose = i + 2 == parts.count && (*cell != '`' || strcspn(cell + 1, "`") + 2 < end);
 		for (size_t k = 0; k < end; k++)
-			if (cell[k] != '`')
+			if (is_prose || cell[k] != '`')
 				*to++ = cell[k];
 		*to = '\0';
 		strv_add(cells, cell);

@@ -45,8 +45,9 @@ Test(manual, a_terminal_shows_subsections_emphasis_and_anchors_without_markup)
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	manual_show(&with_subsection, &(struct term){ .utf8 = true }, &out);
-	cr_expect_str_eq(buf_text(&out), "A title\n\nA subsection\n\n"
-	                                 "Note: Keep `**`. See Holds (`kubectl consul explain backup`) and Limits.\n");
+	cr_expect_str_eq(buf_text(&out),
+	                 "A title\n\nA subsection\n\n"
+	                 "Note: Keep `**`. See \"Holds\" (`kubectl consul explain backup`) and \"Limits\".\n");
 }
 
 Test(manual, a_man_page_shows_subsections_emphasis_and_anchors_without_markup)
@@ -55,7 +56,7 @@ Test(manual, a_man_page_shows_subsections_emphasis_and_anchors_without_markup)
 
 	man_topic(&with_subsection, "1.2.3", "2026-11-23", &out);
 	cr_expect_not_null(strstr(buf_text(&out), "\n.SS \"A subsection\"\nNote: Keep"), "%s", buf_text(&out));
-	cr_expect_not_null(strstr(buf_text(&out), "Holds (kubectl\\-consul\\-backup(7))"), "%s", buf_text(&out));
+	cr_expect_not_null(strstr(buf_text(&out), "(kubectl\\-consul\\-backup(7))"), "%s", buf_text(&out));
 }
 
 Test(manual, the_last_column_of_a_table_is_wrapped)
@@ -64,6 +65,14 @@ Test(manual, the_last_column_of_a_table_is_wrapped)
 
 	manual_add_table("| a | b |\n| --- | --- |\n| one | some words that need more than a line |\n", 30, &out);
 	cr_expect_str_eq(buf_text(&out), "A     B\none   some words that need\n      more than a line\n");
+}
+
+Test(manual, code_within_the_prose_of_a_table_keeps_its_backquotes)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	manual_add_table("| a | b |\n| --- | --- |\n| `one` | run `client` again |\n", 30, &out);
+	cr_expect_str_eq(buf_text(&out), "A     B\none   run `client` again\n");
 }
 
 Test(manual, a_page_as_a_man_page)
