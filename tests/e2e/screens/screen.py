@@ -87,6 +87,8 @@ def fold(line):
     if len(line) <= COLUMNS:
         return [line]
     if " " not in line.strip():
+        if len(line.strip()) <= COLUMNS:
+            return [line.strip()]
         end = max(line.rfind(mark, 0, COLUMNS) for mark in ",.") + 1
         return [line[:end]] + fold(INDENT + line[end:])
     end = line.rindex(" ", 0, COLUMNS - 1)
