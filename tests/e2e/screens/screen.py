@@ -78,7 +78,7 @@ def steady(text):
     text = re.sub(r"[0-9][0-9.,]*( ?(ms|[KMG]i?B|kB|[smhd]|bytes)(?![a-z]))?", "0", text)
     text = re.sub(r"\brestarts\b", "restart", text)
     text = re.sub(r"\bleft\b", "failed", text)  # Autopilot soon changes the status of a failed member.
-    text = re.sub(r"\bAGE\b", "", text)  # A table omits this column if the ages make it too wide.
+    text = re.sub(r"\b(VERSION|AGE)\b", "", text)  # A table omits these columns if the ages make it too wide.
     return re.sub(r"0+", "0", re.sub(r"[\s\\]+", "", text))
 
 
@@ -87,9 +87,7 @@ def fold(line):
     if len(line) <= COLUMNS:
         return [line]
     if " " not in line.strip():
-        if len(line.strip()) <= COLUMNS:
-            return [line.strip()]
-        end = max(line.rfind(mark, 0, COLUMNS) for mark in ",.") + 1
+        end = (line.rindex(",", 0, COLUMNS) if "," in line else line.index(".")) + 1
         return [line[:end]] + fold(INDENT + line[end:])
     end = line.rindex(" ", 0, COLUMNS - 1)
     command = line.find(": kubectl ", 0, end)
