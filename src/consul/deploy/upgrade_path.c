@@ -267,9 +267,9 @@ static char *repository_for(const char *image, const struct upgrade_version *ver
 		                                    "docker.io/library/consul", NULL };
 	_cleanup_free_ char *repository = xstrndup(image, image_reference_repository_length(image));
 
-	if (!str_is_one_of(repository, discontinued) || (version->major == 1 && version->minor <= 15))
-		return TAKE(repository);
-	return xasprintf("%shashicorp/consul", str_starts_with(repository, "docker.io/") ? "docker.io/" : "");
+	if (str_is_one_of(repository, discontinued) && (version->major > 1 || version->minor > 15))
+		return xasprintf("%shashicorp/consul", str_starts_with(image, "docker.io/") ? "docker.io/" : "");
+	return TAKE(repository);
 }
 
 char *upgrade_image_at(const char *image, const struct upgrade_version *version)
