@@ -80,6 +80,7 @@ damaged_volume() {
 	check 'consul-1 is a follower' until_true 300 leader_is_not_consul_1
 	check 'consul-1 cannot open its log' in_pod consul-1 chmod 0 /consul/data/raft/raft.db
 	crash consul-1
+	check 'autopilot has removed consul-1' until_true 600 is_removed consul-1
 	check 'health has found the cause' until_true 300 has_found_cause
 	check 'the picture' tests/python tests/e2e/screens/screen.py .github/health.svg 3 'health -n consul'
 	screen volumes 'replace consul-1 -n consul'
@@ -88,6 +89,11 @@ damaged_volume() {
 leader_is_not_consul_1() {
 	[ "$(leader)" != consul-1 ] || consul_in consul-1 operator raft transfer-leader || crash consul-1
 	[[ $(leader) == consul-[02] ]] && exactly 3
+}
+
+is_removed() { # POD
+	local nodes
+	nodes=$(consul_in consul-0 catalog nodes) && [[ $nodes != *"$1"* ]] && [ "$(members_that_are left)" = "$1" ]
 }
 
 has_found_cause() {

@@ -77,7 +77,6 @@ def steady(text):
     text = re.sub(r"[0-9a-f]{6}[0-9a-f-]*", "0", text)
     text = re.sub(r"[0-9][0-9.,]*( ?(ms|[KMG]i?B|kB|[smhd]|bytes)(?![a-z]))?", "0", text)
     text = re.sub(r"\brestarts\b", "restart", text)
-    text = re.sub(r"\bleft\b", "failed", text)  # Autopilot soon changes the status of a failed member.
     text = re.sub(r"\b(VERSION|AGE)\b", "", text)  # A table omits these columns if the ages make it too wide.
     return re.sub(r"0+", "0", re.sub(r"[\s\\]+", "", text))
 
