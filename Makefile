@@ -137,7 +137,7 @@ COMPILE        = $(CCACHE) $(CC) $(STD) $(if $(WERROR),-Werror) $(OPTIMIZE) $(CP
 # One archive for each layer: what links against a layer cannot use one above it.
 
 LAYERS        := util kube consul cmd
-objects        = $(patsubst %.c,$(BUILD)/%.o,$(wildcard src/$(1)/*.c src/$(1)/*/*.c))
+objects        = $(patsubst %.c,$(BUILD)/%.o,$(wildcard src/$(1)/*.c src/$(1)/*/*.c src/$(1)/*/*/*.c))
 BINARY        := $(BUILD)/kubectl-consul
 lib            = $(BUILD)/lib$(1).a
 UTIL          := $(call lib,util)

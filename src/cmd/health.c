@@ -9,7 +9,7 @@
 #include "cmd/health/output.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
-#include "consul/health/output_monitoring.h"
+#include "consul/health/output/monitoring.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/json.h"

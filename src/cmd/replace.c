@@ -3,7 +3,7 @@
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/startcheck/storage.h"
 #include "util/clock.h"
 #include "util/format.h"

@@ -6,7 +6,7 @@
 #include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/screen/health.h"
-#include "consul/health/output_json.h"
+#include "consul/health/output/json.h"
 #include "consul/report/archive.h"
 #include "snapshot/file.h"
 #include "util/clock.h"

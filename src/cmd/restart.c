@@ -3,7 +3,7 @@
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
 #include "consul/deploy/upgrade.h"
-#include "consul/model/owner_advice.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/observe/applications.h"
 #include "consul/observe/helm_release.h"
 #include "consul/run/poller.h"

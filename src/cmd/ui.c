@@ -2,7 +2,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/forward.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "util/mem.h"
 #include "util/process.h"
 #include "util/str.h"

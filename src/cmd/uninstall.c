@@ -8,7 +8,7 @@
 #include "cmd/common/snapshot_first.h"
 #include "consul/backup/schedule.h"
 #include "consul/deploy/record_configmap.h"
-#include "consul/health/snapshot_advice.h"
+#include "consul/health/remedies/snapshot_advice.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "kube/objects/delete.h"

@@ -5,8 +5,8 @@
 #include "consul/deploy/upgrade.h"
 #include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/image_reference.h"
-#include "consul/model/encryption.h"
-#include "consul/model/owner_advice.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/owners/owner_advice.h"
 #include "util/mem.h"
 #include "util/str.h"
 

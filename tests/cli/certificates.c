@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "kept.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"

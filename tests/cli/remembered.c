@@ -10,7 +10,7 @@
 
 #include "kept.h"
 #include "cmd/deploy.h"
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "consul/security/ca.h"
 #include "util/base64.h"
 #include "util/clock.h"

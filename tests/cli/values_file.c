@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "kept.h"
 #include "kube/objects/secret.h"
 #include "util/buf.h"

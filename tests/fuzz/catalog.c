@@ -1,7 +1,7 @@
 /* The same bytes as Consul's nodes, as its tokens, and as Kubernetes' pods: what can be read can be judged. */
 #include <stdint.h>
 
-#include "consul/model/catalog_judge.h"
+#include "consul/model/catalog/judge.h"
 #include "util/json_stream.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -9,7 +9,7 @@
 #include <openssl/err.h>
 
 #include "consul/security/ca.h"
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "util/buf.h"
 
 #define NOW ((int64_t)1800000000)

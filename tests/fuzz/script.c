@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "util/mem.h"
-#include "consul/model/shell_parse.h"
+#include "consul/model/settings/shell_parse.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

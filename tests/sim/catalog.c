@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "consul/model/catalog_judge.h"
+#include "consul/model/catalog/judge.h"
 #include "random.h"
 #include "util/json.h"
 

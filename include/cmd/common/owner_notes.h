@@ -1,6 +1,6 @@
 /*
- * cmd/common/owner_notes.h - what commands do for a cluster that Helm, Argo CD or Flux owns (consul/model/owner.h), or
- * whose update a partition holds back. The words are those of consul/model/owner_advice.h.
+ * cmd/common/owner_notes.h - what commands do for a cluster that Helm, Argo CD or Flux owns (consul/model/owners/owner.h), or
+ * whose update a partition holds back. The words are those of consul/model/owners/owner_advice.h.
  */
 #ifndef CMD_COMMON_OWNER_NOTES_H
 #define CMD_COMMON_OWNER_NOTES_H

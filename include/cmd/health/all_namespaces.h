@@ -50,7 +50,7 @@ void health_all_screen(const struct health_all *all, bool with_header, const str
 char *health_all_line(const struct health_all *all) __attribute__((warn_unused_result));
 
 /*
- * apiVersion, kind "HealthList", items: an object as of consul/health/output_json.h for each cluster that was checked;
+ * apiVersion, kind "HealthList", items: an object as of consul/health/output/json.h for each cluster that was checked;
  * failures: .namespace .name .message of the others; unreadNamespaces. Owned by the caller.
  */
 cJSON *health_all_json(const struct health_all *all) __attribute__((warn_unused_result));

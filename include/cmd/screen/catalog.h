@@ -4,7 +4,7 @@
 #ifndef CMD_SCREEN_CATALOG_H
 #define CMD_SCREEN_CATALOG_H
 
-#include "consul/model/catalog.h"
+#include "consul/model/catalog/catalog.h"
 #include "util/buf.h"
 #include "util/term.h"
 

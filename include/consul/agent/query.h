@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/model/agent_settings.h"
+#include "consul/model/settings/agent_settings.h"
 #include "consul/model/agent_view.h"
 #include "kube/objects/objects.h"
 #include "kube/rest/client.h"

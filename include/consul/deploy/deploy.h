@@ -20,7 +20,7 @@
 #include "consul/health/assess.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/cluster_state.h"
-#include "consul/model/early_expiry.h"
+#include "consul/model/tls/early_expiry.h"
 #include "consul/security/ca.h"
 #include "kube/apply/apply.h"
 #include "kube/rest/client.h"

@@ -1,13 +1,13 @@
 /*
  * consul/failover/drill_json.h - drills as JSON: what `failover -o json` and `-o yaml` print. Pure.
  *
- * The schema is versioned as that of consul/health/output_json.h. A field whose value is not known is absent, if not said
+ * The schema is versioned as that of consul/health/output/json.h. A field whose value is not known is absent, if not said
  * otherwise.
  *
  * apiVersion        "kubectl-consul/v1"
  * kind              "Failover"
  * metadata          .namespace, .name (of the StatefulSet)
- * verdict, summary  as in consul/health/output_json.h, after the last drill; absent if that observation failed
+ * verdict, summary  as in consul/health/output/json.h, after the last drill; absent if that observation failed
  * rounds[]          one for each crash
  *   .victim         the pod whose server was crashed
  *   .led            whether it was the leader

@@ -3,9 +3,9 @@
  *
  * First correlate.c joins the three planes: every server gets its gossip member and its raft peer, by IP address first, by node
  * id second, by name last, because foreign clusters name nodes as they like, and pods return with other addresses.
- * Then the checks run, one function for each kind of finding, in the order of the tables in check_*.c. A new finding is an
+ * Then the checks run, one function for each kind of finding, in the order of the tables in checks/. A new finding is an
  * entry in src/manual/reference/findings.md, a function, and a row in its table. The commands that findings print are in
- * consul/health/remedy.h.
+ * consul/health/remedies/remedy.h.
  *
  * Each root cause is reported once:
  *  1. Checks run from causes to effects: pods, asking, gossip, raft, set-up.
@@ -15,7 +15,7 @@
  *     leader, or do not vote, but not why servers do not run.
  *  4. What only follows from the number of live voters (no redundancy, an even number) is reported when no finding of
  *     severity degraded or worse explains it.
- *  5. Every other problem is always reported. consul/health/evidence.h then puts consequences under their causes.
+ *  5. Every other problem is always reported. consul/health/evidence/evidence.h then puts consequences under their causes.
  */
 #ifndef CONSUL_DIAGNOSIS_H
 #define CONSUL_DIAGNOSIS_H

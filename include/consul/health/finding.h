@@ -16,7 +16,7 @@
 
 enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRITICAL };
 
-/* How a kind relates to others, and which evidence it gets (consul/health/evidence.h). */
+/* How a kind relates to others, and which evidence it gets (consul/health/evidence/evidence.h). */
 enum finding_class {
 	CLASS_NONE          = 0,
 	CLASS_NOT_RUNNING   = 1 << 0,  /* says why a server does not run: a cause of a lost quorum */

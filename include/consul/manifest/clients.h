@@ -47,7 +47,7 @@ cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__
 
 /*
  * Values for HashiCorp's chart, with the servers as externalServers. Needs mesh. With excludes_namespace, the injector's
- * webhook gets no pod of the servers' namespace (consul/model/injector.h).
+ * webhook gets no pod of the servers' namespace (consul/model/owners/injector.h).
  */
 cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_namespace) __attribute__((warn_unused_result));
 

@@ -15,7 +15,7 @@
 #include <stddef.h>
 
 #include "consul/model/agent_view.h"
-#include "consul/model/owner.h"
+#include "consul/model/owners/owner.h"
 #include "kube/objects/objects.h"
 #include "util/err.h"
 

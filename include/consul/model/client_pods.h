@@ -8,8 +8,8 @@
 #include <cjson/cJSON.h>
 
 #include "consul/model/agent_view.h"
-#include "consul/model/container_log.h"
-#include "consul/model/log_groups.h"
+#include "consul/model/logs/container_log.h"
+#include "consul/model/logs/log_groups.h"
 #include "kube/objects/objects.h"
 
 struct client_pod {

@@ -11,13 +11,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/model/agent_settings.h"
+#include "consul/model/settings/agent_settings.h"
 #include "consul/model/agent_view.h"
 #include "consul/model/applications.h"
 #include "consul/model/diagnostics.h"
-#include "consul/model/owner.h"
+#include "consul/model/owners/owner.h"
 #include "consul/model/start_blocker.h"
-#include "consul/model/startup_error.h"
+#include "consul/model/logs/startup_error.h"
 #include "kube/config/printed_command.h"
 #include "kube/objects/objects.h"
 #include "util/err.h"
@@ -142,7 +142,7 @@ struct cluster_state {
 	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
 	bool pauses_authority;            /* that is `rotate ca --pause` */
 	bool rotates_gossip_key;
-	bool shares_injector_label;       /* injector_shares_label of the StatefulSet (consul/model/injector.h) */
+	bool shares_injector_label;       /* injector_shares_label of the StatefulSet (consul/model/owners/injector.h) */
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct proxies proxies;   /* only with OBSERVE_PROXIES */

@@ -10,13 +10,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/model/catalog.h"
-#include "consul/model/certificate.h"
-#include "consul/model/early_expiry.h"
+#include "consul/model/catalog/catalog.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/model/tls/early_expiry.h"
 #include "consul/model/client_pods.h"
-#include "consul/model/container_log.h"
+#include "consul/model/logs/container_log.h"
 #include "consul/model/investigation.h"
-#include "consul/model/log_groups.h"
+#include "consul/model/logs/log_groups.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -139,7 +139,7 @@ struct client_access {
 	struct err unhealthy_err;
 };
 
-/* Whether new pods of the servers depend on HashiCorp's connect injector (consul/model/injector.h). */
+/* Whether new pods of the servers depend on HashiCorp's connect injector (consul/model/owners/injector.h). */
 struct injector_dependency {
 	char *webhook; /* the name of the webhook that rejects them while the injector is down; NULL: none was found */
 	struct err err;

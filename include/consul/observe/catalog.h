@@ -1,5 +1,5 @@
 /*
- * consul/observe/catalog.h - reads the entries of consul/model/catalog.h from the leader, then Kubernetes' pods and nodes in
+ * consul/observe/catalog.h - reads the entries of consul/model/catalog/catalog.h from the leader, then Kubernetes' pods and nodes in
  * pages, confirms what those lists lack (consul/observe/catalog_proof.h), and judges the entries. Blocks.
  *
  * RBAC: as consul/agent/http.h; optional: list on pods in all namespaces, or in those that entries name; list on nodes and
@@ -9,7 +9,7 @@
 #define CONSUL_OBSERVE_CATALOG_H
 
 #include "consul/agent/http.h"
-#include "consul/model/catalog_judge.h"
+#include "consul/model/catalog/judge.h"
 
 struct catalog_request {
 	struct kube_client *client;

@@ -18,8 +18,8 @@
 #include <stdint.h>
 
 #include "consul/model/cluster_state.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/startup_error.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/logs/startup_error.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 

@@ -8,7 +8,7 @@
 #ifndef CONSUL_OBSERVE_ISSUER_H
 #define CONSUL_OBSERVE_ISSUER_H
 
-#include "consul/model/early_expiry.h"
+#include "consul/model/tls/early_expiry.h"
 #include "kube/rest/client.h"
 #include "util/str.h"
 

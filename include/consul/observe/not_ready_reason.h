@@ -1,5 +1,5 @@
 /*
- * consul/observe/not_ready_reason.h - reads Kubernetes' events for consul/model/not_ready_reason.h. Both functions fail
+ * consul/observe/not_ready_reason.h - reads Kubernetes' events for consul/model/errors/not_ready_reason.h. Both functions fail
  * only when interrupted. RBAC: list on events.
  */
 #ifndef CONSUL_OBSERVE_NOT_READY_REASON_H
@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "kube/rest/client.h"
 
 /* The warnings of the namespace, owned by the caller; NULL if they cannot be read. */

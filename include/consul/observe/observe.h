@@ -24,7 +24,7 @@
 /* What to read beyond the objects and the servers' answers. None of it fails if it cannot be read. */
 enum observe_wants {
 	OBSERVE_ANY_WORKLOAD = 1 << 0, /* servers of Deployments and DaemonSets count, too (consul/discovery/namespace.h) */
-	OBSERVE_AUTOPILOT = 1 << 1,    /* the leader's settings, and the bootstrap_expect of new servers (consul/model/bootstrap_expect.h) */
+	OBSERVE_AUTOPILOT = 1 << 1,    /* the leader's settings, and the bootstrap_expect of new servers (consul/model/settings/bootstrap_expect.h) */
 	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots, and its jobs */
 	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/observe/data_dir.h); only through cluster_observe */
 	OBSERVE_JOIN_FAILURE = 1 << 4, /* why servers do not find each other (consul/observe/join_failure.h); the same */

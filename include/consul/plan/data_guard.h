@@ -4,7 +4,7 @@
  * Every step that ends a server's process, deletes its pod, or takes its replica or claim away is checked here: when it
  * is planned, so that the user knows at once, and again right before it is done. It is allowed if one of these is true:
  *
- * 1. The data is on a volume that outlives the step (consul/model/data_volume.h).
+ * 1. The data is on a volume that outlives the step (consul/model/settings/data_volume.h).
  * 2. There is no data to lose: the server runs and has none, or the container that had it has ended already. Data with
  *    which Consul does not start counts as data: it may be the only copy left to repair.
  * 3. The other servers have the data: after the step enough voters are alive for a quorum. A majority has everything

@@ -1,5 +1,5 @@
 /*
- * consul/run/catalog_remove.h - removes entries of consul/model/catalog.h that a recent read has found dead.
+ * consul/run/catalog_remove.h - removes entries of consul/model/catalog/catalog.h that a recent read has found dead.
  *
  * An instance is deleted by compare-and-set. At a live agent, which would register it again, there is none: its address and
  * pod are compared right before. A virtual node is deleted if it is empty right before. A failed agent is pruned.

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "util/err.h"
 #include "util/str.h"
 

@@ -1,7 +1,7 @@
 /*
  * consul/security/client_secret.h - the Secret of an application or of Prometheus, in its namespace, and its ACL token.
  *
- * The Secret has the marks of consul/model/client_copy.h; one without them is not touched: ERR_REFUSED. Tokens are found by
+ * The Secret has the marks of consul/model/tls/client_copy.h; one without them is not touched: ERR_REFUSED. Tokens are found by
  * their description, so also after the Secret was deleted. Both functions block, and report each change to progress.
  * RBAC there: get, create, patch and delete on secrets.
  */

@@ -1,8 +1,8 @@
 /* Where `client app` leads an application: to the client agent on its node if such agents run, else to the servers. */
 #include <inttypes.h>
 
-#include "consul/model/client_copy.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "kube/rest/batch.h"

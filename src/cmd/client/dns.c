@@ -1,6 +1,6 @@
 /* `kubectl consul client dns`: lets Consul's DNS answer under ACLs, and prints the block for CoreDNS. */
-#include "consul/model/client_copy.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/parse.h"
 #include "consul/observe/client_access.h"
 #include "kube/rest/resource.h"

@@ -1,7 +1,7 @@
 /* `kubectl consul client prometheus`: a token for metrics, what scrapes the servers, and the alert rules. */
 #include <inttypes.h>
 
-#include "consul/model/encryption.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "run.h"

@@ -2,7 +2,7 @@
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/live_progress.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "util/clock.h"
 #include "util/json.h"

@@ -12,7 +12,7 @@
 #include "cmd/screen/health.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/assess.h"
-#include "consul/model/log_lines.h"
+#include "consul/model/logs/log_lines.h"
 #include "consul/observe/applications.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"

@@ -1,6 +1,6 @@
 #include "cmd/common/choose_server.h"
 
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"

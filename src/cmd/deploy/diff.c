@@ -5,7 +5,7 @@
 
 #include "cmd/screen/deploy.h"
 #include "consul/manifest/merge.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "run.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,7 +1,7 @@
 /* The tool that owns the StatefulSet: warns that the tool will revert a change, and stops a run if it has done so. */
 #include "cmd/common/owner_notes.h"
 #include "consul/manifest/diff.h"
-#include "consul/model/owner_advice.h"
+#include "consul/model/owners/owner_advice.h"
 #include "run.h"
 #include "util/mem.h"
 

@@ -3,7 +3,7 @@
 
 #include "cmd/common/confirm.h"
 #include "consul/deploy/record_configmap.h"
-#include "consul/model/owner_advice.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/plan/start_guard.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/poller.h"

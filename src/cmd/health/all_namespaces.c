@@ -4,7 +4,7 @@
 
 #include "cmd/screen/health.h"
 #include "consul/discovery/all_namespaces.h"
-#include "consul/health/output_json.h"
+#include "consul/health/output/json.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/table.h"

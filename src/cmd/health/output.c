@@ -1,7 +1,7 @@
 #include "cmd/health/output.h"
 
-#include "consul/health/output_monitoring.h"
-#include "consul/health/output_json.h"
+#include "consul/health/output/monitoring.h"
+#include "consul/health/output/json.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -8,7 +8,7 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/catalog.h"
 #include "cmd/screen/change.h"
-#include "consul/health/output_json.h"
+#include "consul/health/output/json.h"
 #include "consul/observe/catalog.h"
 #include "consul/run/catalog_remove.h"
 #include "util/clock.h"

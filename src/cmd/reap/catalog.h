@@ -5,7 +5,7 @@
 #define CMD_REAP_CATALOG_H
 
 #include "cmd/common/change.h"
-#include "consul/model/catalog_judge.h"
+#include "consul/model/catalog/judge.h"
 
 enum reap_output { REAP_OUTPUT_TABLE, REAP_OUTPUT_WIDE, REAP_OUTPUT_JSON };
 

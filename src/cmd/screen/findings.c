@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consul/model/log_lines.h"
+#include "consul/model/logs/log_lines.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"

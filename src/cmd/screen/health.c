@@ -4,7 +4,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/screen/change.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/encryption.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -3,7 +3,7 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
-#include "consul/health/snapshot_advice.h"
+#include "consul/health/remedies/snapshot_advice.h"
 #include "file.h"
 #include "util/clock.h"
 #include "util/format.h"

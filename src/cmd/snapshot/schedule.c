@@ -7,9 +7,9 @@
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
-#include "consul/model/owner.h"
+#include "consul/model/owners/owner.h"
 #include "consul/preflight/preflight.h"
 #include "consul/security/acl.h"
 #include "consul/security/client_secret.h"

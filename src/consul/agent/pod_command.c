@@ -2,7 +2,7 @@
 
 #include <stdarg.h>
 
-#include "consul/model/exec_error.h"
+#include "consul/model/errors/exec_error.h"
 #include "kube/stream/exec.h"
 #include "util/mem.h"
 

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "consul/model/exec_error.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/exec_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/random.h"

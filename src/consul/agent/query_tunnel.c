@@ -7,7 +7,7 @@
  */
 #include "consul/agent/query_transport.h"
 
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "query_cache.h"
 #include "util/clock.h"
 #include "util/loop.h"

@@ -1,6 +1,6 @@
 #include "consul/backup/temporary_pod.h"
 
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "consul/run/poller.h"
 #include "kube/rest/resource.h"

@@ -1,7 +1,7 @@
 /* Plans the renewal of the certificates that deploy has issued, and checks those of another issuer. */
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
-#include "consul/model/tls_secret.h"
+#include "consul/model/tls/tls_secret.h"
 #include "consul/observe/issuer.h"
 #include "existing.h"
 #include "util/clock.h"

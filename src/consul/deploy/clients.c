@@ -3,7 +3,7 @@
 #include "consul/manifest/clients.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/manifest/user_config.h"
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "consul/model/labels.h"
 #include "existing.h"
 #include "util/format.h"

@@ -7,7 +7,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/not_ready_reason.h"
 #include "consul/run/poller.h"

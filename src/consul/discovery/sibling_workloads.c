@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "consul/discovery/statefulset.h"
-#include "consul/model/agent_settings.h"
+#include "consul/model/settings/agent_settings.h"
 #include "consul/model/parse.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "consul/model/agent_settings.h"
+#include "consul/model/settings/agent_settings.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"

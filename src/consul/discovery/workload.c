@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "consul/discovery/statefulset.h"
-#include "consul/model/agent_settings.h"
+#include "consul/model/settings/agent_settings.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"

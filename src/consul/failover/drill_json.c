@@ -1,6 +1,6 @@
 #include "consul/failover/drill_json.h"
 
-#include "consul/health/output_json.h"
+#include "consul/health/output/json.h"
 #include "util/json.h"
 
 void drill_round_release(struct drill_round *round)

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "consul/health/acl_denial.h"
-#include "consul/health/evidence.h"
+#include "consul/health/evidence/acl_denial.h"
+#include "consul/health/evidence/evidence.h"
 #include "util/format.h"
 #include "util/mem.h"
 

@@ -1,5 +1,5 @@
 /* Which findings follow from others. */
-#include "consul/health/evidence.h"
+#include "consul/health/evidence/evidence.h"
 
 #include "consul/health/conditions.h"
 #include "util/mem.h"

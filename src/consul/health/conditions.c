@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "consul/health/log_quotes.h"
-#include "consul/health/remedy.h"
-#include "consul/model/log_patterns.h"
+#include "consul/health/evidence/log_quotes.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/logs/log_patterns.h"
 #include "util/mem.h"
 
 /* Less than one large write. */

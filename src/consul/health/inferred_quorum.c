@@ -4,7 +4,7 @@
  */
 #include "consul/health/diagnosis.h"
 
-#include "consul/health/remedy.h"
+#include "consul/health/remedies/remedy.h"
 #include "consul/model/parse.h"
 #include "util/mem.h"
 

@@ -2,7 +2,7 @@
 
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/values.h"
-#include "consul/model/client_copy.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "util/json.h"
@@ -170,7 +170,7 @@ static cJSON *bootstrap_secret(const struct manifest_settings *settings)
 		NULL));
 }
 
-/* scale changes bootstrap_expect here (consul/model/bootstrap_expect.h). */
+/* scale changes bootstrap_expect here (consul/model/settings/bootstrap_expect.h). */
 static cJSON *config_map(const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *config = settings->shared_config ? cJSON_Duplicate(settings->shared_config, true)

@@ -1,7 +1,7 @@
 #include "consul/manifest/network_policy.h"
 
 #include "consul/manifest/snapshot_pod.h"
-#include "consul/model/client_copy.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "util/json.h"

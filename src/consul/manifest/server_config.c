@@ -8,7 +8,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
-#include "consul/model/tls_secret.h"
+#include "consul/model/tls/tls_secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

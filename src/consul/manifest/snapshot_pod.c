@@ -3,7 +3,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/values.h"
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "kube/objects/sidecar.h"

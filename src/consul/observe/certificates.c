@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "consul/model/client_copy.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
-#include "consul/model/tls_secret.h"
+#include "consul/model/tls/tls_secret.h"
 #include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/str.h"

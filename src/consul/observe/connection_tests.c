@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "consul/agent/pod_command.h"
-#include "consul/model/exec_error.h"
+#include "consul/model/errors/exec_error.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
 #include "consul/model/redact.h"

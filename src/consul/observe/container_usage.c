@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "consul/agent/pod_command.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/exec_error.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/errors/exec_error.h"
 #include "consul/model/ports.h"
 #include "consul/observe/certificates.h"
 #include "util/mem.h"

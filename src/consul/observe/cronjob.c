@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "consul/model/labels.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "util/clock.h"
 #include "util/json.h"

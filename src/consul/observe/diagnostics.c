@@ -6,7 +6,7 @@
 #include "consul/agent/http.h"
 #include "consul/agent/query_transport.h"
 #include "consul/model/parse.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/model/ports.h"
 #include "util/clock.h"
 #include "util/json.h"

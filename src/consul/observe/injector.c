@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "util/json.h"

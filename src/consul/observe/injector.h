@@ -1,6 +1,6 @@
 /*
  * consul/observe/injector.h - reads whether new pods of the servers depend on HashiCorp's connect injector
- * (consul/model/injector.h).
+ * (consul/model/owners/injector.h).
  *
  * Only for servers of deploy that have the service mesh and lack the label app=consul. RBAC: list on
  * mutatingwebhookconfigurations, and get on the namespace.

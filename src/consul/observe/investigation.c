@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "changes.h"
-#include "consul/model/log_lines.h"
+#include "consul/model/logs/log_lines.h"
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"

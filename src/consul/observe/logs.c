@@ -1,6 +1,6 @@
 #include "logs.h"
 
-#include "consul/model/log_groups.h"
+#include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics.h"
 #include "util/json.h"
 

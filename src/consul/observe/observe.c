@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/observe/certificates.h"
 #include "consul/observe/issuer.h"
 #include "consul/agent/operation.h"
@@ -15,7 +15,7 @@
 #include "consul/discovery/namespace.h"
 #include "consul/discovery/sibling_workloads.h"
 #include "consul/discovery/statefulset.h"
-#include "consul/model/bootstrap_expect.h"
+#include "consul/model/settings/bootstrap_expect.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/observe/client_access.h"

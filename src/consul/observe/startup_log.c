@@ -62,8 +62,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/model/data_too_new.h"
-#include "consul/model/log_patterns.h"
+#include "consul/model/logs/data_too_new.h"
+#include "consul/model/logs/log_patterns.h"
 #include "util/mem.h"
 #include "util/str.h"
 

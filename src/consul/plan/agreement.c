@@ -1,13 +1,13 @@
 /* Whether the servers agree, and whether another change is in progress. */
 #include <inttypes.h>
 
-#include "consul/health/acl_denial.h"
+#include "consul/health/evidence/acl_denial.h"
 #include "consul/health/conditions.h"
 #include "consul/model/access.h"
 #include "consul/model/labels.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/parse.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/plan/planner.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -1,6 +1,6 @@
 #include "consul/plan/applications.h"
 
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/plan/planner.h"
 #include "util/clock.h"
 #include "util/format.h"

@@ -1,7 +1,7 @@
 #include "consul/plan/data_guard.h"
 
-#include "consul/health/snapshot_advice.h"
-#include "consul/model/data_volume.h"
+#include "consul/health/remedies/snapshot_advice.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/observe/data_dir.h"
 #include "util/mem.h"
 #include "util/str.h"

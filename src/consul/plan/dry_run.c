@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/model/leave_on_terminate.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/settings/leave_on_terminate.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/parse.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"

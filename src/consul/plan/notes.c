@@ -2,10 +2,10 @@
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
-#include "consul/health/remedy.h"
+#include "consul/health/remedies/remedy.h"
 #include "consul/health/conditions.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/encryption.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/parse.h"
 #include "consul/plan/applications.h"
 #include "consul/plan/planner.h"

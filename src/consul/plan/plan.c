@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "consul/health/conditions.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/planner.h"
 #include "consul/plan/start_guard.h"

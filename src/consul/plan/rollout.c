@@ -1,11 +1,11 @@
 /* Replaces the pods of older revisions, or on old volumes, one after the other. */
 #include <inttypes.h>
 
-#include "consul/health/acl_denial.h"
+#include "consul/health/evidence/acl_denial.h"
 #include "consul/health/conditions.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/not_ready_reason.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/plan/planner.h"
 #include "consul/plan/volumes.h"
 #include "util/format.h"

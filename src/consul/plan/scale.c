@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/model/labels.h"
-#include "consul/model/owner_advice.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 

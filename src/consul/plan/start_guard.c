@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 
 static bool grows(const struct cluster_state *state, const struct goal *goal)
 {

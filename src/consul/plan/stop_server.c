@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
-#include "consul/model/leave_on_terminate.h"
+#include "consul/model/settings/leave_on_terminate.h"
 #include "consul/model/parse.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"

@@ -1,7 +1,7 @@
 /* What keeps new servers from forming a cluster: old pods that never ran, and servers that did not find each other. */
 #include "consul/plan/unblock.h"
 
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 

@@ -1,7 +1,7 @@
 #include "consul/plan/volumes.h"
 
 #include "consul/health/conditions.h"
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/plan/plan.h"
 #include "kube/objects/quota.h"
 #include "util/format.h"

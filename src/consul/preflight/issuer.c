@@ -1,5 +1,5 @@
 /* Checks whether the cert-manager issuer of the servers' Certificate can issue a usable certificate. */
-#include "consul/model/tls_secret.h"
+#include "consul/model/tls/tls_secret.h"
 #include "input.h"
 #include "util/json.h"
 

@@ -4,7 +4,7 @@
 
 #include "consul/manifest/merge.h"
 #include "consul/manifest/values.h"
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/pod_references.h"
 #include "consul/startcheck/storage.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "consul/health/assess.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/plan/start_guard.h"
 #include "consul/run/poller.h"
 #include "planner.h"

@@ -2,9 +2,9 @@
 #include <inttypes.h>
 
 #include "consul/model/claim_age.h"
-#include "consul/model/data_too_new.h"
-#include "consul/model/log_patterns.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/logs/data_too_new.h"
+#include "consul/model/logs/log_patterns.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "consul/model/parse.h"
 #include "planner.h"
 #include "util/clock.h"

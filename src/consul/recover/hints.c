@@ -1,10 +1,10 @@
 /* Hints and notes. */
 #include <inttypes.h>
 
-#include "consul/health/remedy.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/not_ready_reason.h"
-#include "consul/model/permission_error.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/errors/permission_error.h"
 #include "planner.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -4,9 +4,9 @@
  */
 
 #include "consul/health/diagnosis.h"
-#include "consul/model/data_too_new.h"
-#include "consul/model/data_volume.h"
-#include "consul/model/injector.h"
+#include "consul/model/logs/data_too_new.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/user.h"
 #include "kube/objects/sidecar.h"
 #include "planner.h"

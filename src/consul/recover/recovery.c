@@ -4,9 +4,9 @@
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
-#include "consul/health/remedy.h"
+#include "consul/health/remedies/remedy.h"
 #include "consul/health/conditions.h"
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/plan/data_guard.h"
 #include "planner.h"
 #include "util/format.h"

@@ -5,7 +5,7 @@
 
 #include "consul/agent/cli.h"
 #include "consul/agent/http.h"
-#include "consul/model/exec_error.h"
+#include "consul/model/errors/exec_error.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
 

@@ -5,7 +5,7 @@
 
 #include "consul/agent/operation.h"
 #include "consul/health/conditions.h"
-#include "consul/model/bootstrap_expect.h"
+#include "consul/model/settings/bootstrap_expect.h"
 #include "consul/model/labels.h"
 #include "consul/observe/applications.h"
 #include "consul/observe/data_dir.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "consul/health/diagnosis.h"
-#include "consul/model/owner_advice.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/plan/applications.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/start_guard.h"

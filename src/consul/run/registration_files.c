@@ -2,7 +2,7 @@
 
 #include "consul/agent/operation.h"
 #include "consul/agent/pod_command.h"
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/model/labels.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/batch.h"

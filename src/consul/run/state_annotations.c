@@ -1,7 +1,7 @@
 #include "consul/run/state_annotations.h"
 
 #include "consul/model/labels.h"
-#include "consul/model/owner.h"
+#include "consul/model/owners/owner.h"
 #include "kube/rest/patch.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -5,8 +5,8 @@
 #include <openssl/bn.h>
 #include <openssl/err.h>
 
-#include "consul/model/certificate.h"
-#include "consul/model/certificate_pem.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/model/tls/certificate_pem.h"
 #include "util/clock.h"
 
 #define SERIAL_BITS 159

@@ -1,7 +1,7 @@
 #include "consul/security/client_agents.h"
 
 #include "consul/agent/operation.h"
-#include "consul/model/client_copy.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "kube/objects/secret.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "acl_setup.h"
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "consul/model/labels.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/resource.h"

@@ -1,8 +1,8 @@
 #include "consul/security/client_secret.h"
 
 #include "consul/agent/pod_command.h"
-#include "consul/model/client_copy.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "kube/apply/apply.h"
 #include "kube/objects/delete.h"

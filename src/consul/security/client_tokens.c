@@ -1,7 +1,7 @@
 #include "consul/security/client_tokens.h"
 
 #include "acl_setup.h"
-#include "consul/model/client_copy.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "consul/security/known_clients.h"

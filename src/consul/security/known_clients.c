@@ -1,6 +1,6 @@
 #include "consul/security/known_clients.h"
 
-#include "consul/model/client_copy.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/security/client_secret.h"
 #include "kube/objects/secret.h"

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "consul/agent/http.h"
-#include "consul/model/certificate.h"
-#include "consul/model/client_copy.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
-#include "consul/model/tls_secret.h"
+#include "consul/model/tls/tls_secret.h"
 #include "consul/security/ca.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"

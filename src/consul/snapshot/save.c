@@ -6,8 +6,8 @@
 
 #include "consul/agent/http.h"
 #include "consul/agent/pod_command.h"
-#include "consul/model/exec_error.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/errors/exec_error.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/mem.h"

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "consul/model/encryption.h"
+#include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/observe/join_failure.h"
 #include "kube/objects/secret.h"

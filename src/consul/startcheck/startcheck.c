@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/certificates.h"
 #include "consul/observe/observe.h"

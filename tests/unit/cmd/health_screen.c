@@ -3,7 +3,7 @@
 
 #include "unit/consul/sample.h"
 #include "cmd/screen/health.h"
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
 

@@ -10,7 +10,7 @@
 #include "consul/health/finding.h"
 #include "util/file.h"
 #include "util/mem.h"
-#include "consul/model/shell_parse.h"
+#include "consul/model/settings/shell_parse.h"
 #include "util/str.h"
 
 #define COMMANDS_MAX 64

@@ -6,8 +6,8 @@
 #include "unit/consul/tell_scene.h"
 
 #include "consul/agent/http.h"
-#include "consul/model/certificate.h"
-#include "consul/model/permission_error.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/snapshot/save.h"
 #include "util/clock.h"
 #include "util/mem.h"

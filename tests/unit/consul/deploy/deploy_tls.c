@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "keeping_server.h"
 #include "consul/deploy/deploy.h"
 #include "util/base64.h"

@@ -6,7 +6,7 @@
 #include "unit/consul/sample.h"
 #include "consul/deploy/deploy.h"
 #include "consul/model/labels.h"
-#include "consul/model/not_ready_reason.h"
+#include "consul/model/errors/not_ready_reason.h"
 #include "util/json.h"
 #include "util/clock.h"
 #include "util/mem.h"

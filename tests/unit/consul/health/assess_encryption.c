@@ -1,10 +1,10 @@
-/* consul/health/assess.h: certificates, what goes in plain, and tokens. consul/model/encryption.h: the same in one
+/* consul/health/assess.h: certificates, what goes in plain, and tokens. consul/model/tls/encryption.h: the same in one
  * line. */
 #include <criterion/criterion.h>
 
 #include "consul/health/assess.h"
-#include "consul/model/certificate.h"
-#include "consul/model/encryption.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/model/tls/encryption.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,7 +1,7 @@
 /* consul/health/assess.h: why servers that run do not find each other; and how they go. */
 #include <criterion/criterion.h>
 
-#include "consul/model/leave_on_terminate.h"
+#include "consul/model/settings/leave_on_terminate.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 

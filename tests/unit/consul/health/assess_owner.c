@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/model/owner_advice.h"
+#include "consul/model/owners/owner_advice.h"
 #include "consul/observe/diagnostics.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"

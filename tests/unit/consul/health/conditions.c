@@ -1,9 +1,9 @@
 /* A cluster with a leader that is broken all the same: what health says, and what the planner refuses. */
 #include <criterion/criterion.h>
 
-#include "consul/model/encryption.h"
-#include "consul/model/log_groups.h"
-#include "consul/model/log_patterns.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/logs/log_groups.h"
+#include "consul/model/logs/log_patterns.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/certificates.h"
 #include "consul/security/ca.h"

@@ -1,7 +1,8 @@
-/* consul/health/evidence.h: causes come from what was seen, consequences stand under them, and guesses are marked. */
+/* consul/health/evidence/evidence.h: causes come from what was seen, consequences stand under them, and guesses are
+ * marked. */
 #include <criterion/criterion.h>
 
-#include "consul/model/log_groups.h"
+#include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics.h"
 #include "unit/consul/sample.h"
 #include "util/buf.h"

@@ -1,8 +1,8 @@
-/* consul/health/output_json.h: the documented JSON. */
+/* consul/health/output/json.h: the documented JSON. */
 #include <criterion/criterion.h>
 
-#include "consul/model/certificate.h"
-#include "consul/health/output_json.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/health/output/json.h"
 #include "unit/consul/sample.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,8 +1,8 @@
-/* consul/health/output_monitoring.h: lines for other programs. */
+/* consul/health/output/monitoring.h: lines for other programs. */
 #include <criterion/criterion.h>
 
-#include "consul/health/output_monitoring.h"
-#include "consul/model/certificate.h"
+#include "consul/health/output/monitoring.h"
+#include "consul/model/tls/certificate.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 #include "util/str.h"

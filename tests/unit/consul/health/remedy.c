@@ -1,8 +1,8 @@
-/* consul/health/remedy.h: what findings tell to type works as it stands, today. */
+/* consul/health/remedies/remedy.h: what findings tell to type works as it stands, today. */
 #include <criterion/criterion.h>
 
 #include "consul/health/assess.h"
-#include "consul/health/remedy.h"
+#include "consul/health/remedies/remedy.h"
 #include "unit/consul/sample.h"
 #include "util/json.h"
 #include "util/mem.h"

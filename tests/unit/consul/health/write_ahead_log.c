@@ -4,7 +4,7 @@
  */
 #include <criterion/criterion.h>
 
-#include "consul/model/log_groups.h"
+#include "consul/model/logs/log_groups.h"
 #include "consul/observe/diagnostics.h"
 #include "unit/consul/plan/plan_check.h"
 #include "util/clock.h"

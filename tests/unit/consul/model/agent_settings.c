@@ -1,7 +1,7 @@
 /* What a pod's agent is: pod templates as people write them, and one line that says what they mean. */
 #include <criterion/criterion.h>
 
-#include "consul/model/agent_settings.h"
+#include "consul/model/settings/agent_settings.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,5 +1,5 @@
 /* consul/expect: which bootstrap_expect a server will have that starts now. */
-#include "consul/model/bootstrap_expect.h"
+#include "consul/model/settings/bootstrap_expect.h"
 
 #include <criterion/criterion.h>
 

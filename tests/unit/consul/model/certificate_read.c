@@ -1,5 +1,5 @@
 /* Authorities that people bring, what certificates say, bundles. */
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 
 #include <criterion/criterion.h>
 #include <openssl/err.h>

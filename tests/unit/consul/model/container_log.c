@@ -1,7 +1,7 @@
-/* consul/model/container_log.h. The logs are written for this test, in the forms of those programs. */
+/* consul/model/logs/container_log.h. The logs are written for this test, in the forms of those programs. */
 #include <criterion/criterion.h>
 
-#include "consul/model/container_log.h"
+#include "consul/model/logs/container_log.h"
 #include "util/str.h"
 
 Test(container_log, the_line_that_states_an_error_is_preferred)

@@ -1,5 +1,5 @@
 /* Where a server's data is, and what that outlives. */
-#include "consul/model/data_volume.h"
+#include "consul/model/settings/data_volume.h"
 
 #include <criterion/criterion.h>
 

@@ -1,5 +1,5 @@
 /* Whether a container has no shell, by the words of its runtime. */
-#include "consul/model/exec_error.h"
+#include "consul/model/errors/exec_error.h"
 
 #include <criterion/criterion.h>
 

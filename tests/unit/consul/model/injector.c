@@ -1,5 +1,5 @@
 /* Which pods get the label that the injector's webhook skips, and the advice for a webhook that rejects a pod. */
-#include "consul/model/injector.h"
+#include "consul/model/owners/injector.h"
 
 #include <string.h>
 

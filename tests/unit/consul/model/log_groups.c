@@ -1,9 +1,10 @@
-/* consul/model/log_groups.h. Lines of Consul 1.15 and newer are written from its source and from users' reports. */
+/* consul/model/logs/log_groups.h. Lines of Consul 1.15 and newer are written from its source and from users' reports.
+ */
 #include <criterion/criterion.h>
 
 #include "consul/model/diagnostics.h"
-#include "consul/model/log_lines.h"
-#include "consul/model/log_patterns.h"
+#include "consul/model/logs/log_lines.h"
+#include "consul/model/logs/log_patterns.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/mem.h"

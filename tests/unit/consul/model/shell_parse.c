@@ -1,8 +1,8 @@
-/* consul/model/shell_parse.h. */
+/* consul/model/settings/shell_parse.h. */
 #include <criterion/criterion.h>
 
 #include "util/mem.h"
-#include "consul/model/shell_parse.h"
+#include "consul/model/settings/shell_parse.h"
 
 static const char *variable(void *context, const char *name)
 {

@@ -1,8 +1,8 @@
-/* consul/model/tls_secret.h: who renews the servers' Secret, and whether a server can use it. */
+/* consul/model/tls/tls_secret.h: who renews the servers' Secret, and whether a server can use it. */
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/model/tls_secret.h"
+#include "consul/model/tls/tls_secret.h"
 #include "support/pki.h"
 #include "util/clock.h"
 #include "util/json.h"

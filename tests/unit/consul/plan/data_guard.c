@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 
 #include "unit/consul/run/act_script.h"
-#include "consul/health/snapshot_advice.h"
+#include "consul/health/remedies/snapshot_advice.h"
 #include "consul/failover/drill.h"
 #include "plan_check.h"
 #include "unit/consul/recover/recovery_scene.h"

@@ -1,5 +1,5 @@
 /* Certificates as OpenSSL itself judges them: what is made, what is refused, what is read. */
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 
 #include <criterion/criterion.h>
 
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "util/mem.h"
 #include "consul/security/ca.h"
 

@@ -3,7 +3,7 @@
 
 #include "renew_scene.h"
 #include "consul/security/ca.h"
-#include "consul/model/certificate.h"
+#include "consul/model/tls/certificate.h"
 #include "util/mem.h"
 #include "util/str.h"
 

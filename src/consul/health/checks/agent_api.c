@@ -1,0 +1,523 @@
+/* Findings 2xx: how asking the servers went, each failure with its own fix. */
+#include "consul/health/evidence/acl_denial.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/errors/exec_error.h"
+#include "consul/model/errors/permission_error.h"
+#include "kube/rest/status.h"
+
+#include <inttypes.h>
+
+#include "util/mem.h"
+
+/* Why a server was not asked. Kubernetes, Consul, Go, curl and OpenSSL each have different words for it. */
+enum failure {
+	FAILURE_NONE,
+	FAILURE_PROXY,
+	FAILURE_ACL,
+	FAILURE_EXEC_DENIED,
+	FAILURE_FORWARD_DENIED,
+	FAILURE_CERTIFICATE, /* Consul requires one of the client */
+	FAILURE_TLS,
+	FAILURE_OTHER_AGENT,
+	FAILURE_SILENT
+};
+
+static enum failure failure_of(const struct err *err)
+{
+	static const char *const tls_words[] = { "HTTP request to an HTTPS server",
+		                                 "HTTP response to HTTPS client",
+		                                 "wrong version number",
+		                                 "SSL",
+		                                 "x509",
+		                                 "certificate",
+		                                 "tls: ",
+		                                 NULL };
+	/* The alerts of TLS 1.3 and 1.2, in the words of OpenSSL and Go. */
+	static const char *const certificate_words[] = { "certificate required", "alert bad certificate",
+		                                         "tls: bad certificate", NULL };
+	const char *message = err->message ? err->message : "";
+
+	if (!err_is_set(err))
+		return FAILURE_NONE;
+	if (kube_status_is_of_proxy(err))
+		return FAILURE_PROXY;
+	if (err->kind == ERR_FORBIDDEN && strstr(message, "pods/portforward"))
+		return FAILURE_FORWARD_DENIED;
+	if (permission_error_is_acl(err)) /* by tunnel; exec was tried after that, and its error matters less */
+		return FAILURE_ACL;
+	if (err->kind == ERR_FORBIDDEN)
+		return FAILURE_EXEC_DENIED;
+	if (str_has_any_nocase(message, certificate_words))
+		return FAILURE_CERTIFICATE;
+	return str_has_any_nocase(message, tls_words) ? FAILURE_TLS : FAILURE_SILENT;
+}
+
+/* Of a server that runs but answered nothing at all; else FAILURE_NONE. */
+static enum failure total_failure(const struct server_info *info)
+{
+	const struct err *err = agent_view_first_err(&info->server->view);
+
+	if (info->explained || !info->running || info->answered)
+		return FAILURE_NONE;
+	if (info->server->view.is_other_agent)
+		return FAILURE_OTHER_AGENT;
+	return err ? failure_of(err) : FAILURE_SILENT;
+}
+
+/*
+ * One finding for all servers with this failure, since they have the same cause; with_error quotes the first one's
+ * error, which is *ret_err. NULL: no server has it.
+ */
+static struct finding *add_together(struct diagnosis *diagnosis, enum failure failure, enum finding_id kind,
+                                    const char *what, bool with_error, const struct err **ret_err)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *words = NULL;
+	struct finding *finding;
+
+	*ret_err = NULL;
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (total_failure(info) != failure)
+			continue;
+		*ret_err = *ret_err ? *ret_err : agent_view_first_err(&info->server->view);
+		group_add(&group, info);
+	}
+	if (!*ret_err)
+		return NULL;
+	words = permission_error_message(*ret_err);
+	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s%s%s", what, group_names(&group),
+	                        with_error ? ": " : "", with_error ? words : "");
+	group_mark(&group, finding, true);
+	return finding;
+}
+
+static void check_connection_limit(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *number = NULL;
+	struct finding *finding;
+	int64_t limit = 0;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->server->view.at_connection_limit)
+			continue;
+		group_add(&group, info);
+		info->explained |= !info->answered;
+		if (info->server->view.self.connections_max > limit)
+			limit = info->server->view.self.connections_max;
+	}
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_TOO_MANY_CONNECTIONS, group_single(&group),
+	                        "%s refuse%s connections from the pod's loopback address", group_names(&group),
+	                        group.count == 1 ? "s" : "");
+	group_mark(&group, finding, false);
+	number = limit > 0 ? xasprintf(" (%" PRId64 ")", limit) : xstrdup("");
+	finding_guess(finding, "clients in the pod, or behind a proxy there, have used up http_max_conns_per_client%s",
+	              number);
+	remedy_connections(diagnosis, limit, finding);
+}
+
+/* Kubernetes itself answers: without it there is no state. */
+static void check_proxy(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_PROXY, FINDING_PROXY_BLOCKS,
+	                                       "exec and port-forward do not reach", false, &err);
+	const struct err *of_proxy;
+
+	if (!finding)
+		return;
+	of_proxy = err_with_cause(err, ERR_CAUSE_PROXY);
+	if (of_proxy)
+		finding_set_cause(finding, "%s", of_proxy->detail);
+	else
+		finding_guess(finding, "a proxy or load balancer in front of the API server closes the connection "
+		                       "instead of upgrading it to a WebSocket");
+	/* It shows the API server and the proxy that kubectl and this program use. */
+	finding_set_lookup(finding, "kubectl config view --minify {context}");
+}
+
+/* The user that Kubernetes refuses, as its error names them: user "jane". New string. */
+static char *refused_user(const struct err *err)
+{
+	_cleanup_free_ char *name = permission_error_user(err);
+
+	return name ? xasprintf("user \"%s\"", name) : xstrdup("your Kubernetes user");
+}
+
+static void check_exec_denied(struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *user = NULL, *right = NULL;
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_EXEC_DENIED, FINDING_EXEC_DENIED, "you may not exec into", false, &err);
+
+	if (!finding)
+		return;
+	user = refused_user(err);
+	right = permission_error_right(err, "pods/exec");
+	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->state->namespace_name);
+	remedy_explain(finding);
+}
+
+/* By tunnel alone, or by exec as well; or exec was allowed, and failed for another reason. */
+static void check_portforward_denied(struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *user = NULL, *forward = NULL, *exec = NULL;
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_FORWARD_DENIED, FINDING_PORTFORWARD_DENIED,
+	                                       "you may not forward ports to", false, &err);
+
+	if (!finding)
+		return;
+	user = refused_user(err);
+	forward = permission_error_right(err, "pods/portforward");
+	exec = permission_error_right(err, "pods/exec");
+	if (strstr(err->message, "pods/exec"))
+		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
+		                  diagnosis->state->namespace_name);
+	else
+		finding_set_cause(finding, "%s lacks %s in namespace %s%s%s", user, forward,
+		                  diagnosis->state->namespace_name, err->parts ? "; by exec: " : "",
+		                  err->parts ? err->parts[PART_EXEC].message : "");
+	remedy_explain(finding);
+}
+
+/* How the first server whose ACLs refused something was asked. */
+static enum agent_via refused_via(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (permission_error_first(&info->server->view))
+			return info->server->view.via;
+	}
+	return VIA_NONE;
+}
+
+static void check_acl_denied(struct diagnosis *diagnosis)
+{
+	enum agent_via via = refused_via(diagnosis);
+	_cleanup_free_ char *cause = NULL;
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_ACL, FINDING_ACL_DENIED, "Consul's ACLs deny access to", true, &err);
+
+	if (!finding)
+		return;
+	cause = acl_denial_cause(diagnosis);
+	finding_set_cause(finding, "%s", cause);
+	remedy_acl(diagnosis, via, finding);
+}
+
+/* By exec, the consul command uses the server's own certificate (agent_cli_environment). */
+static void check_client_certificate(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_CERTIFICATE, FINDING_CLIENT_CERTIFICATE,
+	                                       "a client certificate is required by", false, &err);
+
+	if (!finding)
+		return;
+	finding_set_cause(finding, "verify_incoming is on: clients need a certificate from the servers' authority");
+	if (cluster_state_server_by_name(diagnosis->state, finding->servers.items[0])->view.via == VIA_EXEC)
+		remedy_explain(finding);
+	else
+		remedy_health("--via exec", finding);
+}
+
+static void check_other_agent(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_OTHER_AGENT, FINDING_OTHER_AGENT,
+	                                       "a client agent answers in place of", false, &err);
+
+	if (!finding)
+		return;
+	finding_set_cause(finding, "the pod runs a client agent too, and the server's own port is not known");
+	remedy_explain(finding);
+}
+
+static void check_tls_mismatch(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_TLS, FINDING_TLS_MISMATCH, "the HTTP connection fails to", true, &err);
+
+	if (!finding)
+		return;
+	finding_guess(finding, "the agent's port speaks HTTPS, and HTTP was tried, or the reverse; or its "
+	                       "certificate is not trusted");
+	remedy_health("--via exec", finding);
+}
+
+/* The process ended a moment ago: Kubernetes finds no container, and the pod's status is older. */
+static bool has_just_ended(const struct err *err)
+{
+	return err && strcasestr(err->message, "container not found");
+}
+
+/* Its node may be lost. Then logs and exec do not work either, because they need the kubelet. */
+static bool is_out_of_reach(const struct server_info *info, const struct err *err)
+{
+	return err && info->server->pod.node &&
+	       (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"));
+}
+
+/* By tunnel, or in the words of a program in the container. */
+static bool is_refused(const struct err *err)
+{
+	return err_with_cause(err, ERR_CAUSE_PORT_CLOSED) || strcasestr(err->message, "connection refused");
+}
+
+/* The error in short: after two ways of asking it may say the same thing twice, in the words of two programs. */
+static char *silence_of(const struct err *err)
+{
+	const struct err *closed = err ? err_with_cause(err, ERR_CAUSE_PORT_CLOSED) : NULL;
+
+	if (!err)
+		return xstrdup("does not answer: no answer");
+	if (has_just_ended(err))
+		return xstrdup("does not answer: its container has just ended");
+	if (closed)
+		return xasprintf("does not answer: nothing listens on port %s (connection refused)", closed->detail);
+	if (is_refused(err))
+		return xstrdup("does not answer: nothing listens on its port (connection refused)");
+	return xasprintf("does not answer: %s", err->message);
+}
+
+/* NULL: the error says all that is known. */
+static const char *silent_guess(const struct err *err)
+{
+	if (!err)
+		return "it was not asked";
+	if (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"))
+		return "the process hangs, its disk is stuck, or its node is lost";
+	if (has_just_ended(err))
+		return "its process has just ended; Kubernetes starts it again";
+	if (is_refused(err))
+		return "the agent is still starting, or listens on another port or address than expected";
+	if (exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI))
+		return "the image has no consul command, or no shell, in the usual places";
+	if (err->cause == ERR_CAUSE_UNKNOWN_CONTAINER)
+		return "it is not known which container runs Consul";
+	return NULL;
+}
+
+/* An agent that does not listen after this time is not just starting. */
+static void explain_long_start(const struct diagnosis *diagnosis, const struct kube_container *container,
+                               struct finding *finding)
+{
+	_cleanup_free_ char *age = diagnosis_age(diagnosis, container->started_at);
+
+	if (container->started_at > 0 && diagnosis->state->taken_at - container->started_at >= STARTING_S)
+		finding_guess(finding,
+		              "its container has run for %s: Consul or a script before it waits for something, or "
+		              "Consul listens on another port or address than expected",
+		              age);
+}
+
+static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct err *err = agent_view_first_err(&info->server->view);
+	_cleanup_free_ char *silence = silence_of(err);
+	struct finding *finding;
+
+	if (total_failure(info) != FAILURE_SILENT)
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_AGENT_SILENT, info, "%s %s%s", server_name(info),
+	                        has_just_ended(err) ? "" : "runs but ", silence);
+	if (silent_guess(err))
+		finding_guess(finding, "%s", silent_guess(err));
+	if (err && is_refused(err) && !has_just_ended(err) && info->server->container)
+		explain_long_start(diagnosis, info->server->container, finding);
+	if (has_just_ended(err))
+		remedy_health("--wait", finding);
+	else if (is_out_of_reach(info, err))
+		remedy_describe_node(info, finding);
+	else
+		remedy_logs(info, false, finding);
+	return true;
+}
+
+/* ---------------------------------------------------------------------------- answers that are incomplete */
+
+/*
+ * A server without a leader does not know the token, nor does one that has had a leader for a moment only. If it
+ * reported everything in another way, nothing is missing.
+ */
+static bool is_limited(const struct diagnosis *diagnosis, const struct agent_view *view)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+
+	if (permission_error_was_bypassed(view))
+		return leader && permission_error_was_bypassed(&leader->view);
+	return permission_error_first(view) != NULL;
+}
+
+static void check_acl_limited(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *cause = NULL;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->answered && is_limited(diagnosis, &info->server->view))
+			group_add(&group, info);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_ACL_LIMITED, NULL, "Consul's ACLs refuse some questions to %s: %s",
+	                        group_names(&group), permission_error_first(&group.infos[0]->server->view)->message);
+	group_mark(&group, finding, false);
+	cause = acl_denial_cause(diagnosis);
+	finding_set_cause(finding, "%s", cause);
+	remedy_acl(diagnosis, refused_via(diagnosis), finding);
+}
+
+/*
+ * Missing raft peers are reported here only if other servers have them. If no server has them, that is raft-unknown;
+ * without a leader there are none to be had.
+ */
+static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct agent_view *view = &info->server->view;
+	const struct {
+		const char *name;
+		bool known;
+		const struct err *err;
+	} planes[] = {
+		{ "its own state", view->self_known, &view->self_err },
+		{ "its members", view->members_known, &view->members_err },
+		{ "its raft peers", view->peers_known, &view->peers_err },
+	};
+
+	for (size_t i = 0; info->answered && i < ARRAY_SIZE(planes); i++) {
+		const struct err *err = planes[i].err;
+		struct finding *finding;
+
+		if (planes[i].known || !err_is_set(err) || failure_of(err) == FAILURE_ACL ||
+		    (err == &view->peers_err && (!diagnosis->peers_of || !diagnosis->leader_address)))
+			continue;
+		finding = diagnosis_add(diagnosis, FINDING_ANSWER_INCOMPLETE, info, "%s did not report %s: %s",
+		                        server_name(info), planes[i].name, err->message);
+		remedy_health(view->via == VIA_EXEC ? "--via tunnel" : "--via exec", finding);
+	}
+	return false;
+}
+
+static void check_raft_from_self(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct err *err = NULL;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
+
+		if (!view->peers_known || view->peers_source != PEERS_SELF ||
+		    failure_of(&view->peers_err) == FAILURE_ACL)
+			continue;
+		if (!err && err_is_set(&view->peers_err))
+			err = &view->peers_err;
+		group_add(&group, info);
+	}
+	if (group.count == 0 || !diagnosis->leader_address)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
+	                        "the raft peers of %s come from the servers' own logs%s%s", group_names(&group),
+	                        err ? ": " : "", err ? err->message : "");
+	finding_guess(finding, "these servers have no leader, or this Consul has no such "
+	                       "command");
+}
+
+/* What was not checked, and why: usually the user may not list it. */
+static void add_unchecked(struct strv *list, const char *what, bool known, const struct err *err)
+{
+	if (known || !err_is_set(err))
+		return;
+	if (err->kind == ERR_FORBIDDEN)
+		strv_addf(list, "%s (you may not list them)", what);
+	else
+		strv_addf(list, "%s (%s)", what, err->message);
+}
+
+/* right: what the user may lack in Kubernetes; NULL: err says it. */
+static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
+{
+	if (err && err_is_set(err))
+		strv_addf(list, "%s (%s)", what, right && err->kind == ERR_FORBIDDEN ? right : err->message);
+}
+
+static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct strv *list)
+{
+	const struct diagnostics *diagnostics = &diagnosis->state->diagnostics;
+	const struct err *log = NULL, *room = NULL;
+
+	/* Servers that do not answer have a finding. */
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct server_diagnostics *own = &info->server->diagnostics;
+
+		if (info->answered && err_is_set(&own->log.err))
+			log = &own->log.err;
+		if (info->answered && err_is_set(&own->usage_err))
+			room = &own->usage_err;
+	}
+	if (diagnostics->stall.is_undecided)
+		strv_add(list, "whether writes commit (the leader did not answer again)");
+	add_unread(list, "elections and errors in the logs", log, "you may not get pods/log");
+	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
+	add_unread(list, "Services", &diagnostics->clients.services_err, "you may not list them");
+	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "you may not forward ports");
+	add_unread(list, diagnostics->instances.known ? "some service instances" : "service instances",
+	           &diagnostics->instances.err, NULL);
+	add_unread(list, "whether services have healthy instances", &diagnostics->clients.unhealthy_err, NULL);
+	add_unread(list, "events", &diagnostics->investigation.events_err, "you may not list them");
+	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
+	           "you may not list controllerrevisions");
+	add_unread(list, "connections between the servers", &diagnostics->investigation.tests_err,
+	           "you may not exec into the pods");
+	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
+	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
+	add_unread(list, "the webhook of HashiCorp's connect injector", &diagnostics->injector.err,
+	           "you may not list mutatingwebhookconfigurations, or get the namespace");
+	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);
+	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
+}
+
+static void add_unread_clients(const struct client_pods *pods, struct strv *list)
+{
+	const struct err *log = NULL;
+
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		log = err_is_set(&pod->log.err) ? &pod->log.err : log;
+	add_unread(list, "the logs of client agents", log, "you may not get pods/log");
+	add_unread(list, "which pods of other namespaces have clients' addresses", &pods->err, "you may not list them");
+}
+
+static void check_not_checked(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	add_unchecked(&names, "PodDisruptionBudgets", state->budget.known, &state->budget.err);
+	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
+	add_unread_diagnostics(diagnosis, &names);
+	add_unread_clients(&state->diagnostics.client_pods, &names);
+	if (state->diagnostics.is_deep && state->diagnostics.client_pods.unread_agents > 0)
+		strv_addf(&names, "the logs of further client agents (%zu)",
+		          state->diagnostics.client_pods.unread_agents);
+	if (names.count == 0)
+		return;
+	list = strv_join(&names, ", ", " and ");
+	remedy_explain(diagnosis_add(diagnosis, FINDING_NOT_CHECKED, NULL, "not checked: %s", list));
+}
+
+const struct diagnosis_check agent_api_checks[] = {
+	{ .cluster = check_connection_limit }, { .cluster = check_proxy },
+	{ .cluster = check_exec_denied },      { .cluster = check_portforward_denied },
+	{ .cluster = check_acl_denied },       { .cluster = check_client_certificate },
+	{ .cluster = check_other_agent },      { .cluster = check_tls_mismatch },
+	{ .server = check_agent_silent },      { .cluster = check_acl_limited },
+	{ .server = check_incomplete },        { .cluster = check_raft_from_self },
+	{ .cluster = check_not_checked },      { 0 },
+};

@@ -1,0 +1,220 @@
+/* Findings 13x: room on the data volumes and in memory, CPU, and raft's store. */
+#include "consul/health/diagnosis.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/health/conditions.h"
+#include "consul/model/logs/log_patterns.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+#define THROTTLED_PERIODS_MIN 15
+#define THROTTLED_PERCENT     75
+
+/* "22.4 MiB of 24.0 MiB" */
+static char *usage_text(const struct usage *usage)
+{
+	_cleanup_free_ char *used = size_text(usage->used), *size = size_text(usage->size);
+
+	return xasprintf("%s of %s", used, size);
+}
+
+static void check_full(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const char *words = NULL;
+	struct finding *finding;
+
+	condition_group(diagnosis, condition_is_full, &group);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_VOLUME_FULL, group_single(&group), "the data volume%s of %s %s full",
+	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "is" : "are");
+	group_mark(&group, finding, false);
+	for (size_t i = 0; i < group.count && !words; i++)
+		words = group.infos[i]->server->diagnostics.log.of[LOG_ERROR_FULL].words;
+	if (words)
+		finding_set_cause(finding, "Consul says: %s", words);
+	else if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
+		finding_set_cause(finding, "df shows less than the %d MiB that the write-ahead log takes at a time",
+		                  WAL_SEGMENT_MIB);
+	else
+		finding_set_cause(finding, "df shows no room: writes fail as soon as raft's log grows");
+	remedy_volumes(diagnosis, &group, finding);
+}
+
+/* The servers whose logs have this error, even once; NULL: there are none. */
+static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind,
+                                  const char *what, struct group *group)
+{
+	const struct log_error_count *said = NULL;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->server->diagnostics.log.of[log_error].count > 0) {
+			group_add(group, info);
+			said = said ? said : &info->server->diagnostics.log.of[log_error];
+		}
+	if (!said)
+		return NULL;
+	finding = diagnosis_add(diagnosis, kind, group_single(group), "%s: %s", group_names(group), what);
+	group_mark(group, finding, false);
+	finding_set_cause(finding, "%s", said->sign->cause);
+	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs: %s", server_name(group->infos[0]), said->words);
+	finding->log_error = log_error;
+	remedy_explain(finding);
+	return finding;
+}
+
+static void check_sealed(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group sealed = GROUP_INIT, full = GROUP_INIT;
+	_cleanup_strv_ struct strv with_room = STRV_INIT;
+	struct finding *finding =
+	    add_logged(diagnosis, LOG_ERROR_SEALED, FINDING_STORE_SEALED,
+	               "raft stores nothing until Consul restarts with room on its volume", &sealed);
+	_cleanup_free_ char *words = NULL;
+
+	condition_group(diagnosis, condition_is_full, &full);
+	for (size_t i = 0; i < sealed.count; i++)
+		if (sealed.infos[i]->server->diagnostics.volume.size > 0 && !sealed.infos[i]->server->other)
+			strv_add(&with_room, server_name(sealed.infos[i]));
+	words = shell_quote_all(&with_room);
+	if (finding && full.count > 0)
+		remedy_volumes(diagnosis, &full, finding);
+	else if (finding && with_room.count == sealed.count)
+		finding_set_command(finding, "kubectl consul restart%s {set}", words);
+}
+
+/* If several servers differ from the leader, the leader's log may be the damaged one. */
+static void check_checksums(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding = add_logged(diagnosis, LOG_ERROR_CHECKSUM, FINDING_LOG_DAMAGED,
+	                                     "Consul's log verifier has found damage", &group);
+
+	if (group.count == 1)
+		(void)remedy_replace(diagnosis, group.infos[0], finding);
+}
+
+static const struct usage *volume_of(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	return condition_is_full(diagnosis->state, info->server) ? NULL : &info->server->diagnostics.volume;
+}
+
+static const struct usage *memory_of(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	(void)diagnosis;
+	return &info->server->diagnostics.memory;
+}
+
+/* The servers that use USAGE_WARN_PERCENT or more. Returns the fullest room; NULL: there is no such server. */
+static const struct usage *
+find_tight(struct diagnosis *diagnosis,
+           const struct usage *(*room_of)(const struct diagnosis *, const struct server_info *), struct group *group)
+{
+	const struct usage *fullest = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct usage *usage = room_of(diagnosis, info);
+
+		if (!usage || usage->size == 0 ||
+		    (usage_percent(usage) < USAGE_WARN_PERCENT &&
+		     !(room_of == volume_of && condition_lacks_segment(diagnosis->state, info->server))))
+			continue;
+		group_add(group, info);
+		if (!fullest || usage_percent(usage) > usage_percent(fullest))
+			fullest = usage;
+	}
+	return fullest;
+}
+
+static void check_filling(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct usage *fullest = find_tight(diagnosis, volume_of, &group);
+	_cleanup_free_ char *text = fullest ? usage_text(fullest) : NULL;
+	struct finding *finding;
+
+	if (!fullest)
+		return;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_VOLUME_FILLING, group_single(&group),
+	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", PLURAL(group.count),
+	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
+	group_mark(&group, finding, false);
+	if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
+		finding_set_cause(finding, "the write-ahead log has no room for its next %d MiB; it will stop storing",
+		                  WAL_SEGMENT_MIB);
+	else
+		finding_set_cause(finding,
+		                  "raft's log and snapshots grow with the data; on full volumes no write commits");
+	remedy_volumes(diagnosis, &group, finding);
+}
+
+static void check_memory(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct usage *fullest = find_tight(diagnosis, memory_of, &group);
+	_cleanup_free_ char *text = fullest ? usage_text(fullest) : NULL;
+	struct finding *finding;
+
+	if (!fullest)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_MEMORY_NEAR_LIMIT, group_single(&group),
+	                        "%s %s %" PRId64 " %% of the memory limit: %s", group_names(&group),
+	                        group.count == 1 ? "uses" : "use up to", usage_percent(fullest), text);
+	group_mark(&group, finding, false);
+	finding_set_cause(finding, "Consul keeps all data in memory; at the limit the kernel kills the server");
+	remedy_memory(diagnosis, group.infos[0], finding);
+}
+
+/* In so many periods of a short sample: the start of a probe's program alone takes some. */
+static bool is_throttled(const struct cluster_state *state, const struct server *server)
+{
+	const struct throttling *cpu = &server->diagnostics.cpu;
+
+	(void)state;
+	return cpu->periods >= THROTTLED_PERIODS_MIN && 100 * cpu->throttled >= THROTTLED_PERCENT * cpu->periods;
+}
+
+static void check_cpu(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct server *server;
+	struct finding *finding;
+
+	condition_group(diagnosis, is_throttled, &group);
+	if (group.count == 0)
+		return;
+	server = group.infos[0]->server;
+	finding = diagnosis_add(diagnosis, FINDING_CPU_THROTTLED, group_single(&group),
+	                        "%s %s throttled: requests wait for CPU", group_names(&group),
+	                        group.count == 1 ? "is" : "are");
+	group_mark(&group, finding, false);
+	finding_add_evidence(finding, EVIDENCE_TEST,
+	                     "%s has reached its CPU limit%s%s in %" PRIu64 " of the last %" PRIu64 " periods",
+	                     server->name, server->container->cpu_limit ? " of " : "",
+	                     server->container->cpu_limit ? server->container->cpu_limit : "",
+	                     server->diagnostics.cpu.throttled, server->diagnostics.cpu.periods);
+	(void)finding_take_as_cause(finding);
+	remedy_cpu(diagnosis, group.infos[0], finding);
+}
+
+static void check_repeated_errors(struct diagnosis *diagnosis)
+{
+	condition_report(diagnosis, LOG_ERROR_STORAGE, FINDING_STORAGE_ERRORS, "raft cannot use the data volume of");
+	condition_report(diagnosis, LOG_ERROR_FILES, FINDING_OUT_OF_FILES, "too many files are open on");
+}
+
+const struct diagnosis_check capacity_checks[] = {
+	{ .cluster = check_full },
+	{ .cluster = check_sealed },
+	{ .cluster = check_checksums },
+	{ .cluster = check_filling },
+	{ .cluster = check_memory },
+	{ .cluster = check_cpu },
+	{ .cluster = check_repeated_errors },
+	{ 0 },
+};

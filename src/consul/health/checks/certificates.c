@@ -1,0 +1,202 @@
+/* Findings on the certificates in the servers' files, and on the authority of the service mesh. */
+#include "consul/health/diagnosis.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/health/conditions.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/tls/tls_secret.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+#define DATE_LENGTH 10 /* of an RFC 3339 time */
+
+/* encryption.c reports those. */
+static bool is_presented(const struct diagnosis *diagnosis, const struct cert_in_use *cert)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (str_equal(info->server->view.certificate.fingerprint, cert->certificate.fingerprint))
+			return true;
+	return false;
+}
+
+static const char *effect_of(const struct cert_in_use *cert, bool has_expired)
+{
+	if (cert->uses & 1u << CERT_USE_RPC)
+		return has_expired ? "open connections go on, but a server that restarts cannot connect to the others"
+		                   : "after that day a server that restarts cannot connect to the others";
+	if (cert->uses == 1u << CERT_USE_MESH)
+		return has_expired ? "services of the mesh refuse each other's certificates"
+		                   : "after that day services of the mesh refuse each other's certificates";
+	return has_expired ? "new connections to that port fail" : "after that day new connections to that port fail";
+}
+
+static void advise_reissue(const struct early_expiry *expiry, const char *reason, struct finding *finding)
+{
+	_cleanup_free_ char *command = early_expiry_command(expiry, finding->target);
+
+	finding_set_cause(finding, "%s; " EARLY_EXPIRY_FIX, reason);
+	if (command)
+		finding_set_command(finding, "%s", command);
+	else
+		remedy_explain(finding);
+}
+
+static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *cert, struct finding *finding)
+{
+	if ((cert->uses & 1u << CERT_USE_RPC) && encryption_has_our_certificates(&diagnosis->state->set) &&
+	    !diagnosis->state->diagnostics.certs.renewer)
+		remedy_plugin(diagnosis, cert->is_leaf ? "rotate certs" : "rotate ca", finding);
+	else
+		remedy_explain(finding);
+}
+
+static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cert)
+{
+	const struct early_expiry *expiry = &diagnosis->state->diagnostics.certs.early_expiry;
+	int64_t days = certificate_days_left(&cert->certificate, diagnosis->state->taken_at);
+	_cleanup_free_ char *name = NULL, *end = NULL;
+	struct finding *finding;
+
+	if (!certificate_ends_soon(&cert->certificate, diagnosis->state->taken_at) || is_presented(diagnosis, cert))
+		return;
+	name = cert_in_use_name(cert);
+	end = clock_format_rfc3339(cert->certificate.not_after);
+	if (days < 0)
+		finding = diagnosis_add(
+		    diagnosis, cert->is_leaf ? FINDING_CERTIFICATE_EXPIRED : FINDING_AUTHORITY_EXPIRED, NULL,
+		    "%s expired on %.*s: %s, %s", name, DATE_LENGTH, end, cert->certificate.subject, cert->place);
+	else
+		finding =
+		    diagnosis_add(diagnosis, cert->is_leaf ? FINDING_CERTIFICATE_EXPIRES : FINDING_AUTHORITY_EXPIRES,
+		                  NULL, "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days, PLURAL(days),
+		                  DATE_LENGTH, end, cert->certificate.subject, cert->place);
+	if (early_expiry_precedes_renewal(expiry) &&
+	    str_equal(expiry->authority.fingerprint, cert->certificate.fingerprint)) {
+		advise_reissue(expiry, effect_of(cert, days < 0), finding);
+		return;
+	}
+	finding_set_cause(finding, "%s", effect_of(cert, days < 0));
+	advise(diagnosis, cert, finding);
+}
+
+static void check_trust(struct diagnosis *diagnosis)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+
+	for (size_t i = 0; i < certs->count; i++)
+		check_one(diagnosis, &certs->items[i]);
+}
+
+static bool is_listed(const struct certificates *certs, const struct certificate *certificate)
+{
+	ARRAY_FOR_EACH (cert, certs->items, certs->count)
+		if (str_equal(cert->certificate.fingerprint, certificate->fingerprint))
+			return true;
+	return false;
+}
+
+/* In the CA's last weeks, check_trust reports it with the same fix, if a server has told which files it uses. */
+static void check_early_expiry(struct diagnosis *diagnosis)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+	const struct early_expiry *expiry = &certs->early_expiry;
+	_cleanup_free_ char *text = NULL;
+
+	if (!early_expiry_precedes_renewal(expiry) ||
+	    (certificate_ends_soon(&expiry->authority, diagnosis->state->taken_at) &&
+	     is_listed(certs, &expiry->authority)))
+		return;
+	text = early_expiry_text(expiry, diagnosis->state->taken_at);
+	advise_reissue(expiry, "between these dates a server that restarts cannot connect to the others",
+	               diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
+}
+
+static void check_own_ca(struct diagnosis *diagnosis)
+{
+	struct finding *finding;
+
+	if (!diagnosis->state->diagnostics.certs.is_own_ca)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_SELF_SIGNED, NULL,
+	                        "the servers' certificate is its own CA, so " TLS_SECRET_OWN_CA_EFFECT);
+	finding_guess(finding, "the issuer has the type SelfSigned; " TLS_SECRET_OWN_CA_FIX);
+	remedy_explain(finding);
+}
+
+/* An authority that has expired is the cause, and has its finding. */
+static void check_untrusted(struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *expired = condition_expired(diagnosis->state);
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	condition_group(diagnosis, condition_cert_untrusted, &group);
+	if (group.count == 0 || expired || err_is_set(&diagnosis->state->diagnostics.certs.unusable))
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_LOADED, group_single(&group),
+	                        "%s still use%s a certificate that the new authority has not signed",
+	                        group_names(&group), group.count == 1 ? "s" : "");
+	group_mark(&group, finding, false);
+	finding_set_cause(finding, "the Secret was changed, and pods see that after a minute or two; until they have "
+	                           "loaded it, a server that restarts cannot connect");
+	remedy_reload(&group, finding);
+}
+
+static void check_unusable(struct diagnosis *diagnosis)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+	struct finding *finding;
+
+	if (!err_is_set(&certs->unusable))
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_UNUSABLE, NULL,
+	                        "a server that restarts would not start, or would get no vote");
+	finding_set_cause(finding, "%s", certs->unusable.message);
+	remedy_explain(finding);
+}
+
+static void check_published(struct diagnosis *diagnosis)
+{
+	if (diagnosis->state->diagnostics.certs.publishes_other_authority)
+		remedy_plugin(
+		    diagnosis, "deploy --secrets=only",
+		    diagnosis_add(
+		        diagnosis, FINDING_AUTHORITY_NOT_PUBLISHED, NULL,
+		        "the CA in configmap/%s-ca, which clients use, does not verify the certificate in secret/%s",
+		        diagnosis->state->set.name, encryption_tls_secret(&diagnosis->state->set)));
+}
+
+static void check_published_expiry(struct diagnosis *diagnosis)
+{
+	const int64_t expires_s = diagnosis->state->diagnostics.certs.published_expires_s;
+	_cleanup_free_ char *date = NULL;
+
+	if (expires_s == 0)
+		return;
+	date = clock_format_rfc3339(expires_s);
+	remedy_plugin(diagnosis, "deploy --secrets=only",
+	              diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_PUBLISHED, NULL,
+	                            "the CA was renewed, but configmap/%s-ca, which clients use, still has the CA "
+	                            "that is valid until %.*s",
+	                            diagnosis->state->set.name, DATE_LENGTH, date));
+}
+
+/* A new cluster makes it a moment after its first election. */
+static void check_mesh(struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !server_has_settled(diagnosis, info))
+			return;
+	if (diagnosis->state->diagnostics.certs.mesh_lacks_root && diagnosis_works(diagnosis))
+		remedy_explain(diagnosis_add(diagnosis, FINDING_MESH_NO_AUTHORITY, NULL,
+		                             "the service mesh has no authority: no service gets a certificate"));
+}
+
+const struct diagnosis_check certificate_checks[] = {
+	{ .cluster = check_trust },     { .cluster = check_early_expiry },     { .cluster = check_own_ca },
+	{ .cluster = check_mesh },      { .cluster = check_untrusted },        { .cluster = check_unusable },
+	{ .cluster = check_published }, { .cluster = check_published_expiry }, { 0 },
+};

@@ -1,0 +1,180 @@
+/* Whether a cluster with a leader does its work: commits, stability, other datacenters. */
+#include "consul/health/diagnosis.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/health/conditions.h"
+#include "consul/model/logs/log_patterns.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* In the recent log. One or two may be a node's hiccup. */
+#define ELECTIONS_MIN 3
+/*
+ * A server that returns after a cut of the network causes several elections within seconds, and then none. So they are
+ * over when the leader has stayed for as long as they went on, and at least for this time.
+ */
+#define CALM_MIN_S 60
+
+/* -------------------------------------------------------------------------------------------- commits */
+
+static bool has_failing_storage(const struct cluster_state *state, const struct server *server)
+{
+	(void)state;
+	return server->diagnostics.log.of[LOG_ERROR_STORAGE].count > 0;
+}
+
+static void explain_stall(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_group_ struct group full = GROUP_INIT, failing = GROUP_INIT;
+
+	condition_group(diagnosis, condition_is_full, &full);
+	condition_group(diagnosis, has_failing_storage, &failing);
+	remedy_explain(finding);
+	if (full.count > 0) {
+		finding_set_cause(finding, "the data volume%s of %s %s full", PLURAL(full.count), group_names(&full),
+		                  full.count == 1 ? "is" : "are");
+		remedy_volumes(diagnosis, &full, finding);
+	} else if (failing.count > 0) {
+		finding_set_cause(finding, "%s: %s", group_names(&failing),
+		                  failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].sign->cause);
+	} else {
+		finding_guess(finding,
+		              "too few voters store the leader's entries: their disks are full, broken or stuck");
+	}
+}
+
+static void check_stalled(struct diagnosis *diagnosis)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+	uint64_t waiting;
+
+	if (!diagnosis_is_stalled(diagnosis))
+		return;
+	waiting = leader->view.self.last_log_index - leader->view.self.commit_index;
+	explain_stall(diagnosis, diagnosis_add(diagnosis, FINDING_WRITES_STALLED, NULL,
+	                                       "writes do not commit: %" PRIu64
+	                                       " log entr%s on %s, and none was committed in %" PRId64 " s",
+	                                       waiting, waiting == 1 ? "y waits" : "ies wait", leader->name,
+	                                       diagnosis->state->diagnostics.stall.watched_ms / 1000));
+}
+
+/* ------------------------------------------------------------------------------------------ stability */
+
+/*
+ * As the leader it has stepped down for a server that had no vote yet. A voter's newer term says less: a leader that
+ * has stalled finds that, too.
+ */
+static bool has_met_newer_term(const struct cluster_state *state, const struct server *server)
+{
+	const struct recent_log *log = &server->diagnostics.log;
+
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		if (group->settled.count > 0 && group->settled.last_at >= condition_elections(state)->first_at &&
+		    strstr(group->pattern, "peer has newer term") && strstr(group->pattern, "Nonvoter"))
+			return true;
+	return false;
+}
+
+static void explain_elections(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_group_ struct group full = GROUP_INIT, deposed = GROUP_INIT;
+
+	condition_group(diagnosis, condition_is_full, &full);
+	condition_group(diagnosis, has_met_newer_term, &deposed);
+	remedy_explain(finding);
+	if (full.count > 0) {
+		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
+	} else if (deposed.count > 0) {
+		finding_guess(finding,
+		              "a server came back with a newer raft term, and %s stepped down for it; that ends "
+		              "when the server votes again",
+		              group_names(&deposed));
+		remedy_health("--wait", finding);
+	} else {
+		finding_guess(finding, "no server restarted in that time: the leader stalls for lack of CPU, or its "
+		                       "disk or network is slow");
+	}
+}
+
+static void check_elections(struct diagnosis *diagnosis)
+{
+	const struct log_error_count *elections = condition_elections(diagnosis->state);
+	_cleanup_free_ char *span = NULL, *last = NULL;
+	struct finding *finding;
+	int64_t now_s, calm_s;
+
+	if (!elections || elections->count < ELECTIONS_MIN)
+		return;
+	now_s = diagnosis->state->taken_at > elections->last_at ? diagnosis->state->taken_at : elections->last_at;
+	calm_s = now_s - elections->last_at;
+	if (calm_s > CALM_MIN_S && calm_s > elections->last_at - elections->first_at)
+		return;
+	span = clock_format_age(now_s - elections->first_at);
+	last = clock_format_age(calm_s);
+	finding = diagnosis_add(diagnosis, FINDING_LEADER_UNSTABLE, NULL,
+	                        "%" PRId64 " elections in %s, the last one %s ago", elections->count, span, last);
+	explain_elections(diagnosis, finding);
+}
+
+static void check_repeated_errors(struct diagnosis *diagnosis)
+{
+	condition_report(diagnosis, LOG_ERROR_GOSSIP, FINDING_GOSSIP_ERRORS, "gossip has repeated errors on");
+	condition_report(diagnosis, LOG_ERROR_TLS, FINDING_TLS_ERRORS, "TLS connections fail on");
+}
+
+/* ---------------------------------------------------------------------------------------------- others */
+
+static void check_datacenters(struct diagnosis *diagnosis)
+{
+	const struct strv *lost = &diagnosis->state->diagnostics.federation.lost;
+	_cleanup_free_ char *list = list_names(lost);
+	const char *primary = NULL;
+	struct finding *finding;
+
+	if (lost->count == 0)
+		return;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (!primary && info->server->view.self.primary_datacenter &&
+		    strv_contains(lost, info->server->view.self.primary_datacenter))
+			primary = info->server->view.self.primary_datacenter;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_DATACENTER_LOST, NULL, "datacenter%s %s %s lost: no server there is alive",
+	                  PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
+	finding_guess(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
+	              primary ? "; " : "", primary ? primary : "",
+	              primary ? " is the primary datacenter, which ACLs and config entries come from" : "");
+	finding_set_command(finding, "kubectl consul exec {set} -- members -wan");
+}
+
+/* Without the primary datacenter it fails as a consequence. */
+static void check_replication(struct diagnosis *diagnosis)
+{
+	const struct federation *federation = &diagnosis->state->diagnostics.federation;
+	const struct server *leader = diagnosis->assessment->leader;
+	_cleanup_free_ char *age = NULL;
+	struct finding *finding;
+
+	if (!federation->replication_fails || !leader ||
+	    strv_contains(&federation->lost, leader->view.self.primary_datacenter))
+		return;
+	age = clock_format_age(diagnosis->state->taken_at - federation->replicated_at);
+	finding = diagnosis_add(diagnosis, FINDING_ACL_REPLICATION, NULL, "ACL replication from %s fails%s%s%s",
+	                        leader->view.self.primary_datacenter,
+	                        federation->replicated_at > 0 ? "; its last success was " : ", and has never succeeded",
+	                        federation->replicated_at > 0 ? age : "", federation->replicated_at > 0 ? " ago" : "");
+	if (federation->replication_words)
+		finding_set_cause(finding, "Consul says: %s", federation->replication_words);
+	else
+		finding_guess(finding, "the replication token is missing or was deleted, or port 8300 does not reach "
+		                       "the primary datacenter");
+	remedy_explain(finding);
+}
+
+const struct diagnosis_check commit_checks[] = {
+	{ .cluster = check_stalled },     { .cluster = check_elections },   { .cluster = check_repeated_errors },
+	{ .cluster = check_datacenters }, { .cluster = check_replication }, { 0 },
+};

@@ -1,0 +1,129 @@
+/* Findings 114 to 117 and 119: whether the servers' data survives a restart, or was left behind. */
+#include "consul/health/diagnosis.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/observe/data_dir.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* Later the present data matters more than any from before. */
+#define NEW_CLAIMS_S ((int64_t)7 * 24 * 3600)
+
+/* The servers with their data in such a place. A lasting volume counts only while its claim is being deleted. */
+static void add_servers(struct diagnosis *diagnosis, enum data_volume_kind kind, struct group *group)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		struct data_volume home = data_volume_of(diagnosis->state, info->server);
+
+		if (info->wanted && info->server->has_pod && info->server->container && home.kind == kind &&
+		    (kind != DATA_VOLUME_VOLUME || home.claim_deleting))
+			group_add(group, info);
+	}
+}
+
+static void check_no_volume(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *data_dir = NULL;
+	struct finding *finding;
+
+	add_servers(diagnosis, DATA_VOLUME_CONTAINER, &group);
+	if (group.count == 0)
+		return;
+	data_dir = data_volume_path(group.infos[0]->server);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_DATA_ON_NO_VOLUME, NULL,
+	                  "the data of %s is on no volume: it is erased when the container ends", group_names(&group));
+	if (group.infos[0]->server->agent.in_memory)
+		finding_set_cause(finding, "Consul runs with -dev, and keeps its data in memory");
+	else
+		finding_set_cause(finding, "no volume is mounted at the data directory, %s", data_dir);
+	remedy_save(diagnosis, finding);
+}
+
+static void check_pod_volume(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	add_servers(diagnosis, DATA_VOLUME_POD, &group);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_DATA_IN_POD, NULL,
+	                        "the data of %s is erased when the pod is deleted or evicted", group_names(&group));
+	finding_set_cause(finding, "volume %s belongs to the pod, like an emptyDir",
+	                  data_volume_of(diagnosis->state, group.infos[0]->server).volume);
+	remedy_save(diagnosis, finding);
+}
+
+static void check_unknown(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *data_dir = NULL;
+	struct finding *finding;
+
+	add_servers(diagnosis, DATA_VOLUME_UNKNOWN, &group);
+	if (group.count == 0)
+		return;
+	data_dir = data_volume_path(group.infos[0]->server);
+	finding = diagnosis_add(diagnosis, FINDING_DATA_VOLUME_UNKNOWN, NULL,
+	                        "the volume with the data of %s is not known", group_names(&group));
+	finding_set_cause(finding, "the server does not report its data directory, and no volume is mounted at %s",
+	                  data_dir);
+	remedy_explain(finding);
+}
+
+static void check_deleted_claims(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *claims = NULL;
+	struct finding *finding;
+
+	add_servers(diagnosis, DATA_VOLUME_VOLUME, &group);
+	if (group.count == 0)
+		return;
+	for (size_t i = 0; i < group.count; i++)
+		strv_add(&names, data_volume_of(diagnosis->state, group.infos[i]->server).claim);
+	claims = list_names(&names);
+	finding = diagnosis_add(diagnosis, FINDING_CLAIM_BEING_DELETED, NULL,
+	                        "the data of %s is erased when the pod is deleted: claim%s %s %s being deleted",
+	                        group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
+	finding_set_cause(finding, "the PersistentVolumeClaim%s deleted; Kubernetes keeps %s while the pod exists",
+	                  names.count == 1 ? " was" : "s were", names.count == 1 ? "it" : "each");
+	remedy_save(diagnosis, finding);
+	group_mark(&group, finding, false);
+}
+
+static void check_former_claims(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *age = NULL;
+	int64_t oldest_at = state->taken_at;
+	bool has_first = false; /* claims without that of the first pod are left of a scale-down */
+	struct finding *finding;
+
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)
+		oldest_at = claim->created_at < oldest_at ? claim->created_at : oldest_at;
+	ARRAY_FOR_EACH (claim, state->unused_claims, state->unused_claim_count) {
+		if (claim->created_at >= oldest_at)
+			continue;
+		strv_add(&names, claim->name);
+		has_first |= str_ends_with(claim->name, "-0");
+	}
+	if (!has_first || state->claim_count == 0 || state->taken_at - oldest_at > NEW_CLAIMS_S)
+		return;
+	list = list_names(&names);
+	age = diagnosis_age(diagnosis, oldest_at);
+	finding = diagnosis_add(diagnosis, FINDING_FORMER_CLAIMS, NULL,
+	                        "the servers' claims are only %s old, and no pod mounts the older %s", age, list);
+	finding_guess(finding, "the StatefulSet or its claim template was renamed, and the servers started without "
+	                       "their data; what the older claims hold was not checked");
+	remedy_explain(finding);
+}
+
+const struct diagnosis_check data_checks[] = {
+	{ .cluster = check_former_claims },  { .cluster = check_no_volume }, { .cluster = check_pod_volume },
+	{ .cluster = check_deleted_claims }, { .cluster = check_unknown },   { 0 },
+};

@@ -1,0 +1,83 @@
+/* Findings 31x: why servers that run do not find each other. */
+#include "consul/health/remedies/remedy.h"
+
+/* As the server itself reports it, else as its own member list has it. */
+static const char *node_id_of(const struct server_info *info)
+{
+	const struct agent_view *view = &info->server->view;
+	const struct member *own = server_member_in(view, info->server);
+	const char *id = view->self_known && view->self.id ? view->self.id : own ? own->id : NULL;
+
+	return str_is_empty(id) ? NULL : id;
+}
+
+/* The other servers have it as alive, at its present address. */
+static bool has_joined(const struct server_info *info)
+{
+	return info->member && !server_has_former_entry(info) && info->member->status == MEMBER_ALIVE;
+}
+
+/* Another server with the same id that has joined, or, if none of them has, the first of them. NULL: there is none. */
+static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const char *id = node_id_of(info);
+
+	if (!id)
+		return NULL;
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other != info && str_equal(node_id_of(other), id) && (has_joined(other) || other < info))
+			return other;
+	return NULL;
+}
+
+static bool check_node_id(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct server_info *other = has_joined(info) ? NULL : find_namesake(diagnosis, info);
+	struct finding *finding;
+
+	if (!other)
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_NODE_ID_SHARED, info, "%s and %s have the same node id, %s",
+	                        server_name(info), server_name(other), node_id_of(info));
+	finding_guess(finding, "a copied volume, or a node id in the configuration; Consul refuses a second server "
+	                       "with the same id");
+	remedy_node_id(diagnosis, info, finding);
+	return true;
+}
+
+static bool check_gossip_key(struct diagnosis *diagnosis, struct server_info *info)
+{
+	struct finding *finding;
+
+	if (!info->server->other_key || !diagnosis->members_of)
+		return false;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_GOSSIP_KEY, info, "%s has another gossip key than %s, and cannot join",
+	                  server_name(info), diagnosis->members_of->name);
+	finding_guess(finding, "it started with the key in its configuration, which the other servers no longer "
+	                       "have");
+	remedy_keyring(diagnosis, info, finding);
+	return true;
+}
+
+static void check_service(struct diagnosis *diagnosis)
+{
+	const char *service = diagnosis->state->set.service_name;
+	struct finding *finding;
+
+	if (!diagnosis->state->hides_unready)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_SERVICE_HIDES_UNREADY, NULL,
+	                        "Service %s has no names for pods that are not ready", service);
+	finding_set_cause(finding,
+	                  "without publishNotReadyAddresses the servers find each other only when they are ready, "
+	                  "and they are ready only with a leader");
+	remedy_publish(diagnosis, finding);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && info->answered && !info->member)
+			info->explained = true;
+}
+
+const struct diagnosis_check join_checks[] = {
+	{ .server = check_node_id }, { .server = check_gossip_key }, { .cluster = check_service }, { 0 }
+};

@@ -1,0 +1,365 @@
+/* Findings 401 to 403: quorum and leader. */
+#include "consul/health/evidence/acl_denial.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/health/conditions.h"
+#include "consul/model/claim_age.h"
+#include "consul/model/logs/data_too_new.h"
+#include "consul/model/errors/not_ready_reason.h"
+
+#include <inttypes.h>
+
+#include "util/format.h"
+#include "util/mem.h"
+
+/* The voters that count as dead, by whether they can return. Strings: names, or an address. */
+struct loss {
+	struct strv dead;    /* all of them */
+	struct strv back;    /* may return by themselves, with their data */
+	struct strv scaled;  /* were scaled away, and their claims exist */
+	struct strv renewed; /* have a new volume, and do not run with it yet */
+	struct strv empty;   /* servers that run without data, whether a voter has their name or not */
+	int64_t heard_at;    /* see consul/model/claim_age.h */
+};
+
+static void loss_release(struct loss *loss)
+{
+	strv_release(&loss->dead);
+	strv_release(&loss->back);
+	strv_release(&loss->scaled);
+	strv_release(&loss->renewed);
+	strv_release(&loss->empty);
+}
+
+enum volume { VOLUME_UNKNOWN, VOLUME_NONE, VOLUME_OLD, VOLUME_NEW };
+
+/* NEW: created after the voter was lost, so it does not have the voter's data. */
+static enum volume volume_of(const struct diagnosis *diagnosis, const char *pod, int64_t heard_at)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct kube_statefulset *set = cluster_state_set_of_name(state, pod);
+
+	if (!state->claims_known || !set)
+		return VOLUME_UNKNOWN;
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
+		if (!str_equal(cluster_state_claim_pod(state, claim->name), pod))
+			continue;
+		return claim_age_is_newer(claim->created_at, heard_at) ? VOLUME_NEW : VOLUME_OLD;
+	}
+	return set->claim_templates.count > 0 ? VOLUME_NONE : VOLUME_UNKNOWN;
+}
+
+static void sort_place(const struct diagnosis *diagnosis, const struct server_info *info, struct loss *loss)
+{
+	enum volume volume = volume_of(diagnosis, server_name(info), loss->heard_at);
+
+	strv_add(&loss->dead, server_name(info));
+	if (server_is_empty(info))
+		return;
+	if (!info->wanted && !info->running && volume == VOLUME_OLD)
+		strv_add(&loss->scaled, server_name(info));
+	else if (!info->answered && volume == VOLUME_NEW)
+		strv_add(&loss->renewed, server_name(info));
+	else if (info->running || volume != VOLUME_NONE)
+		strv_add(&loss->back, server_name(info));
+}
+
+/* Claims of servers that were scaled away: each may belong to a voter without a name. */
+static void match_claims(const struct diagnosis *diagnosis, size_t nameless, struct loss *loss)
+{
+	const struct cluster_state *state = diagnosis->state;
+
+	for (size_t i = 0; i < state->claim_count && nameless > 0; i++) {
+		const char *name = cluster_state_claim_pod(state, state->claims[i].name);
+
+		if (!name || cluster_state_wants_name(state, name) || state->claims[i].deleting ||
+		    cluster_state_server_by_name(state, name) || strv_contains(&loss->scaled, name))
+			continue;
+		strv_add(&loss->scaled, name);
+		nameless--;
+	}
+}
+
+static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
+{
+	const struct agent_view *view = &diagnosis->peers_of->view;
+	size_t nameless = 0;
+
+	for (size_t i = 0; i < view->peer_count; i++) {
+		const struct peer *peer = &view->peers[i];
+		const struct member *member = diagnosis_member_of_peer(diagnosis, peer);
+		const char *name = member ? member->name : peer->name;
+
+		if (!peer->voter || diagnosis->peer_taken[i])
+			continue;
+		strv_add(&loss->dead, name ? name : peer->address);
+		nameless += !name;
+		if (name && !cluster_state_wants_name(diagnosis->state, name) &&
+		    volume_of(diagnosis, name, loss->heard_at) == VOLUME_OLD)
+			strv_add(&loss->scaled, name);
+	}
+	match_claims(diagnosis, nameless, loss);
+}
+
+static void find_loss(const struct diagnosis *diagnosis, struct loss *ret_loss)
+{
+	*ret_loss = (struct loss){ .heard_at = claim_age_heard_at(diagnosis->state) };
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->wanted && server_is_empty(info))
+			strv_add(&ret_loss->empty, server_name(info));
+		if (info->peer && info->peer->voter && !info->live)
+			sort_place(diagnosis, info, ret_loss);
+	}
+	sort_peers(diagnosis, ret_loss);
+}
+
+/* All voters that count as dead run and answer: raft has their old addresses. */
+static bool only_moved(const struct diagnosis *diagnosis)
+{
+	const struct agent_view *view = &diagnosis->peers_of->view;
+
+	for (size_t i = 0; i < view->peer_count; i++)
+		if (view->peers[i].voter && !diagnosis->peer_taken[i])
+			return false;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->peer && info->peer->voter && !info->live && (!info->answered || server_is_empty(info)))
+			return false;
+	return true;
+}
+
+static void explain_gone(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
+{
+	const struct strv *names = loss->empty.count > 0 ? &loss->empty : &loss->renewed;
+	_cleanup_free_ char *list = list_names(names), *back = list_names(&loss->back), *rest = NULL;
+
+	rest = loss->back.count > 0 ? xasprintf("; %s can return, which is not enough", back) : xstrdup("");
+	if (loss->empty.count > 0)
+		finding_set_cause(finding, "%s run%s without data, on new volumes, in place of voters that are lost%s",
+		                  list, names->count == 1 ? "s" : "", rest);
+	else if (loss->renewed.count > 0)
+		finding_set_cause(finding, "%s got new volumes, in place of voters that are lost%s", list, rest);
+	else
+		finding_set_cause(finding, "the lost voters have no pods, and cannot return by themselves%s", rest);
+	remedy_plugin(diagnosis, "recover", finding);
+}
+
+/* Without the servers that crash at every start there is no quorum. */
+static bool is_crash_loop(const struct diagnosis *diagnosis, const struct loss *loss)
+{
+	int64_t starting = (int64_t)loss->back.count;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
+
+		if (container && not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED &&
+		    strv_contains(&loss->back, server_name(info)))
+			starting--;
+	}
+	return diagnosis->assessment->quorum.live_voters + starting < diagnosis->assessment->quorum.quorum;
+}
+
+static bool needs_newer_image(const struct server_info *info)
+{
+	return data_too_new(info->server->startup_error);
+}
+
+/* A server that is down for this cause, if the cluster has a quorum once all such servers are back; else NULL. */
+static const struct server_info *find_decisive(const struct diagnosis *diagnosis,
+                                               bool (*has_cause)(const struct server_info *info))
+{
+	int64_t voters = diagnosis->assessment->quorum.live_voters;
+	const struct server_info *found = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->wanted || info->live || !has_cause(info))
+			continue;
+		found = found ? found : info;
+		voters++;
+	}
+	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
+}
+
+/* Whether the voters can return, and what to do. */
+static void explain_loss(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
+{
+	const struct quorum *quorum = &diagnosis->assessment->quorum;
+	const struct server_info *too_old = find_decisive(diagnosis, needs_newer_image);
+	const struct server_info *killed = find_decisive(diagnosis, server_is_out_of_memory);
+	int64_t with_back = quorum->live_voters + (int64_t)loss->back.count;
+	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
+
+	if (diagnosis->leader_address) {
+		finding_guess(finding, "%s is still the leader: some of them may be alive, but do not answer",
+		              diagnosis->assessment->leader_name);
+		remedy_list_pods(finding);
+	} else if (too_old) {
+		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: run the "
+		                           "image that wrote it");
+		remedy_newer_image(diagnosis, too_old, finding);
+	} else if (killed) {
+		finding_set_cause(finding, "the kernel kills them at their memory limit; their data is whole");
+		remedy_memory(diagnosis, killed, finding);
+	} else if (only_moved(diagnosis)) {
+		finding_guess(finding, "they run again with new addresses; raft needs some seconds to find them");
+		remedy_health("--wait", finding);
+	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
+		finding_set_cause(finding, "they crash at every start");
+		remedy_plugin(diagnosis, "recover", finding);
+		finding->is_lookup = true; /* it says whether their data is the reason */
+	} else if (loss->back.count == loss->dead.count) {
+		finding_set_cause(finding,
+		                  "their pods do not run or do not answer; when they are back with their claims, "
+		                  "the cluster recovers by itself");
+		remedy_list_pods(finding);
+	} else if (with_back >= quorum->quorum) {
+		finding_set_cause(finding, "%s can return with data, which is enough: the cluster recovers by itself",
+		                  back);
+		remedy_list_pods(finding);
+	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
+		finding_set_cause(
+		    finding, "scaled away without leaving the cluster: %s; their claims still have the data", scaled);
+		command = remedy_scale_back(diagnosis->state, &loss->scaled);
+		finding_set_command(finding, "%s", command);
+	} else {
+		explain_gone(diagnosis, loss, finding);
+	}
+}
+
+static void check_quorum_lost(struct diagnosis *diagnosis)
+{
+	const struct quorum *quorum = &diagnosis->assessment->quorum;
+	_cleanup_(loss_release) struct loss loss = { .heard_at = -1 };
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+
+	if (diagnosis->answered == 0 || diagnosis_has_quorum(diagnosis))
+		return;
+	find_loss(diagnosis, &loss);
+	list = list_names(&loss.dead);
+	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
+	                        "%" PRId64 " voter%s alive, %" PRId64 " are needed; dead or silent: %s",
+	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum, list);
+	explain_loss(diagnosis, &loss, finding);
+}
+
+/* Why a cluster has never had a leader. False: it had one, or that is not known. */
+static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	int64_t expect = 0, other = 0, members = 0;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->answered && (!info->server->view.peers_known || info->server->view.peer_count > 0))
+			return false;
+		members += info->member && info->member->status == MEMBER_ALIVE;
+		if (!info->member || info->member->expect == 0)
+			continue;
+		if (expect == 0)
+			expect = info->member->expect;
+		else if (info->member->expect != expect)
+			other = info->member->expect;
+	}
+	if (other > 0)
+		finding_set_cause(finding,
+		                  "never bootstrapped: bootstrap_expect differs among the servers (%" PRId64
+		                  " and %" PRId64 ")",
+		                  expect, other);
+	else if (expect > (int64_t)diagnosis->answered)
+		finding_set_cause(
+		    finding, "never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s answer%s", expect,
+		    diagnosis->answered, PLURAL(diagnosis->answered), diagnosis->answered == 1 ? "s" : "");
+	else if (members < (int64_t)diagnosis->answered)
+		finding_guess(finding, "never bootstrapped: the servers do not find each other (retry_join)");
+	else if (expect == 0)
+		finding_guess(finding, "never bootstrapped: the servers have no bootstrap_expect");
+	else
+		finding_guess_network(finding,
+		                      "not bootstrapped yet, or the servers do not reach each other's port 8300");
+	if (other == 0 && expect > cluster_state_size(diagnosis->state) && diagnosis->state->other_count == 0)
+		remedy_edit_set(diagnosis, "bootstrap_expect to the number of servers", finding);
+	return true;
+}
+
+static void check_no_leader(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group full = GROUP_INIT;
+	_cleanup_free_ char *cause = NULL;
+	struct finding *finding;
+
+	if (diagnosis->answered == 0 || diagnosis->leader_address || diagnosis->leaders_disagree ||
+	    !diagnosis_has_quorum(diagnosis) || acl_denial_hides_leader(diagnosis))
+		return;
+	if (diagnosis->assessment->quorum.known)
+		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL,
+		                        "no leader, although enough voters are alive: %" PRId64,
+		                        diagnosis->assessment->quorum.live_voters);
+	else
+		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no leader that the servers agree on");
+	condition_group(diagnosis, condition_is_full, &full);
+	if (full.count > 0) {
+		finding_set_cause(
+		    finding, "a leader that cannot write steps down, and there is no room on the data volume of %s",
+		    group_names(&full));
+		remedy_volumes(diagnosis, &full, finding);
+		return;
+	}
+	cause = condition_expired(diagnosis->state);
+	if (cause) {
+		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
+		finding_set_lookup(finding, "kubectl consul explain authority-expired");
+		return;
+	}
+	remedy_explain(finding);
+	if (!explain_bootstrap(diagnosis, finding))
+		finding_guess_network(finding,
+		                      "an election is in progress, or the servers do not reach each other's port 8300");
+}
+
+/* The address of the leader that a server follows; NULL: it reports none. */
+static const char *followed_address(const struct agent_view *view)
+{
+	if (view->self_known)
+		return view->self.leader_address;
+	for (size_t i = 0; view->peers_source == PEERS_RAFT && i < view->peer_count; i++)
+		if (view->peers[i].leader)
+			return view->peers[i].address;
+	return NULL;
+}
+
+static bool has_third_cluster(const struct diagnosis *diagnosis, const struct server_info *stranger)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (diagnosis_is_stranger(diagnosis, info) &&
+		    !agent_view_shares_peer(&info->server->view, &stranger->server->view))
+			return true;
+	return false;
+}
+
+static void check_leaders_disagree(struct diagnosis *diagnosis)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	const struct server_info *stranger;
+	struct finding *finding;
+
+	if (!diagnosis->leaders_disagree)
+		return;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const char *address = followed_address(&info->server->view);
+
+		if (address)
+			strv_addf(&names, "%s follows %s", server_name(info), address);
+	}
+	list = list_names(&names);
+	finding = diagnosis_add(diagnosis, FINDING_LEADERS_DISAGREE, NULL, "%s", list);
+	stranger = diagnosis_find_stranger(diagnosis);
+	if (stranger)
+		finding_set_cause(finding, "%s clusters: the raft peers of %s and %s have nothing in common",
+		                  has_third_cluster(diagnosis, stranger) ? "several" : "two", server_name(stranger),
+		                  diagnosis->peers_of->name);
+	else
+		finding_guess_network(finding, "the leadership is changing now, or the network is cut in two");
+	remedy_explain(finding);
+}
+
+const struct diagnosis_check leader_checks[] = {
+	{ .cluster = check_quorum_lost }, { .cluster = check_no_leader }, { .cluster = check_leaders_disagree }, { 0 }
+};

@@ -1,0 +1,85 @@
+/* Findings 118 and 317: the manifest gives several servers what each must have for itself. */
+#include "consul/health/remedies/remedy.h"
+
+#include "consul/model/settings/data_volume.h"
+
+/* The first servers for which value_of gives the same text, which is returned. Both are new strings; NULL: none. */
+static char *find_shared(const struct diagnosis *diagnosis, char *(*value_of)(const struct server *),
+                         struct group *group)
+{
+	_cleanup_strv_ struct strv values = STRV_INIT;
+	const char *shared = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		char *value = info->wanted ? value_of(info->server) : NULL;
+
+		if (value && !shared && strv_contains(&values, value))
+			shared = value;
+		strv_take(&values, value ? value : xstrdup(""));
+	}
+	for (size_t i = 0; shared && i < values.count; i++)
+		if (str_equal(values.items[i], shared))
+			group_add(group, &diagnosis->infos[i]);
+	return xstrdup_null(shared);
+}
+
+/* Servers that answer with different node ids have different directories, whatever the manifest seems to say. */
+static bool have_own_data(const struct group *group)
+{
+	_cleanup_strv_ struct strv ids = STRV_INIT;
+
+	for (size_t i = 0; i < group->count; i++) {
+		const struct server_info *info = group->infos[i];
+
+		if (info->answered || (info->peer && info->peer->voter))
+			strv_add_once(&ids,
+			              info->server->view.self.id ? info->server->view.self.id : server_name(info));
+	}
+	return ids.count > 1;
+}
+
+static void check_data(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *place = find_shared(diagnosis, data_volume_place, &group);
+	struct finding *finding;
+
+	if (!place || have_own_data(&group))
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_DATA_SHARED, NULL, "%s have the same data directory: %s",
+	                        group_names(&group), place);
+	group_mark(&group, finding, false);
+	finding_set_cause(finding, "the pod template names one volume for all, and only one server can use it; a "
+	                           "StatefulSet's volumeClaimTemplates give each server its own claim");
+	remedy_explain(finding);
+}
+
+static char *node_name_of(const struct server *server)
+{
+	return server->view.self.name ? xasprintf("node name, %s", server->view.self.name) : NULL;
+}
+
+static char *advertised_of(const struct server *server)
+{
+	const char *address = server->view.self.network.gossip_address;
+
+	return address ? xasprintf("advertised address, %s", address) : NULL;
+}
+
+static void check_identity(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *shared = find_shared(diagnosis, node_name_of, &group);
+	struct finding *finding;
+
+	if (!shared)
+		shared = find_shared(diagnosis, advertised_of, &group);
+	if (!shared)
+		return;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_IDENTITY_SHARED, NULL, "%s have the same %s", group_names(&group), shared);
+	group_mark(&group, finding, false);
+	remedy_explain(finding);
+}
+
+const struct diagnosis_check manifest_checks[] = { { .cluster = check_data }, { .cluster = check_identity }, { 0 } };

@@ -1,0 +1,409 @@
+/* Findings 3xx: which servers see each other in gossip. Clients do not count. */
+#include "consul/health/diagnosis.h"
+
+#include <assert.h>
+
+#include "consul/health/remedies/remedy.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* The member list has the address of an earlier pod. */
+static void set_former_cause(struct finding *finding, const struct server_info *info)
+{
+	finding_set_cause(finding, "%s is its old address; it has not joined with its new one, %s, yet",
+	                  info->member->address, server_address(info->server));
+}
+
+static bool is_servers_address(const struct diagnosis *diagnosis, const char *address)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (server_has_address(info->server, address))
+			return true;
+	return false;
+}
+
+/*
+ * It sees no other server, does not know where the others are, and started some time ago. Consul's retry_join stops
+ * after its first success. That may have been the server's own address, or a server that ended right after.
+ */
+static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct agent_view *view = &info->server->view;
+
+	if (!view->members_known || !server_has_settled(diagnosis, info))
+		return false;
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (member->is_server && !server_has_address(info->server, member->address) &&
+		    (member->status == MEMBER_ALIVE || is_servers_address(diagnosis, member->address)))
+			return false;
+	return true;
+}
+
+/* Its log has tries of retry_join that fail. */
+static bool is_trying(const struct server_info *info)
+{
+	const struct recent_log *log = &info->server->diagnostics.log;
+
+	for (size_t i = 0; i < log->group_count; i++)
+		if (strstr(log->groups[i].pattern, "will retry"))
+			return true;
+	return false;
+}
+
+/* False: that is not the cause. */
+static bool explain_stuck(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const char *address = diagnosis->members_of->pod.ip;
+
+	if (!address || diagnosis->members_of == info->server || !is_stuck(diagnosis, info) || is_trying(info))
+		return false;
+	finding_guess(finding, "it sees only itself, and does not try again: retry_join stops after its first "
+	                       "success, even at its own address");
+	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0)
+		finding_set_cause(finding, "it has no retry_join, and so does not look for the other servers");
+	remedy_join(diagnosis, info, address, finding);
+	return true;
+}
+
+static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
+{
+	bool is_former = server_has_former_entry(info);
+	struct finding *finding;
+
+	if (!info->answered || !info->member ||
+	    (info->member->status != MEMBER_FAILED && info->member->status != MEMBER_UNKNOWN))
+		return false;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_MEMBER_FAILED, info, "%s answers, but %s has it as %s", server_name(info),
+	                  diagnosis->members_of->name, member_status_name(info->member->status));
+	if (is_former && explain_stuck(diagnosis, info, finding))
+		return true;
+	if (is_former)
+		set_former_cause(finding, info);
+	else
+		finding_guess_network(
+		    finding, "%sthe network blocks gossip (port 8301, TCP and UDP) between its node and the others",
+		    server_has_settled(diagnosis, info) ? "" : "it has just restarted; or ");
+	remedy_health(is_former ? "--wait" : "--members", finding);
+	return true;
+}
+
+/* True: it did not leave, other servers only have it so. scale makes it join once more. */
+static bool explain_left(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct server *believer = server_seen_left_by(diagnosis, info);
+
+	if (!believer)
+		return false;
+	if (!server_has_settled(diagnosis, info)) {
+		finding_guess(finding,
+		              "it started or was cut off a moment ago, and %s does not know yet that it is "
+		              "back",
+		              believer->name);
+		remedy_health("--wait", finding);
+		return true;
+	}
+	finding_guess(finding,
+	              "it did not leave; %s may have that from the server before it. That can last "
+	              "for minutes; scale makes it join at once",
+	              believer->name);
+	remedy_scale(diagnosis, diagnosis->state->set.replicas, finding);
+	return true;
+}
+
+/* True: it was cut off, and autopilot made it leave in the meantime. */
+static bool explain_return(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	if (!server_has_lost(info, diagnosis->members_of))
+		return false;
+	finding_guess(finding,
+	              "it was cut off from %s, or still is; when the network works, it joins again by "
+	              "itself within a minute",
+	              diagnosis->members_of->name);
+	remedy_health("--wait", finding);
+	return true;
+}
+
+static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
+{
+	struct finding *finding;
+
+	if (!info->answered || !info->member ||
+	    (info->member->status != MEMBER_LEFT && info->member->status != MEMBER_LEAVING))
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_LEFT, info, "%s runs, but has left the cluster (%s)",
+	                        server_name(info), member_status_name(info->member->status));
+	if (explain_stuck(diagnosis, info, finding) || explain_return(diagnosis, info, finding) ||
+	    explain_left(diagnosis, info, finding))
+		return true;
+	if (server_has_former_entry(info))
+		set_former_cause(finding, info);
+	else
+		finding_guess(finding, "it left (`consul leave`, or a stop with leave_on_terminate), and has not "
+		                       "joined again");
+	remedy_logs(info, false, finding);
+	return true;
+}
+
+static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct self *self = &info->server->view.self;
+	bool is_leader = info->server->view.self_known && self->role == RAFT_LEADER;
+	struct finding *finding;
+
+	if (!info->answered || info->member || !diagnosis->members_of)
+		return false;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_MEMBER_MISSING, info, "%s runs, but is not a member of the cluster of %s",
+	                  server_name(info), diagnosis->members_of->name);
+	if (!is_leader && explain_stuck(diagnosis, info, finding))
+		return true;
+	if (is_leader)
+		finding_guess(finding, "it leads a separate cluster: it started without data, with `bootstrap` or "
+		                       "bootstrap_expect 1");
+	else if (diagnosis_is_stranger(diagnosis, info))
+		finding_set_cause(finding, "two clusters: its raft peers and those of %s have nothing in common",
+		                  diagnosis->peers_of->name);
+	else
+		finding_guess_network(finding, "retry_join does not reach the other servers, or the gossip key, the "
+		                               "datacenter or the TLS settings differ");
+	if (diagnosis_is_stranger(diagnosis, info))
+		finding_set_lookup(finding, "kubectl consul explain CON403");
+	else
+		remedy_logs(info, false, finding);
+	return true;
+}
+
+/* ------------------------------------------------------------------------ members outside these pods */
+
+/* The i-th member in the list that counts is a server outside these pods, and has one of the statuses (a set of bits).
+ */
+static bool is_other(const struct diagnosis *diagnosis, size_t i, unsigned int statuses)
+{
+	const struct member *member = &diagnosis->members_of->view.members[i];
+
+	return member->is_server && !diagnosis->member_taken[i] && (statuses & 1u << member->status);
+}
+
+/* "NAME (ADDRESS)" of each of them. */
+static void list_others(const struct diagnosis *diagnosis, unsigned int statuses, struct strv *ret_names)
+{
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+
+	for (size_t i = 0; view && i < view->member_count; i++)
+		if (is_other(diagnosis, i, statuses))
+			strv_addf(ret_names, "%s (%s)", view->members[i].name, view->members[i].address);
+}
+
+/* Names of the failed ones, as reap takes them. Returns how many are still voters. */
+static size_t list_failed_nodes(const struct diagnosis *diagnosis, struct strv *ret_nodes)
+{
+	const struct agent_view *members = &diagnosis->members_of->view;
+	size_t voting = 0;
+
+	for (size_t i = 0; i < members->member_count; i++) {
+		const struct peer *peer;
+
+		if (!is_other(diagnosis, i, 1u << MEMBER_FAILED))
+			continue;
+		strv_add(ret_nodes, members->members[i].name);
+		peer = diagnosis_peer_of_member(diagnosis, &members->members[i]);
+		voting += peer && peer->voter;
+	}
+	return voting;
+}
+
+static void check_leftover_failed(struct diagnosis *diagnosis)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT, nodes = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+	size_t voting;
+
+	list_others(diagnosis, 1u << MEMBER_FAILED, &names);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	voting = list_failed_nodes(diagnosis, &nodes);
+	if (names.count == 1)
+		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL, "failed and without a pod: %s%s",
+		                        list, voting == 1 ? ", still a voter in raft" : "");
+	else
+		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL,
+		                        "failed and without a pod: %s; %zu of them still %s in raft", list, voting,
+		                        voting == 1 ? "votes" : "vote");
+	finding_guess(finding, "the pod was removed without leaving the cluster, and autopilot has not removed the "
+	                       "server");
+	if (diagnosis->leader_address)
+		remedy_reap(diagnosis, &nodes, finding);
+}
+
+static void check_leftover_left(struct diagnosis *diagnosis)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+
+	list_others(diagnosis, 1u << MEMBER_LEFT, &names);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_LEFTOVER_LEFT, NULL, "left the cluster, and is still listed: %s", list);
+	finding_guess(finding, "after a scale-down; Consul forgets such servers after 72 hours");
+}
+
+/* All of them have names that pods of this StatefulSet have. */
+static bool are_of_this_set(const struct diagnosis *diagnosis, unsigned int statuses)
+{
+	const struct agent_view *view = &diagnosis->members_of->view;
+
+	for (size_t i = 0; i < view->member_count; i++)
+		if (is_other(diagnosis, i, statuses) &&
+		    kube_ordinal(diagnosis->state->set.name, view->members[i].name) < 0)
+			return false;
+	return true;
+}
+
+static void check_elsewhere(struct diagnosis *diagnosis)
+{
+	const unsigned int statuses = 1u << MEMBER_ALIVE | 1u << MEMBER_LEAVING | 1u << MEMBER_UNKNOWN;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+
+	list_others(diagnosis, statuses, &names);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_ELSEWHERE, NULL, "live servers outside these pods: %s", list);
+	if (are_of_this_set(diagnosis, statuses))
+		finding_guess(finding, "scaled away a moment ago; or a pod with that name in another namespace joined "
+		                       "this cluster");
+	else
+		finding_set_cause(finding, "a server on a machine, or in another StatefulSet or namespace, joined this "
+		                           "cluster");
+	for (size_t i = 0; i < diagnosis->members_of->view.member_count; i++)
+		if (is_other(diagnosis, i, statuses)) {
+			remedy_find_address(diagnosis->members_of->view.members[i].address, finding);
+			return;
+		}
+}
+
+/* ------------------------------------------------------------------------------- views compared */
+
+static int compare_members(const void *a, const void *b)
+{
+	return strcmp((*(const struct member *const *)a)->name, (*(const struct member *const *)b)->name);
+}
+
+/* The servers of a view by name; the array is owned by the caller. */
+static const struct member **sorted_servers(const struct agent_view *view, size_t *ret_count)
+{
+	const struct member **list = xcalloc(view->member_count + 1, sizeof(*list));
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->member_count; i++)
+		if (view->members[i].is_server)
+			list[count++] = &view->members[i];
+	qsort(list, count, sizeof(*list), compare_members);
+	*ret_count = count;
+	return list;
+}
+
+static const char *seen_as(const struct member *member)
+{
+	return member ? member_status_name(member->status) : "not at all";
+}
+
+/* Not if the server is gone, and one list still has it, while the other has forgotten it. */
+static bool is_worth_telling(const struct diagnosis *diagnosis, const char *name, const struct member *here,
+                             const struct member *there)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->member && str_equal(info->member->name, name))
+			return !info->explained;
+	return (here && here->status == MEMBER_ALIVE) || (there && there->status == MEMBER_ALIVE);
+}
+
+struct comparison {
+	struct diagnosis *diagnosis;
+	const struct server_info *viewer;
+	struct strv differences; /* those to report */
+};
+
+static void compare_one(struct comparison *comparison, const struct member *here, const struct member *there)
+{
+	const struct diagnosis *diagnosis = comparison->diagnosis;
+	const struct member *member = here ? here : there;
+
+	assert(member);
+	if (here && there && here->status == there->status && str_equal(here->address, there->address))
+		return;
+	diagnosis->assessment->views_agree = false;
+	if (comparison->viewer->explained || !is_worth_telling(diagnosis, member->name, here, there))
+		return;
+	if (here && there && here->status == there->status)
+		strv_addf(&comparison->differences, "%s sees %s at %s, %s at %s", server_name(comparison->viewer),
+		          member->name, here->address, diagnosis->members_of->name, there->address);
+	else
+		strv_addf(&comparison->differences, "%s sees %s %s%s, %s %s%s", server_name(comparison->viewer),
+		          member->name, here ? "as " : "", seen_as(here), diagnosis->members_of->name,
+		          there ? "as " : "", seen_as(there));
+}
+
+static void compare_view(struct comparison *comparison, const struct member **reference, size_t reference_count)
+{
+	size_t count, i = 0, k = 0;
+	_cleanup_free_ const struct member **list = sorted_servers(&comparison->viewer->server->view, &count);
+
+	while (i < count || k < reference_count) {
+		int order = i == count ? 1 : k == reference_count ? -1 : strcmp(list[i]->name, reference[k]->name);
+
+		compare_one(comparison, order <= 0 ? list[i] : NULL, order >= 0 ? reference[k] : NULL);
+		i += order <= 0;
+		k += order >= 0;
+	}
+}
+
+static void check_views_disagree(struct diagnosis *diagnosis)
+{
+	struct comparison comparison = { .diagnosis = diagnosis };
+	_cleanup_free_ char *list = NULL;
+	_cleanup_free_ const struct member **reference = NULL;
+	size_t reference_count;
+
+	diagnosis->assessment->views_agree = true;
+	if (!diagnosis->members_of)
+		return;
+	reference = sorted_servers(&diagnosis->members_of->view, &reference_count);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
+
+		if (!view->members_known || view->members == diagnosis->members_of->view.members)
+			continue;
+		comparison.viewer = info;
+		compare_view(&comparison, reference, reference_count);
+	}
+	if (comparison.differences.count > 0) {
+		struct finding *finding;
+
+		list = list_names(&comparison.differences);
+		finding = diagnosis_add(diagnosis, FINDING_VIEWS_DISAGREE, NULL, "%s", list);
+		finding_guess_network(finding,
+		                      "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
+		                      "UDP) between some pods");
+		remedy_health("--members", finding);
+		FOR_EACH_SERVER (info, diagnosis)
+			if (info->wanted && explain_left(diagnosis, info, finding))
+				break;
+	}
+	strv_release(&comparison.differences);
+}
+
+const struct diagnosis_check member_checks[] = {
+	{ .server = check_failed },          { .server = check_left },
+	{ .server = check_missing },         { .cluster = check_leftover_failed },
+	{ .cluster = check_leftover_left },  { .cluster = check_elsewhere },
+	{ .cluster = check_views_disagree }, { 0 },
+};

@@ -1,0 +1,277 @@
+/* Findings 314 to 316: what was tried and compared between servers that do not reach each other. */
+#include "consul/health/evidence/evidence.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/parse.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+#define FOR_EACH_TEST(test_, diagnosis_)                                                                               \
+	ARRAY_FOR_EACH (test_, (diagnosis_)->state->diagnostics.investigation.tests,                                   \
+	                (diagnosis_)->state->diagnostics.investigation.test_count)
+
+/* ---------------------------------------------------------------------------------------- connections */
+
+/* Some of the connections: NULL is any server. */
+struct tally {
+	size_t tried, failed;
+	struct strv sources, targets, ports, failures; /* of the failed ones */
+};
+
+static void tally_release(struct tally *tally)
+{
+	strv_release(&tally->sources);
+	strv_release(&tally->targets);
+	strv_release(&tally->ports);
+	strv_release(&tally->failures);
+}
+
+static void count_tests(const struct diagnosis *diagnosis, const char *from, const char *to, struct tally *tally)
+{
+	FOR_EACH_TEST (test, diagnosis) {
+		_cleanup_free_ char *port = xasprintf("%" PRId64, test->port);
+
+		if (!test->to || (from && !str_equal(test->from, from)) || (to && !str_equal(test->to, to)))
+			continue;
+		tally->tried++;
+		if (!test->failure)
+			continue;
+		tally->failed++;
+		strv_add_once(&tally->sources, test->from);
+		strv_add_once(&tally->targets, test->to);
+		strv_add_once(&tally->ports, port);
+		strv_add_once(&tally->failures, test->failure);
+	}
+}
+
+/* The server that all failed connections have at one end; of two, the one without a leader. NULL: there is none. */
+static struct server_info *find_center(const struct diagnosis *diagnosis, size_t failed, bool *ret_is_cut_off)
+{
+	struct server_info *center = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		_cleanup_(tally_release) struct tally own = { 0 };
+
+		count_tests(diagnosis, server_name(info), NULL, &own);
+		count_tests(diagnosis, NULL, server_name(info), &own);
+		if (own.failed < failed || (center && info->server->view.self.leader_address))
+			continue;
+		center = info;
+		*ret_is_cut_off = own.failed == own.tried;
+	}
+	return center;
+}
+
+static char *with_nodes(const struct diagnosis *diagnosis, const struct strv *names)
+{
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+
+	for (size_t i = 0; i < names->count; i++) {
+		const struct server *server = cluster_state_server_by_name(diagnosis->state, names->items[i]);
+
+		strv_addf(&parts, "%s (on %s)", names->items[i],
+		          server && server->pod.node ? server->pod.node : "no node");
+	}
+	return list_names(&parts);
+}
+
+static void add_failures(const struct diagnosis *diagnosis, const char *from, const char *to, struct finding *finding)
+{
+	_cleanup_(tally_release) struct tally tally = { 0 };
+	_cleanup_free_ char *sources = NULL, *targets = NULL, *ports = NULL, *failures = NULL;
+
+	count_tests(diagnosis, from, to, &tally);
+	if (tally.failed == 0)
+		return;
+	sources = from ? with_nodes(diagnosis, &tally.sources) : list_names(&tally.sources);
+	targets = from ? with_nodes(diagnosis, &tally.targets) : list_names(&tally.targets);
+	ports = list_names(&tally.ports);
+	failures = list_names(&tally.failures);
+	finding_add_evidence(finding, EVIDENCE_TEST, "from %s to %s, port%s %s: %s", sources, targets,
+	                     PLURAL(tally.ports.count), ports, failures);
+}
+
+static void guess_barrier(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
+	_cleanup_free_ char *names = list_names(&investigation->policies),
+	                    *words = shell_quote_all(&investigation->policies);
+
+	remedy_explain(finding);
+	if (investigation->policies.count > 0) {
+		finding_guess(finding, "NetworkPolicy %s, which selects these pods; or a firewall", names);
+		finding_set_lookup(finding, "kubectl describe networkpolicy%s {namespace}", words);
+	} else if (investigation->policies_known) {
+		finding_guess(finding,
+		              "a firewall on the nodes or between them, or the network plugin; no NetworkPolicy "
+		              "selects these pods");
+	} else {
+		finding_guess(finding, "a NetworkPolicy, a firewall, or the network plugin");
+	}
+}
+
+static void check_connections(struct diagnosis *diagnosis)
+{
+	_cleanup_(tally_release) struct tally all = { 0 };
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *ports = NULL;
+	struct server_info *center;
+	struct finding *finding;
+	bool is_cut_off = false;
+
+	count_tests(diagnosis, NULL, NULL, &all);
+	if (all.failed == 0)
+		return;
+	center = find_center(diagnosis, all.failed, &is_cut_off);
+	ports = list_names(&all.ports);
+	finding = diagnosis_add(
+	    diagnosis, FINDING_CANNOT_CONNECT, center, "%s%sTCP connections %s fail now on port%s %s",
+	    center && is_cut_off ? server_name(center) : "", center && is_cut_off ? " is cut off: " : "",
+	    center && is_cut_off ? "with the other servers" : "between servers", PLURAL(all.ports.count), ports);
+	guess_barrier(diagnosis, finding);
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (center && info != center)
+			continue;
+		add_failures(diagnosis, server_name(info), NULL, finding);
+		if (center)
+			add_failures(diagnosis, NULL, server_name(info), finding);
+		else if (strv_contains(&all.sources, server_name(info)) ||
+		         strv_contains(&all.targets, server_name(info)))
+			group_add(&group, info);
+	}
+	group_mark(&group, finding, false);
+	if (center && center->server->pod.ready && center->server->view.self_known &&
+	    !center->server->view.self.leader_address)
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "%s knows no leader, but is Ready: Services send clients to it",
+		                     server_name(center));
+}
+
+/* A frequent reason why connections lead nowhere, or to the wrong place. */
+static void add_advertised(const struct server_info *info, struct finding *finding)
+{
+	const struct agent_network *network = &info->server->view.self.network;
+
+	if (network->gossip_address && info->server->pod.ip &&
+	    !parse_address_is(network->gossip_address, info->server->pod.ip))
+		finding_add_evidence(finding, EVIDENCE_STATE, "%s advertises %s, but its pod has the address %s",
+		                     server_name(info), network->gossip_address, info->server->pod.ip);
+}
+
+void evidence_of_connections(struct diagnosis *diagnosis)
+{
+	FOR_EACH_FINDING (finding, diagnosis) {
+		_cleanup_(tally_release) struct tally tally = { 0 };
+		bool blames_network = finding->basis == CAUSE_GUESS_NETWORK;
+
+		FOR_EACH_SERVER (info, diagnosis)
+			if ((blames_network || finding_is(finding, FINDING_CANNOT_CONNECT)) && !finding->cause_id &&
+			    (finding->servers.count == 0 || strv_contains(&finding->servers, server_name(info))))
+				add_advertised(info, finding);
+		count_tests(diagnosis, finding->server, NULL, &tally);
+		if (!blames_network || tally.tried == 0 || tally.failed > 0)
+			continue;
+		finding_drop_guess(finding);
+		finding_add_evidence(
+		    finding, EVIDENCE_TEST,
+		    "TCP connections between the servers succeed; UDP, which gossip needs, was not tried");
+	}
+}
+
+/* ---------------------------------------------------------------------------------------------- names */
+
+static bool sees_only_itself(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other != info && server_sees_alive(info->server, other->server))
+			return false;
+	return true;
+}
+
+/* The first of its lookups, if all have failed; else NULL. */
+static const struct connection_test *failed_lookup(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct connection_test *first = NULL;
+
+	FOR_EACH_TEST (test, diagnosis) {
+		if (test->to || !str_equal(test->from, server_name(info)))
+			continue;
+		if (!test->failure)
+			return NULL;
+		first = first ? first : test;
+	}
+	return first;
+}
+
+static void check_names(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct connection_test *test = NULL;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!failed_lookup(diagnosis, info) || !sees_only_itself(diagnosis, info))
+			continue;
+		test = test ? test : failed_lookup(diagnosis, info);
+		group_add(&group, info);
+	}
+	if (!test)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_NAME_UNRESOLVED, group_single(&group),
+	                        "no name in retry_join resolves in %s", group_names(&group));
+	group_mark(&group, finding, false);
+	finding_add_evidence(finding, EVIDENCE_TEST, "the lookup of %s in %s gives %s", test->host, test->from,
+	                     test->failure);
+	if (test->is_silent) {
+		finding_guess(finding,
+		              "the cluster's DNS is down, or port 53 is blocked; a join by address is only a stopgap");
+		finding_set_lookup(finding, "kubectl get pods -A -l k8s-app=kube-dns -o wide {context}");
+	} else {
+		finding_guess(finding,
+		              "a wrong Service, namespace or cluster domain in the name, or the pod's dnsPolicy");
+		finding_set_lookup(finding, "kubectl get services,endpoints {namespace}");
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- settings */
+
+/* What keeps the two from working together. New string; NULL: nothing that they tell. */
+static char *difference_of(const struct server *server, const struct server *other)
+{
+	const struct self *own = &server->view.self, *its = &other->view.self;
+	bool is_member = server_sees_alive(server, other) && server_sees_alive(other, server);
+
+	if (!is_member && own->datacenter && its->datacenter && !str_equal(own->datacenter, its->datacenter))
+		return xasprintf("%s is in datacenter %s, and %s in %s", server->name, own->datacenter, other->name,
+		                 its->datacenter);
+	if (!is_member && own->gossip_known && its->gossip_known && own->gossip_encrypted != its->gossip_encrypted)
+		return xasprintf("%s has a gossip key, and %s has none",
+		                 own->gossip_encrypted ? server->name : other->name,
+		                 own->gossip_encrypted ? other->name : server->name);
+	if (own->leader_address && its->leader_address)
+		return NULL;
+	if ((own->verifies_incoming == 1 && its->verifies_outgoing == 0 && !its->cert_files[CERT_USE_RPC]) ||
+	    (its->verifies_incoming == 1 && own->verifies_outgoing == 0 && !own->cert_files[CERT_USE_RPC]))
+		return xasprintf("%s accepts RPC only with TLS, and %s has no certificate",
+		                 own->verifies_incoming == 1 ? server->name : other->name,
+		                 own->verifies_incoming == 1 ? other->name : server->name);
+	return NULL;
+}
+
+static bool check_settings(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct server *other = diagnosis->members_of;
+	_cleanup_free_ char *difference = NULL;
+
+	if (other && other->view.self_known && info->server->view.self_known && other != info->server)
+		difference = difference_of(info->server, other);
+	if (difference)
+		remedy_explain(diagnosis_add(diagnosis, FINDING_SETTINGS_DIFFER, info, "%s", difference));
+	return false;
+}
+
+const struct diagnosis_check network_checks[] = {
+	{ .cluster = check_connections }, { .server = check_settings }, { .cluster = check_names }, { 0 }
+};

@@ -1,0 +1,91 @@
+/* Findings 542 to 545: the cluster, and the tool that owns it. */
+#include <inttypes.h>
+
+#include "consul/health/diagnosis.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/owners/owner_advice.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+static void add_other_number(struct diagnosis *diagnosis)
+{
+	const struct owner *owner = &diagnosis->state->owner;
+	int64_t replicas = diagnosis->state->set.replicas;
+	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
+	                    *values = owner_advice_size_values(&diagnosis->state->owner, replicas, replicas);
+	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
+	struct finding *finding;
+
+	if (owner->replicas_known)
+		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
+		                        "the StatefulSet has replicas: %" PRId64 ", but %s has %" PRId64, replicas,
+		                        owner->title, owner->replicas);
+	else
+		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
+		                        "%s has set replicas: %" PRId64 ", and the number of %s cannot be read",
+		                        owner->scaled_by, replicas, owner->title);
+	finding_set_cause(finding, "%s%s", owner->replicas_known ? "" : "if they differ, ", warning);
+	remedy_owner(diagnosis, values, field, finding);
+}
+
+static void check_replicas(struct diagnosis *diagnosis)
+{
+	const struct owner *owner = &diagnosis->state->owner;
+	int64_t replicas = diagnosis->state->set.replicas;
+	struct finding *finding;
+
+	if (owner->replicas_known ? owner->replicas != replicas : owner->scaled_by != NULL) {
+		add_other_number(diagnosis);
+		return;
+	}
+	if (owner->kind != OWNER_HELM || !owner->applies || !owner->scaled_by)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_OWNER_FIELD_TAKEN, NULL, "%s has set the replicas of %s",
+	                        owner->scaled_by, owner->title);
+	finding_set_cause(finding,
+	                  "the numbers agree, but a `helm upgrade` to another one fails with a conflict; scale "
+	                  "gives the field back to Helm");
+	remedy_scale(diagnosis, replicas, finding);
+}
+
+/* Consul takes the setting from its configuration only once: an owner that changes the size leaves it as it was. */
+static void check_min_quorum(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	int64_t size = cluster_state_size(state), min_quorum = state->autopilot.min_quorum;
+	struct finding *finding;
+
+	/* HashiCorp's chart wants the quorum; other sources may want up to all servers. */
+	if (state->owner.kind == OWNER_NONE || !state->autopilot.known || min_quorum == 0 ||
+	    (state->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
+		return;
+	finding =
+	    diagnosis_add(diagnosis, FINDING_MIN_QUORUM, NULL,
+	                  "autopilot's min_quorum is %" PRId64 ", but the quorum of %" PRId64 " server%s is %" PRId64,
+	                  min_quorum, size, PLURAL(size), size / 2 + 1);
+	finding_set_cause(finding, "%s; scale corrects it, and restarts no server",
+	                  min_quorum > size / 2 + 1 ? "autopilot may keep dead servers as voters"
+	                                            : "autopilot may remove too many voters");
+	remedy_scale(diagnosis, state->set.replicas, finding);
+}
+
+static void check_unfinished(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	if (!diagnosis->state->owner.is_rolling)
+		return;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(&group, info);
+	finding = diagnosis_add(
+	    diagnosis, FINDING_RESTART_UNFINISHED, NULL, "a restart is in progress, or was interrupted%s%s",
+	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");
+	finding_set_cause(finding, "it has lifted the partition of the StatefulSet, and puts it back at its end");
+	remedy_plugin(diagnosis, "restart", finding);
+}
+
+const struct diagnosis_check owner_checks[] = {
+	{ .cluster = check_replicas }, { .cluster = check_min_quorum }, { .cluster = check_unfinished }, { 0 }
+};

@@ -1,0 +1,576 @@
+/* Findings 1xx: what Kubernetes says of the servers' pods. */
+#include "consul/agent/crash.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/logs/data_too_new.h"
+#include "consul/model/errors/not_ready_reason.h"
+
+#include <inttypes.h>
+
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+static enum not_ready_kind waiting_of(const struct server_info *info)
+{
+	const struct kube_container *container = info->server->container;
+
+	return not_ready_kind_of(container ? container->waiting_reason : NULL);
+}
+
+/* ": TEXT" of a message from Kubernetes, or nothing. */
+static char *after_colon(const char *text)
+{
+	return str_is_empty(text) ? xstrdup("") : xasprintf(": %s", text);
+}
+
+/*
+ * One finding for all pods with the same trouble: "pod NAME WHAT" or "pods NAMES WHAT", where what_of gives a pod's
+ * WHAT (a new string; NULL: it does not have this trouble). Starts at *info, which then is the first of these
+ * pods. NULL: no pod is left.
+ */
+static struct finding *add_alike(struct diagnosis *diagnosis, enum finding_id kind,
+                                 char *(*what_of)(const struct server_info *info), struct server_info **info)
+{
+	struct server_info *end = diagnosis->infos + diagnosis->state->server_count;
+
+	for (; *info < end; ++*info) {
+		_cleanup_free_ char *what = (*info)->explained ? NULL : what_of(*info);
+		_cleanup_group_ struct group group = GROUP_INIT;
+		struct finding *finding;
+
+		for (struct server_info *other = *info; what && other < end; other++) {
+			_cleanup_free_ char *same = other->explained ? NULL : what_of(other);
+
+			if (str_equal(same, what))
+				group_add(&group, other);
+		}
+		if (!what)
+			continue;
+		finding = diagnosis_add(diagnosis, kind, group_single(&group), "pod%s %s %s", PLURAL(group.count),
+		                        group_names(&group), what);
+		group_mark(&group, finding, true);
+		return finding;
+	}
+	return NULL;
+}
+
+/* -------------------------------------------------------------------------------- pods that do not exist */
+
+static void check_missing(struct diagnosis *diagnosis)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->has_pod && !server_waits_for(diagnosis, info))
+			group_add(&group, info);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_POD_MISSING, group_single(&group), "pod%s %s do%s not exist",
+	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "es" : "");
+	group_mark(&group, finding, true);
+	if (set->observed_generation < set->generation)
+		finding_set_cause(finding, "the StatefulSet was changed a moment ago, and its controller has not seen "
+		                           "the change yet");
+	else
+		finding_guess(finding, "deleted a moment ago; or Kubernetes cannot create it (quota, admission, Pod "
+		                       "Security)");
+	remedy_describe_set(diagnosis, finding);
+}
+
+static void check_waiting(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct server_info *first = NULL;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->wanted || info->server->has_pod || info->explained)
+			continue;
+		first = first ? first : server_waits_for(diagnosis, info);
+		group_add(&group, info);
+	}
+	if (!first)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_PODS_WAITING, NULL, "no pod for %s until %s is ready",
+	                        group_names(&group), server_name(first));
+	group_mark(&group, finding, true);
+	if (first->running && !diagnosis->leader_address && server_has_settled(diagnosis, first)) {
+		finding_set_cause(finding,
+		                  "podManagementPolicy OrderedReady: a deadlock, if %s is ready only with a leader",
+		                  server_name(first));
+		remedy_parallel(diagnosis, finding);
+		return;
+	}
+	finding_set_cause(finding, "podManagementPolicy OrderedReady: Kubernetes creates one pod after the other");
+	if (first->server->has_pod)
+		remedy_describe_pod(first, finding);
+	else
+		remedy_describe_set(diagnosis, finding);
+}
+
+/* --------------------------------------------------------------------------------- nodes that are lost */
+
+/* If the server answers, its node has just returned, or only its kubelet has a problem. */
+static char *on_lost_node(const struct server_info *info)
+{
+	const struct kube_pod *pod = &info->server->pod;
+
+	return pod->node_lost && !info->answered ? xasprintf("cannot be reached: node %s is NotReady", pod->node)
+	                                         : NULL;
+}
+
+static void check_node_lost(struct diagnosis *diagnosis)
+{
+	struct server_info *info = diagnosis->infos;
+	struct finding *finding;
+
+	while ((finding = add_alike(diagnosis, FINDING_NODE_LOST, on_lost_node, &info))) {
+		finding_guess(finding, "the node is off, or has no connection to the control plane; Kubernetes "
+		                       "replaces the pod only when the node is back, or deleted");
+		remedy_describe_node(info, finding);
+	}
+}
+
+/* ------------------------------------------------------------------------------------ pods that do not run */
+
+static bool check_terminating(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct kube_pod *pod = &info->server->pod;
+	struct finding *finding;
+
+	if (!info->server->has_pod || !pod->deleting)
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_POD_TERMINATING, info, "pod %s is being deleted", server_name(info));
+	finding_guess(finding,
+	              "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
+	              pod->node ? pod->node : "(none)", diagnosis->state->set.grace_seconds);
+	remedy_health("--wait", finding);
+	return true;
+}
+
+static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct kube_pod *pod = &info->server->pod;
+	_cleanup_free_ char *reason = after_colon(pod->status_reason);
+	struct finding *finding;
+
+	if (!info->server->has_pod || (!str_equal(pod->phase, "Failed") && !str_equal(pod->phase, "Succeeded")))
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_POD_ENDED, info, "pod %s has ended (%s)%s", server_name(info),
+	                        pod->phase, reason);
+	finding_guess(finding, str_equal(pod->status_reason, "Evicted")
+	                           ? "its node ran out of memory or disk, and evicted it"
+	                           : "its node rejected it or shut down; Kubernetes should replace it");
+	remedy_describe_pod(info, finding);
+	return true;
+}
+
+static const char *unscheduled_cause(const char *message)
+{
+	if (strstr(message, "anti-affinity") || strstr(message, "topology spread"))
+		return "too few nodes: anti-affinity or topology spread allows one server on each";
+	if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim"))
+		return "its claim has no volume: the StorageClass does not exist, or its provisioner fails";
+	if (strstr(message, "free ports"))
+		return "other pods hold a hostPort that the pod needs";
+	if (strstr(message, "Insufficient"))
+		return "no node has enough free CPU or memory for the pod";
+	if (strstr(message, "node affinity") || strstr(message, "node selector"))
+		return "no node has the labels that the pod's nodeSelector or node affinity requires";
+	if (strstr(message, "unschedulable") || strstr(message, "taint"))
+		return "the other nodes are cordoned, or have taints that the pod does not tolerate";
+	return "no node meets the requirements of the pod";
+}
+
+/* The claim of the pod whose volume is on the node with the worst state; NULL: none is known. */
+static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct kube_claim *found = NULL;
+
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)
+		if (strv_contains(&info->server->pod.claims, claim->name) &&
+		    (!found || claim->node_state > found->node_state))
+			found = claim;
+	return found;
+}
+
+/* The scheduler counts nodes without the volume separately: one that it calls unschedulable has the volume. */
+static bool is_cordoned(const struct kube_claim *claim, const struct server_info *info)
+{
+	if (claim->node_state == KUBE_NODE_UNKNOWN)
+		return claim->node && strstr(info->server->pod.unscheduled_message, "unschedulable");
+	return claim->node_state == KUBE_NODE_CORDONED;
+}
+
+/* For a local volume, the scheduler of Kubernetes 1.30 tries only its node, and does not mention the volume. */
+static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct kube_claim *claim = claim_in_the_way(diagnosis, info);
+
+	return kube_pod_is_tied_by_volume(&info->server->pod) ||
+	       (claim && (claim->node_state == KUBE_NODE_CORDONED || claim->node_state == KUBE_NODE_GONE));
+}
+
+static void explain_volume_node(const struct diagnosis *diagnosis, const struct server_info *info,
+                                struct finding *finding)
+{
+	const struct kube_claim *claim = claim_in_the_way(diagnosis, info);
+
+	if (claim && claim->node_state == KUBE_NODE_GONE) {
+		finding_set_cause(finding, "its volume is on a node that is no longer in the cluster");
+		if (!remedy_replace(diagnosis, info, finding))
+			finding_set_command(finding, "kubectl consul explain node-lost");
+	} else if (claim && is_cordoned(claim, info)) {
+		_cleanup_free_ char *node = shell_quote(claim->node);
+
+		finding_set_cause(finding, "its volume is on node %s, which is cordoned (kubectl drain does that)",
+		                  claim->node);
+		finding_set_command(finding, "kubectl uncordon %s {context}", node);
+	} else if (claim && claim->node && claim->node_state == KUBE_NODE_THERE) {
+		finding_set_cause(finding, "its volume is on node %s, which does not accept the pod", claim->node);
+	} else {
+		finding_guess(finding, "its volume is on a node, or in a zone, that accepts no pods: cordoned, full "
+		                       "or gone");
+		finding_set_lookup(finding, "kubectl get nodes {context}");
+	}
+}
+
+static char *unscheduled(const struct server_info *info)
+{
+	const struct kube_pod *pod = &info->server->pod;
+
+	return pod->unscheduled_message && !pod->node ? xasprintf("cannot be scheduled: %s", pod->unscheduled_message)
+	                                              : NULL;
+}
+
+static void check_unschedulable(struct diagnosis *diagnosis)
+{
+	struct server_info *info = diagnosis->infos;
+	struct finding *finding;
+
+	while ((finding = add_alike(diagnosis, FINDING_POD_UNSCHEDULABLE, unscheduled, &info))) {
+		finding_guess(finding, "%s", unscheduled_cause(info->server->pod.unscheduled_message));
+		remedy_explain(finding);
+		if (is_tied_by_volume(diagnosis, info))
+			explain_volume_node(diagnosis, info, finding);
+	}
+}
+
+static bool lacks_image(const struct server_info *info)
+{
+	enum not_ready_kind kind = waiting_of(info);
+
+	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE;
+}
+
+static void explain_image(const char *message, struct finding *finding)
+{
+	if (message && (strstr(message, "not found") || strstr(message, "manifest unknown")))
+		finding_set_cause(finding, "the registry has no such image or tag");
+	else if (message &&
+	         (strstr(message, "unauthorized") || strstr(message, "denied") || strstr(message, "authentication")))
+		finding_guess(finding,
+		              "the registry requires credentials that the pod does not have (imagePullSecrets), "
+		              "or has no such image");
+	else
+		finding_guess(
+		    finding,
+		    "the name or tag is wrong, credentials are missing, or the node cannot reach the registry");
+}
+
+/* Without Kubernetes' message, which differs between pods that lack the same image. */
+static char *without_image(const struct server_info *info)
+{
+	return lacks_image(info) ? xasprintf("cannot pull image %s", info->server->container->image) : NULL;
+}
+
+/* Kubernetes' message on the first pod that lacks this image; one that says more than "Back-off" is preferred. */
+static const char *image_words(const struct diagnosis *diagnosis, const char *image)
+{
+	const char *words = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
+
+		if (!info->wanted || !lacks_image(info) || !str_equal(container->image, image))
+			continue;
+		if (!words || str_starts_with(words, "Back-off"))
+			words = container->waiting_message;
+	}
+	return words;
+}
+
+/* The end of `… failed to resolve "REF": failed to do request: Head "URL": dial tcp: …`, after the last quoted part. */
+static const char *exit_message(const char *text)
+{
+	const char *last = text;
+
+	for (const char *at = text; (at = strstr(at, "\": ")); at += 3)
+		last = at[3] ? at + 3 : last;
+	return last;
+}
+
+static void check_image(struct diagnosis *diagnosis)
+{
+	struct server_info *info = diagnosis->infos;
+	struct finding *finding;
+
+	while ((finding = add_alike(diagnosis, FINDING_POD_IMAGE, without_image, &info))) {
+		const struct kube_container *container = info->server->container;
+		const char *words = image_words(diagnosis, container->image);
+		bool is_news = words && !str_starts_with(words, "Back-off");
+
+		replace_string(&finding->message, xasprintf("%s: %s", finding->message,
+		                                            is_news ? exit_message(words) : container->waiting_reason));
+		explain_image(words, finding);
+		remedy_describe_pod(info, finding);
+	}
+}
+
+/* "exit code 137, OOMKilled, 40s ago" of the container's last end. */
+static char *last_end(const struct diagnosis *diagnosis, const struct kube_container *container)
+{
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+
+	if (container->was_terminated) {
+		strv_addf(&parts, "exit code %" PRId64, container->last_exit_code);
+		if (!str_is_empty(container->last_reason) && !str_equal(container->last_reason, "Error"))
+			strv_add(&parts, container->last_reason);
+		if (container->last_finished_at > 0) {
+			_cleanup_free_ char *age =
+			    clock_format_age(diagnosis->state->taken_at - container->last_finished_at);
+
+			strv_addf(&parts, "%s ago", age);
+		}
+	} else if (!str_is_empty(container->terminated_reason)) {
+		strv_add(&parts, container->terminated_reason);
+	}
+	if (parts.count == 0)
+		strv_add(&parts, "Kubernetes does not say how it ended");
+	return strv_join(&parts, ", ", ", ");
+}
+
+/* NULL: the exit code says nothing. */
+static const char *guess_of_end(const struct kube_container *container)
+{
+	if (container->was_terminated && container->last_exit_code == 137)
+		return "killed (SIGKILL): out of memory, by a liveness probe, or by a user";
+	if (container->was_terminated && (container->last_exit_code == 126 || container->last_exit_code == 127))
+		return "the command is not in the image, or is not executable";
+	if (container->was_terminated && container->last_exit_code == 0)
+		return "it stopped normally: after `consul leave`, or a signal";
+	return NULL;
+}
+
+/* Why its container ended, and what to do. previous: the reason is in the log of the container before this one. */
+static void explain_end(const struct diagnosis *diagnosis, const struct server_info *info, bool previous,
+                        struct finding *finding)
+{
+	const struct server *server = info->server;
+	const char *guess = guess_of_end(server->container);
+
+	if (server_is_out_of_memory(info)) {
+		const char *limit = server->container->memory_limit;
+
+		if (limit)
+			finding_set_cause(finding, "its memory limit is too low: %s", limit);
+		else
+			finding_guess(finding, "its node ran out of memory: the container has no limit");
+		remedy_memory(diagnosis, info, finding);
+		return;
+	}
+	if (guess)
+		finding_guess(finding, "%s", guess);
+	remedy_logs(info, previous, finding);
+}
+
+static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct server *server = info->server;
+	_cleanup_free_ char *text = data_too_new_text(server, server->startup_error);
+	struct finding *finding =
+	    diagnosis_add(diagnosis, FINDING_VERSION_TOO_OLD, info, "%s does not start: %s", server_name(info), text);
+
+	finding_set_cause(finding, "keep the data, and run the image that wrote it; Consul says: %s",
+	                  server->exit_message);
+	remedy_newer_image(diagnosis, info, finding);
+	info->explained = true;
+}
+
+/* True: the server's data keeps it from starting, and the finding says so. */
+static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
+{
+	static const enum finding_id kinds[] = {
+		[STARTUP_CORRUPT] = FINDING_DATA_DAMAGED, [STARTUP_TOO_OLD] = FINDING_AWAY_TOO_LONG,
+		[STARTUP_BAD_PEERS] = FINDING_PEERS_FILE, [STARTUP_BAD_METADATA] = FINDING_METADATA_FILE,
+		[STARTUP_OTHER] = FINDING_NONE,
+	};
+	const struct server *server = info->server;
+	struct finding *finding;
+
+	if (data_too_new(server->startup_error)) {
+		add_too_old(diagnosis, info);
+		return true;
+	}
+	if (!startup_error_text(server->startup_error) || info->answered)
+		return false;
+	finding = diagnosis_add(diagnosis, kinds[server->startup_error], info, "%s does not start: %s",
+	                        server_name(info), startup_error_text(server->startup_error));
+	finding_set_cause(finding, "Consul says: %s", server->exit_message);
+	if (server->startup_error != STARTUP_CORRUPT || !remedy_replace(diagnosis, info, finding))
+		remedy_plugin(diagnosis, "recover", finding);
+	info->explained = true;
+	return true;
+}
+
+static bool check_crashing(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct kube_container *container = info->server->container;
+	_cleanup_free_ char *end = NULL;
+	struct finding *finding;
+
+	if (!container || container->running ||
+	    (waiting_of(info) != NOT_READY_CRASHED && !container->terminated_reason))
+		return false;
+	if (add_unusable(diagnosis, info))
+		return true;
+	end = last_end(diagnosis, container);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_POD_CRASHING, info,
+	                  "container %s of pod %s is not running after %" PRId64 " restart%s: %s", container->name,
+	                  server_name(info), container->restarts, PLURAL(container->restarts), end);
+	explain_end(diagnosis, info, container->was_terminated, finding);
+	return true;
+}
+
+/*
+ * The container that Consul's has to wait for, an init container or a sidecar, if Kubernetes says more of it than that
+ * it starts; else Consul's, or NULL.
+ */
+static const struct kube_container *late_container(const struct server_info *info)
+{
+	const struct kube_container *blocker = kube_pod_blocker(&info->server->pod);
+
+	if (blocker && (kube_container_has_run(blocker) ||
+	                (blocker->waiting_reason && !str_equal(blocker->waiting_reason, "PodInitializing"))))
+		return blocker;
+	return info->server->container;
+}
+
+/* Every other reason why a pod does not run: ContainerCreating, CreateContainerConfigError, no node yet. */
+static const char *not_starting_reason(const struct server_info *info)
+{
+	const struct kube_container *container = late_container(info);
+
+	return container && container->waiting_reason ? container->waiting_reason : "it has not started yet";
+}
+
+static char *not_starting(const struct server_info *info)
+{
+	const struct kube_container *container = late_container(info);
+	_cleanup_free_ char *message = after_colon(container ? container->waiting_message : NULL);
+	bool is_other = container && container != info->server->container;
+
+	if (info->running || !info->server->has_pod)
+		return NULL;
+	/* In the same words for pods that are at different points of their restarts. */
+	if (is_other && kube_container_has_run(container) &&
+	    (!container->waiting_reason || not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED))
+		return xasprintf("cannot run yet: %s %s", container->name,
+		                 container->running && container->last_exit_code == 0 ? "is still running"
+		                                                                      : "has failed");
+	return xasprintf("cannot run yet: %s%s%s%s", is_other ? container->name : "", is_other ? ": " : "",
+	                 not_starting_reason(info), message);
+}
+
+static void explain_waiting(const struct diagnosis *diagnosis, const struct kube_container *blocker,
+                            struct finding *finding)
+{
+	_cleanup_free_ char *end = last_end(diagnosis, blocker), *age = diagnosis_age(diagnosis, blocker->started_at);
+	_cleanup_free_ char *state = NULL;
+
+	if (blocker->was_terminated || blocker->terminated_reason)
+		state = xasprintf("; its last end: %s", end);
+	else if (blocker->running)
+		state = xasprintf("; it has run for %s", age);
+	finding_set_cause(finding, "Consul starts when the %s %s has %s%s",
+	                  blocker->always ? "sidecar" : "init container", blocker->name,
+	                  blocker->always ? "started up" : "succeeded", state ? state : "");
+}
+
+static void check_not_starting(struct diagnosis *diagnosis)
+{
+	struct server_info *info = diagnosis->infos;
+	struct finding *finding;
+
+	while ((finding = add_alike(diagnosis, FINDING_POD_NOT_STARTING, not_starting, &info))) {
+		if (strstr(not_starting_reason(info), "Config"))
+			finding_guess(finding, "a Secret, ConfigMap or key that the container needs does not exist");
+		else if (late_container(info) != info->server->container)
+			explain_waiting(diagnosis, late_container(info), finding);
+		else
+			finding_guess(finding,
+			              "%sKubernetes cannot attach a volume, the network plugin gives no address, or "
+			              "the image is still being pulled",
+			              diagnosis->state->taken_at - info->server->pod.created_at < STARTING_S
+			                  ? "just created; or "
+			                  : "");
+		remedy_describe_pod(info, finding);
+	}
+}
+
+/* --------------------------------------------------------------------------------- pods that run */
+
+/* By `failover` or `recover`. */
+static bool was_ended_on_purpose(const struct kube_container *container)
+{
+	return container->last_message && str_starts_with(container->last_message, CRASH_MESSAGE);
+}
+
+static void check_restarted(struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
+		_cleanup_free_ char *end = NULL;
+		struct finding *finding;
+		int64_t since;
+
+		if (!info->wanted || !container || !container->running || container->restarts == 0)
+			continue;
+		since = diagnosis->state->taken_at - container->started_at;
+		if (container->started_at == 0 || since > RECENT_RESTART_S || was_ended_on_purpose(container))
+			continue;
+		if (add_unusable(diagnosis, info))
+			continue;
+		end = last_end(diagnosis, container);
+		finding = diagnosis_add(diagnosis, FINDING_POD_RESTARTED, info,
+		                        "%s restarted recently (%" PRId64 " in all): %s", server_name(info),
+		                        container->restarts, end);
+		explain_end(diagnosis, info, true, finding);
+	}
+}
+
+static void check_going(struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		int64_t replicas = cluster_state_set_of(diagnosis->state, info->server)->replicas;
+
+		if (info->wanted || !info->server->has_pod)
+			continue;
+		diagnosis_add(diagnosis, FINDING_POD_GOING, info,
+		              "pod %s %s: the StatefulSet wants %" PRId64 " server%s", server_name(info),
+		              info->server->pod.deleting ? "is being removed" : "will be removed", replicas,
+		              PLURAL(replicas));
+		info->explained = true;
+	}
+}
+
+const struct diagnosis_check pod_checks[] = {
+	{ .cluster = check_going },         { .cluster = check_missing },    { .cluster = check_waiting },
+	{ .cluster = check_node_lost },     { .server = check_terminating }, { .server = check_ended },
+	{ .cluster = check_unschedulable }, { .cluster = check_image },      { .server = check_crashing },
+	{ .cluster = check_not_starting },  { .cluster = check_restarted },  { 0 },
+};

@@ -1,0 +1,203 @@
+/* Findings 137, 605 and 607: requests that fail again and again, in the logs of servers and client agents. */
+#include "consul/health/evidence/log_quotes.h"
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/logs/log_lines.h"
+#include "consul/model/parse.h"
+#include "util/format.h"
+
+/* A sender whose requests to so many endpoints are malformed tries paths, and does no work. */
+#define SCANNED_ENDPOINTS ((size_t)4)
+/* Further errors are in the note. */
+#define WARNINGS_MAX ((size_t)4)
+
+/* The requests that go on failing with one error. */
+struct failure {
+	const struct failed_request *request; /* one of them */
+	struct strv endpoints, senders;
+	double per_minute;
+	int64_t last_at;
+};
+
+static void failure_release(struct failure *failure)
+{
+	strv_release(&failure->endpoints);
+	strv_release(&failure->senders);
+}
+
+/* ------------------------------------------------------------------------------- a warning, or a note */
+
+static bool is_scanner(const struct log_quotes *quotes, const char *address)
+{
+	size_t endpoints = 0;
+
+	ARRAY_FOR_EACH (quote, quotes->items, quotes->count)
+		endpoints +=
+		    quote->latest->request.failure == REQUEST_MALFORMED && strv_contains(&quote->senders, address);
+	return endpoints >= SCANNED_ENDPOINTS;
+}
+
+static bool is_of_scanners(const struct log_quotes *quotes, const struct log_quote *quote)
+{
+	for (size_t i = 0; i < quote->senders.count; i++)
+		if (!is_scanner(quotes, quote->senders.items[i]))
+			return false;
+	return quote->senders.count > 0;
+}
+
+/* Requests from the loopback address may be those of a person with a port-forward. */
+static bool denies_several(const struct log_quotes *quotes)
+{
+	_cleanup_strv_ struct strv clients = STRV_INIT;
+
+	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
+		if (!quote->goes_on || quote->latest->request.failure != REQUEST_DENIED)
+			continue;
+		ARRAY_FOR_EACH (address, quote->senders.items, quote->senders.count)
+			if (!parse_address_is_loopback(*address) && !is_scanner(quotes, *address))
+				strv_add_once(&clients, *address);
+	}
+	return clients.count > 1;
+}
+
+static bool stops_work(const struct log_quotes *quotes, const struct log_quote *quote)
+{
+	const enum request_failure failure = quote->latest->request.failure;
+
+	if (!quote->goes_on || failure == REQUEST_NONE || failure == REQUEST_ABSENT || is_of_scanners(quotes, quote))
+		return false;
+	if (failure == REQUEST_MAY_NOT_WRITE)
+		return quote->senders.count != 1 || !parse_address_is_loopback(quote->senders.items[0]);
+	return failure != REQUEST_DENIED || denies_several(quotes);
+}
+
+/* ------------------------------------------------------------------------------------------- warnings */
+
+static bool is_part(const struct log_quotes *quotes, const struct log_quote *quote, const struct failure *failure)
+{
+	return str_equal(quote->latest->request.error_pattern, failure->request->error_pattern) &&
+	       stops_work(quotes, quote);
+}
+
+static void add_part(struct failure *failure, const struct log_quote *quote)
+{
+	const int64_t span_s = quote->settled.last_at - quote->settled.first_at;
+
+	if (quote->latest->request.endpoint)
+		strv_add_once(&failure->endpoints, quote->latest->request.endpoint);
+	for (size_t i = 0; i < quote->senders.count; i++)
+		strv_add_once(&failure->senders, quote->senders.items[i]);
+	failure->per_minute += (double)(quote->settled.count - 1) * 60 / (double)(span_s > 0 ? span_s : 1);
+	if (quote->settled.last_at > failure->last_at)
+		failure->last_at = quote->settled.last_at;
+}
+
+static bool has_refused(const struct server *server, const char *address)
+{
+	const struct recent_log *log = &server->diagnostics.log;
+
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		ARRAY_FOR_EACH (sender, group->senders, group->sender_count)
+			if (group->request.failure == REQUEST_NOT_REGISTERED && str_equal(sender->address, address))
+				return true;
+	return false;
+}
+
+static bool reaches_several_servers(const struct diagnosis *diagnosis, const struct failure *failure)
+{
+	ARRAY_FOR_EACH (address, failure->senders.items, failure->senders.count) {
+		size_t servers = 0;
+
+		FOR_EACH_SERVER (info, diagnosis)
+			servers += has_refused(info->server, *address);
+		if (servers > 1 && !parse_address_is_loopback(*address))
+			return true;
+	}
+	return false;
+}
+
+static void explain_not_registered(const struct diagnosis *diagnosis, const struct failure *failure,
+                                   struct finding *finding)
+{
+	const struct instance_counts *instances = &diagnosis->state->diagnostics.instances;
+	_cleanup_free_ char *services = list_names(&instances->doubtful_services);
+
+	if (reaches_several_servers(diagnosis, failure))
+		finding_set_cause(finding, "the requests of one client reach several servers, but a service or check "
+		                           "is known only to the agent that has registered it");
+	else
+		finding_guess(finding, "it was registered with another agent or with another id; or this agent has "
+		                       "lost it in a restart, or removed it after a critical check");
+	if (instances->doubtful > 0)
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "%zu service instance%s may be dead, with a failing check or no pod: %s",
+		                     instances->doubtful, PLURAL(instances->doubtful), services);
+}
+
+static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const struct failed_request *request)
+{
+	_cleanup_(failure_release) struct failure failure = { .request = request };
+	_cleanup_free_ char *senders = NULL, *endpoints = NULL, *rate = NULL;
+	const bool is_not_registered = request->failure == REQUEST_NOT_REGISTERED;
+	struct finding *finding = diagnosis_add(
+	    diagnosis, is_not_registered ? FINDING_NOT_REGISTERED : FINDING_REQUESTS_FAIL, NULL, "requests fail");
+
+	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
+		if (!is_part(quotes, quote, &failure))
+			continue;
+		add_part(&failure, quote);
+		finding_add_quote(finding, diagnosis, quote);
+	}
+	senders = finding_name_senders(finding, diagnosis, &failure.senders, failure.last_at);
+	endpoints = list_names(&failure.endpoints);
+	rate = failure.per_minute < 1.5 ? xstrdup("once") : xasprintf("%.0f times", failure.per_minute);
+	replace_string(&finding->message,
+	               xasprintf("requests from %s fail about %s a minute: %s", senders, rate, endpoints));
+	if (is_not_registered)
+		explain_not_registered(diagnosis, &failure, finding);
+	else if (request->cause)
+		finding_set_cause(finding, "%s", request->cause);
+	remedy_explain(finding);
+}
+
+/* ------------------------------------------------------------------------------------------- the note */
+
+static void note_the_rest(struct diagnosis *diagnosis, struct log_quotes *quotes)
+{
+	_cleanup_(failure_release) struct failure all = { 0 };
+	struct finding *finding = NULL;
+
+	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
+		if (quote->latest->meaning != LOG_OF_CLIENT || !quote->goes_on || quote->finding_id)
+			continue;
+		if (!finding)
+			finding = diagnosis_add(diagnosis, FINDING_CLIENT_ERRORS, NULL,
+			                        "some requests, connections or health checks fail again and again");
+		if (!log_quotes_repeat(quotes, quote, finding))
+			finding_add_quote(finding, diagnosis, quote);
+		add_part(&all, quote);
+		finding->is_about_checks |= log_words_are_of_check(quote->latest->words);
+	}
+	if (!finding)
+		return;
+	finding_add_senders(finding, diagnosis, &all.senders, all.last_at);
+	remedy_explain(finding);
+}
+
+static void check_requests(struct diagnosis *diagnosis)
+{
+	const struct client_pods *pods = &diagnosis->state->diagnostics.client_pods;
+	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
+	size_t warnings = 0;
+
+	log_quotes_add_servers(&quotes, diagnosis);
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		if (diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE))
+			log_quotes_add(&quotes, diagnosis, pod->pod.name, &pod->log);
+	ARRAY_FOR_EACH (quote, quotes.items, quotes.count)
+		if (!quote->finding_id && stops_work(&quotes, quote) && warnings++ < WARNINGS_MAX)
+			warn(diagnosis, &quotes, &quote->latest->request);
+	note_the_rest(diagnosis, &quotes);
+}
+
+const struct diagnosis_check request_checks[] = { { .cluster = check_requests }, { 0 } };

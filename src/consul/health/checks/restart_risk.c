@@ -1,0 +1,76 @@
+/* Findings 53x: what works now, but needs attention before the next restart. */
+#include "consul/health/diagnosis.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/tls/encryption.h"
+
+/* Not the Secrets: deploy cannot know what they had. */
+static bool is_made_by_deploy(const struct kube_statefulset *set, const char *object)
+{
+	_cleanup_free_ char *account = xasprintf("serviceaccount/%s", set->name);
+	_cleanup_free_ char *config = xasprintf("configmap/%s-server", set->name);
+
+	return str_equal(object, account) || str_equal(object, config);
+}
+
+static void check_objects(struct diagnosis *diagnosis)
+{
+	const struct start_blockers *blockers = &diagnosis->state->blockers;
+
+	ARRAY_FOR_EACH (blocker, blockers->items, blockers->count) {
+		struct finding *finding;
+
+		if (!blocker->object)
+			continue;
+		finding = diagnosis_add(diagnosis, FINDING_OBJECT_MISSING, NULL, "%s: no server can start in a new pod",
+		                        blocker->text);
+		finding_set_cause(finding, "the pod template needs the object; pods that run keep what they have read");
+		if (statefulset_is_ours(&diagnosis->state->set) &&
+		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
+			remedy_plugin(diagnosis, "deploy", finding);
+		else
+			remedy_explain(finding);
+	}
+}
+
+static void add_rotation(struct diagnosis *diagnosis, const char *what, const char *cause, const char *words)
+{
+	struct finding *finding = diagnosis_add(diagnosis, FINDING_ROTATION_UNFINISHED, NULL,
+	                                        "a rotation of %s is in progress, or was interrupted", what);
+
+	finding_set_cause(finding, "%s", cause);
+	remedy_plugin(diagnosis, words, finding);
+}
+
+static void check_rotations(struct diagnosis *diagnosis)
+{
+	/* `rotate certs` also finishes a change of the CA, and never begins another one. */
+	if (diagnosis->state->pauses_authority)
+		add_rotation(diagnosis, "the CA", "it was paused; finish it only when all clients have both CAs",
+		             "rotate ca");
+	else if (diagnosis->state->rotates_certs)
+		add_rotation(diagnosis, "the certificates",
+		             "until it ends, the old certificate or CA may still be in use", "rotate certs");
+	if (diagnosis->state->rotates_gossip_key)
+		add_rotation(diagnosis, "the gossip key",
+		             "until it ends, the agents may have two keys, and accept the old one",
+		             "rotate gossip-key");
+}
+
+static void check_injector(struct diagnosis *diagnosis)
+{
+	const char *webhook = diagnosis->state->diagnostics.injector.webhook;
+	struct finding *finding;
+
+	if (!webhook)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_INJECTOR_BLOCKS_SERVERS, NULL,
+	                        "webhook \"%s\" rejects new server pods whenever HashiCorp's connect injector is down",
+	                        webhook);
+	finding_set_cause(finding, "the injector cannot start without its servers, so both can stay down permanently; "
+	                           "upgrade the chart's release with new values, which restarts no server");
+	remedy_plugin(diagnosis, "client helm", finding);
+}
+
+const struct diagnosis_check restart_risk_checks[] = {
+	{ .cluster = check_objects }, { .cluster = check_rotations }, { .cluster = check_injector }, { 0 }
+};

@@ -1,0 +1,365 @@
+/* Findings 5xx: the set-up of the cluster; and readiness, which comes last. */
+#include "consul/health/diagnosis.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/labels.h"
+#include "consul/model/settings/leave_on_terminate.h"
+#include "consul/model/parse.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+#define REJOIN_AGE_SINCE_MINOR 15 /* server_rejoin_age_max came with Consul 1.15 */
+
+/* --------------------------------------------------------------------------------------- readiness */
+
+static char *unready_containers(const struct kube_pod *pod, const struct kube_container *own)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	for (size_t i = 0; i < pod->container_count; i++)
+		if (!pod->containers[i].ready && &pod->containers[i] != own)
+			strv_add(&names, pod->containers[i].name);
+	for (size_t i = 0; i < pod->init_count; i++)
+		if (pod->init_containers[i].always && !pod->init_containers[i].ready)
+			strv_addf(&names, "%s (a sidecar)", pod->init_containers[i].name);
+	return names.count > 0 ? list_names(&names) : NULL;
+}
+
+static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct server *server = info->server;
+	const struct kube_container *other = kube_pod_unready_container(&server->pod, server->container);
+	_cleanup_free_ char *others = NULL;
+	struct finding *finding;
+
+	if (!info->running || server->pod.ready || server->view.at_connection_limit ||
+	    diagnosis_has(diagnosis, SEVERITY_CRITICAL))
+		return false;
+	others = unready_containers(&server->pod, server->container);
+	finding = diagnosis_add(diagnosis, FINDING_POD_NOT_READY, info,
+	                        "pod %s is not ready, although Consul in it answers", server_name(info));
+	if (server->pod.node_lost) {
+		finding_set_cause(finding,
+		                  "Kubernetes reports its node %s as NotReady: the node has just returned, or its "
+		                  "kubelet has stopped",
+		                  server->pod.node);
+		remedy_describe_node(info, finding);
+		return true;
+	}
+	if (server->container && server->container->ready && others)
+		finding_set_cause(finding, "another of its containers is not ready: %s", others);
+	else
+		finding_guess(finding, "its readiness probe fails, or has not succeeded yet");
+	if (other && other->was_terminated)
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "container %s has restarted %" PRId64 " time%s; its last exit code was %" PRId64,
+		                     other->name, other->restarts, PLURAL(other->restarts), other->last_exit_code);
+	remedy_describe_pod(info, finding);
+	return true;
+}
+
+/* ------------------------------------------------------------------------------- number, version, node */
+
+static void check_few_replicas(struct diagnosis *diagnosis)
+{
+	int64_t replicas = cluster_state_size(diagnosis->state);
+	struct finding *finding;
+
+	if (replicas >= 3)
+		return;
+	if (replicas < 1)
+		finding =
+		    diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL, "the %s is scaled to %" PRId64 " servers",
+		                  kube_workload_kind(diagnosis->state->set.workload), replicas);
+	else if (replicas == 1)
+		finding =
+		    diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL, "a single server: any restart is an outage");
+	else
+		finding = diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL,
+		                        "two servers need each other: any failure is an outage");
+	if (diagnosis->state->other_count == 0)
+		remedy_scale(diagnosis, 3, finding);
+}
+
+static void check_version_skew(struct diagnosis *diagnosis)
+{
+	_cleanup_strv_ struct strv versions = STRV_INIT, groups = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+
+	for (size_t i = 0; i < diagnosis->assessment->server_count; i++)
+		if (diagnosis->assessment->servers[i].version)
+			strv_add_once(&versions, diagnosis->assessment->servers[i].version);
+	if (versions.count < 2)
+		return;
+	strv_sort(&versions);
+	for (size_t v = 0; v < versions.count; v++) {
+		_cleanup_strv_ struct strv names = STRV_INIT;
+		_cleanup_free_ char *joined = NULL;
+
+		for (size_t i = 0; i < diagnosis->assessment->server_count; i++)
+			if (str_equal(diagnosis->assessment->servers[i].version, versions.items[v]))
+				strv_add(&names, diagnosis->assessment->servers[i].server->name);
+		joined = list_names(&names);
+		strv_addf(&groups, "%s on %s", versions.items[v], joined);
+	}
+	list = strv_join(&groups, "; ", "; ");
+	finding = diagnosis_add(diagnosis, FINDING_VERSION_SKEW, NULL, "%s", list);
+	finding_guess(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
+	                           ? "updateStrategy OnDelete: pods keep their version until they are deleted"
+	                           : "an upgrade is in progress, or was interrupted");
+	if (cluster_state_has_held_update(diagnosis->state))
+		remedy_plugin(diagnosis, "restart", finding);
+	else
+		finding_set_command(finding, "kubectl rollout status %s %s {namespace}",
+		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
+}
+
+/* While deploy replaces the pods one by one, the strategy is OnDelete, so that Kubernetes replaces none by itself. */
+static void check_rollout(struct diagnosis *diagnosis)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	if (!str_equal(set->update_strategy, "OnDelete") || !str_equal(set->managed_by, MANIFEST_MANAGED_BY))
+		return;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(&group, info);
+	if (group.count > 0)
+		finding = diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL, "%s still %s the older revision",
+		                        group_names(&group), group.count == 1 ? "has" : "have");
+	else
+		finding =
+		    diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL,
+		                  "changes of the StatefulSet do not reach its pods: its updateStrategy is OnDelete");
+	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and "
+	                           "upgrade --rollback reverts it");
+	remedy_plugin(diagnosis, "deploy", finding);
+}
+
+/* The node with the most servers, and how many. */
+static const char *fullest_node(struct diagnosis *diagnosis, size_t *ret_most)
+{
+	const char *fullest = NULL;
+
+	*ret_most = 0;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const char *node = info->server->pod.node;
+		size_t count = 0;
+
+		if (!info->wanted || !node)
+			continue;
+		FOR_EACH_SERVER (other, diagnosis)
+			count += other->wanted && str_equal(other->server->pod.node, node);
+		if (count > *ret_most) {
+			*ret_most = count;
+			fullest = node;
+		}
+	}
+	return fullest;
+}
+
+static void check_node_spread(struct diagnosis *diagnosis)
+{
+	int64_t replicas = cluster_state_size(diagnosis->state);
+	size_t most;
+	const char *node = fullest_node(diagnosis, &most);
+	struct finding *finding;
+
+	if (replicas < 3 || replicas - (int64_t)most >= replicas / 2 + 1)
+		return;
+	if ((int64_t)most == replicas)
+		finding =
+		    diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL, "all %zu servers run on node %s", most, node);
+	else
+		finding = diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL,
+		                        "%zu of %" PRId64 " servers run on node %s: without it there is no quorum",
+		                        most, replicas, node);
+	finding_guess(finding, "no required anti-affinity or topology spread, or too few nodes");
+	remedy_list_pods(finding);
+}
+
+/* ------------------------------------------------------------------------------ Consul's own settings */
+
+static void check_gossip(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
+
+		if (view->self_known && view->self.gossip_known && !view->self.gossip_encrypted)
+			group_add(&group, info);
+	}
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_GOSSIP_UNENCRYPTED, NULL, "gossip is not encrypted on %s",
+	                        group_names(&group));
+	finding_set_cause(finding, "no `encrypt` key in the servers' configuration");
+	remedy_explain(finding);
+}
+
+/* Servers without ACLs, or with the default policy allow, as while ACLs are turned on. */
+static void check_acls(struct diagnosis *diagnosis)
+{
+	struct finding *finding;
+	bool off = false, allow = false;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
+
+		off |= view->self_known && view->self.acls_enabled == 0;
+		allow |= view->self_known && view->self.acls_enabled == 1 && view->self.acls_allow == 1;
+	}
+	if (!off && !allow)
+		return;
+	finding =
+	    off ? diagnosis_add(diagnosis, FINDING_ACLS_OFF, NULL,
+	                        "every program that reaches the servers may read and write everything: ACLs are off")
+	        : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
+	                        "every program that reaches the servers may read and write everything: the default "
+	                        "policy of ACLs is allow");
+	if (statefulset_is_ours(&diagnosis->state->set))
+		finding_set_command(finding, "kubectl consul deploy %s {set}",
+		                    off ? "--acls" : "--acl-default-policy deny");
+	else
+		remedy_explain(finding);
+}
+
+static void check_leave_on_terminate(struct diagnosis *diagnosis)
+{
+	static const struct {
+		enum stop_hook hook;
+		enum finding_id kind;
+		const char *message, *cause;
+	} rows[] = {
+		{ STOP_HOOK_NONE, FINDING_LEAVE_ON_TERMINATE_OFF, "leave_on_terminate is off on",
+		  "Consul's default for servers: each planned restart causes one or two elections" },
+		{ STOP_HOOK_REFUSED, FINDING_LEAVE_ON_TERMINATE_OFF, "the preStop hook cannot run `consul leave` on",
+		  "ACLs are on, and the container has no CONSUL_HTTP_TOKEN: each planned restart causes one or two "
+		  "elections" },
+		{ STOP_HOOK_LEAVES, FINDING_LEAVE_BY_HOOK, "a preStop hook runs `consul leave` on",
+		  "each planned stop is a clean leave, as with leave_on_terminate" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_group_ struct group group = GROUP_INIT;
+		struct finding *finding;
+
+		FOR_EACH_SERVER (info, diagnosis)
+			if (info->server->view.self_known && info->server->view.self.leave_on_terminate == 0 &&
+			    stop_hook_of(info->server) == rows[i].hook)
+				group_add(&group, info);
+		if (group.count == 0)
+			continue;
+		finding = diagnosis_add(diagnosis, rows[i].kind, NULL, "%s %s", rows[i].message, group_names(&group));
+		finding_set_cause(finding, "%s", rows[i].cause);
+		remedy_explain(finding);
+	}
+}
+
+/* -------------------------------------------------------------------------------------------- claims */
+
+static bool is_mounted(const struct cluster_state *state, const char *claim_name)
+{
+	for (size_t i = 0; i < state->server_count; i++)
+		if (strv_contains(&state->servers[i].pod.claims, claim_name))
+			return true;
+	return false;
+}
+
+static bool is_leftover(const struct cluster_state *state, const struct kube_claim *claim)
+{
+	int64_t ordinal = cluster_state_claim_ordinal(state, claim->name), first = state->set.ordinal_start;
+
+	/* A StatefulSet that is scaled to 0 has a finding that includes its claims. */
+	return ordinal >= 0 && state->set.replicas > 0 && !claim->deleting &&
+	       (ordinal < first || ordinal - first >= state->set.replicas) && !is_mounted(state, claim->name);
+}
+
+/* False only when every server is known to be older than 1.15. */
+static bool may_refuse_rejoin(const struct diagnosis *diagnosis)
+{
+	bool any_known = false;
+
+	for (size_t i = 0; i < diagnosis->assessment->server_count; i++) {
+		const char *version = diagnosis->assessment->servers[i].version;
+		int64_t minor;
+
+		if (!version)
+			continue;
+		any_known = true;
+		minor = parse_version_minor(version);
+		if (minor < 0 || minor >= REJOIN_AGE_SINCE_MINOR)
+			return true;
+	}
+	return !any_known;
+}
+
+static void add_claims(struct diagnosis *diagnosis, enum finding_id kind, const struct strv *names, const char *age)
+{
+	_cleanup_free_ char *list = NULL;
+	_cleanup_free_ char *words = NULL;
+	struct finding *finding;
+
+	if (names->count == 0)
+		return;
+	list = list_names(names);
+	words = strv_join(names, " ", " ");
+	finding = diagnosis_add(diagnosis, kind, NULL, "claims of removed servers: %s (%screated %s ago)", list,
+	                        names->count == 1 ? "" : "the oldest was ", age);
+	finding_set_cause(finding, "a scale-down keeps them; a scale-up uses them again, with their data");
+	if (names->count == 1 && strchr(words, '\'') == NULL) {
+		_cleanup_free_ char *word = shell_quote(words);
+
+		finding_set_command(finding, "kubectl get persistentvolumeclaim %s {namespace}", word);
+	} else {
+		finding_set_command(finding, "kubectl get persistentvolumeclaims {namespace}");
+	}
+}
+
+static void check_claims(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv young = STRV_INIT, old = STRV_INIT;
+	_cleanup_free_ char *young_age = NULL, *old_age = NULL;
+	int64_t oldest_young = 0, oldest_old = 0;
+	bool may_refuse = may_refuse_rejoin(diagnosis);
+
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
+		int64_t age = state->taken_at - claim->created_at;
+		bool is_old = may_refuse && claim->created_at > 0 && age > REJOIN_AGE_MAX_S;
+		int64_t *oldest = is_old ? &oldest_old : &oldest_young;
+
+		if (!is_leftover(state, claim))
+			continue;
+		strv_add(is_old ? &old : &young, claim->name);
+		if (age > *oldest)
+			*oldest = age;
+	}
+	young_age = clock_format_age(oldest_young);
+	old_age = clock_format_age(oldest_old);
+	add_claims(diagnosis, FINDING_LEFTOVER_CLAIMS, &young, young_age);
+	add_claims(diagnosis, FINDING_STALE_CLAIMS, &old, old_age);
+}
+
+const struct diagnosis_check setup_checks[] = {
+	{ .server = check_not_ready },
+	{ .cluster = check_few_replicas },
+	{ .cluster = check_version_skew },
+	{ .cluster = check_rollout },
+	{ .cluster = check_node_spread },
+	{ .cluster = check_gossip },
+	{ .cluster = check_leave_on_terminate },
+	{ .cluster = check_claims },
+	{ .cluster = check_acls },
+	{ 0 },
+};

@@ -1,0 +1,72 @@
+/* Findings 52x: what the StatefulSet's updateStrategy means for the quorum. */
+#include <inttypes.h>
+
+#include "consul/health/diagnosis.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/labels.h"
+#include "util/mem.h"
+
+/* deploy corrects the strategy of the StatefulSets that it made; others the user changes. */
+static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, const char *values,
+                                 struct finding *finding)
+{
+	_cleanup_free_ char *field = xasprintf("updateStrategy: %s", strategy);
+
+	if (remedy_owner(diagnosis, values, field, finding))
+		return;
+	if (str_equal(diagnosis->state->set.managed_by, MANIFEST_MANAGED_BY))
+		remedy_plugin(diagnosis, "deploy", finding);
+	else
+		finding_set_command(
+		    finding,
+		    "kubectl patch statefulset %s {namespace} --type=merge -p '{\"spec\":{\"updateStrategy\":%s}}'",
+		    diagnosis->set_word, strategy);
+}
+
+static void check_at_once(struct diagnosis *diagnosis)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+	int64_t at_once = kube_statefulset_at_once(set), size = cluster_state_size(diagnosis->state);
+	int64_t spare = (size - 1) / 2;
+	bool recreates = str_equal(set->update_strategy, "Recreate");
+	struct finding *finding;
+
+	if (set->workload != KUBE_STATEFULSET || size < 3 || at_once <= spare)
+		return;
+	finding = diagnosis_add(
+	    diagnosis, FINDING_UPDATES_AT_ONCE, NULL,
+	    "an update of the StatefulSet stops %" PRId64 " of %" PRId64 " servers at the same time: %s%s", at_once,
+	    size, recreates ? "updateStrategy Recreate" : "maxUnavailable ", recreates ? "" : set->max_unavailable);
+	finding_set_cause(finding,
+	                  "the cluster tolerates the loss of %" PRId64 ": until the others are back there is no quorum",
+	                  spare);
+	set_strategy_command(diagnosis,
+	                     recreates ? "{\"type\":\"RollingUpdate\"}" : "{\"rollingUpdate\":{\"maxUnavailable\":1}}",
+	                     NULL, finding);
+}
+
+static void check_held_back(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (cluster_state_is_held(diagnosis->state, info->server))
+			group_add(&group, info);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_UPDATES_HELD_BACK, NULL,
+	                        "updates of the StatefulSet do not reach %s", group_names(&group));
+	finding_set_cause(
+	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
+	    diagnosis->state->set.partition);
+	/* Without the partition Kubernetes would stop the next server as soon as the last one is ready, before it
+	 * votes. */
+	if (cluster_state_has_held_update(diagnosis->state))
+		remedy_plugin(diagnosis, "restart", finding);
+	else
+		set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", "server.updatePartition=0",
+		                     finding);
+}
+
+const struct diagnosis_check update_checks[] = { { .cluster = check_at_once }, { .cluster = check_held_back }, { 0 } };

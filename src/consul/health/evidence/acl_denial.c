@@ -1,0 +1,129 @@
+#include "consul/health/evidence/acl_denial.h"
+
+#include "consul/model/access.h"
+#include "consul/model/errors/permission_error.h"
+#include "util/format.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* A new token is known only to some servers at first: then it is known. */
+bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis)
+{
+	bool any = false;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct err *err = permission_error_first(&info->server->view);
+
+		if (err && !access_is_unknown_token(err->message))
+			return false;
+		any |= err != NULL;
+	}
+	return any;
+}
+
+/* What the servers tell without a token. */
+static bool has_leader_by_status(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->server->view.status.leader_address)
+			return true;
+	return false;
+}
+
+bool acl_denial_lacks_leader(const struct diagnosis *diagnosis)
+{
+	if (diagnosis_has_only_status(diagnosis))
+		return !has_leader_by_status(diagnosis) && acl_denial_is_unknown_token(diagnosis);
+	return diagnosis->answered > 0 && !diagnosis->leader_address && !diagnosis->leaders_disagree &&
+	       !acl_denial_hides_leader(diagnosis) && acl_denial_is_unknown_token(diagnosis);
+}
+
+bool acl_denial_hides_leader(const struct diagnosis *diagnosis)
+{
+	bool is_refused = false;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
+
+		if (view->self_known || view->peers_known)
+			return false;
+		is_refused |= info->answered && permission_error_first(view);
+	}
+	return is_refused;
+}
+
+/* The rules for all questions that any server refused. */
+static char *list_rules(const struct diagnosis *diagnosis)
+{
+	_cleanup_strv_ struct strv rules = STRV_INIT;
+	bool members = false, self = false, peers = false;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		members |= permission_error_is_acl(&info->server->view.members_err);
+		self |= permission_error_is_acl(&info->server->view.self_err);
+		peers |= permission_error_is_acl(&info->server->view.peers_err);
+	}
+	if (members)
+		strv_add(&rules, "node_prefix \"\" { policy = \"read\" }");
+	if (self)
+		strv_add(&rules, "agent_prefix \"\" { policy = \"read\" }");
+	if (peers)
+		strv_add(&rules, "operator = \"read\"");
+	return list_names(&rules);
+}
+
+/* The token that was used, as the subject of a sentence. */
+static char *name_token(const struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
+
+	if (diagnosis->state->token.source == TOKEN_GIVEN)
+		return xstrdup("the given token");
+	if (diagnosis->state->token.source == TOKEN_FOUND)
+		return xasprintf("the token of secret/%s", secret);
+	return xstrdup("the container's own token");
+}
+
+/* Why the token of the Secret was not used. */
+static char *missing_token(const struct diagnosis *diagnosis)
+{
+	const struct err *err = &diagnosis->state->token.err;
+	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
+
+	if (!err_is_set(err))
+		return xstrdup("");
+	if (err->kind == ERR_FORBIDDEN)
+		return xasprintf(", and you may not get secret/%s, which has one", secret);
+	return xasprintf(", and Kubernetes has none: %s", err->message);
+}
+
+/* The Secret has a management token, which allows everything: if Consul refuses it, it does not know it. */
+char *acl_denial_cause(const struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
+
+	if (acl_denial_lacks_leader(diagnosis))
+		return xasprintf("no leader: a server without a leader since its start knows no token, and so not %s",
+		                 token);
+	if (diagnosis->state->token.source == TOKEN_FOUND)
+		return xasprintf(
+		    "Consul does not know %s: the set-up of ACLs is not complete, or they were reset%s; the "
+		    "servers refuse what needs %s",
+		    token, !diagnosis->leader_address ? "; or there has been no leader since their start" : "", rules);
+	/* Consul also says "ACL not found" to a request without a token, until a leader has created the anonymous
+	 * token. */
+	if (acl_denial_is_unknown_token(diagnosis) && diagnosis->state->token.source == TOKEN_NONE)
+		return xstrdup(
+		    "no token was given; the servers have had no leader since their start, or do not know the "
+		    "container's own token");
+	if (acl_denial_is_unknown_token(diagnosis))
+		return xasprintf("Consul does not know %s: it was deleted, or belongs to another cluster", token);
+	if (diagnosis->state->token.source == TOKEN_GIVEN)
+		return xasprintf("%s lacks %s", token, rules);
+	missing = missing_token(diagnosis);
+	return xasprintf("no token was given%s; give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s%s",
+	                 missing, rules,
+	                 !*missing && diagnosis_has_only_status(diagnosis)
+	                     ? "; if all tokens are lost, the leader can give a new one"
+	                     : "");
+}

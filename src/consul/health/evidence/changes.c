@@ -1,0 +1,293 @@
+/* How the broken servers differ from the others, what has changed, and the way back. */
+#include "consul/health/evidence/evidence.h"
+
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/parse.h"
+#include "consul/model/ports.h"
+#include "util/mem.h"
+
+/* If no server works, a change that is older than this is no suspect. */
+#define RECENT_CHANGE_S ((int64_t)3600)
+#define DIFFERENCES_MAX ((size_t)4)
+
+/* A finding that follows from no other, its servers, and those that run without a finding. */
+struct comparison {
+	struct diagnosis *diagnosis;
+	struct finding *finding;
+	struct group broken, sound;
+	int64_t changed_at; /* of the ConfigMap or Secret that is compared */
+};
+
+/* Every update takes servers away for a moment. */
+static bool has_lasted(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct server *server = info->server;
+	const struct kube_container *container = server->container;
+
+	if (!server->has_pod) {
+		const struct finding *finding = finding_of_server(diagnosis, info);
+
+		return finding && finding->evidence_count > 0;
+	}
+	return !server->pod.deleting &&
+	       (diagnosis->state->taken_at - server->pod.created_at >= JOIN_S || server->pod.unscheduled_message ||
+	        (container &&
+	         (container->restarts > 0 || not_ready_kind_of(container->waiting_reason) != NOT_READY_STARTING)));
+}
+
+static size_t count_if(const struct comparison *comparison, const struct group *group,
+                       bool (*has)(const struct comparison *, const struct server *))
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < group->count; i++)
+		count += has(comparison, group->infos[i]->server);
+	return count;
+}
+
+/* Consul's settings decide where connections go only by the address that it advertises. */
+static bool advertises_elsewhere(const struct comparison *comparison, const struct server *server)
+{
+	const struct agent_network *network = &server->view.self.network;
+	const char *const addresses[] = { network->rpc_address, network->gossip_address };
+
+	(void)comparison;
+	for (size_t i = 0; i < ARRAY_SIZE(addresses) && addresses[i]; i++) {
+		int64_t port;
+		_cleanup_free_ char *host = parse_split_address(addresses[i], &port);
+
+		if (!str_equal(host, server->pod.ip) || !port_is_consuls(port))
+			return true;
+	}
+	return false;
+}
+
+static bool dns_is_silent(const struct investigation *investigation)
+{
+	ARRAY_FOR_EACH (test, investigation->tests, investigation->test_count)
+		if (test->is_silent)
+			return true;
+	return false;
+}
+
+/* effects: of enum change_effect. */
+static bool can_explain(const struct comparison *comparison, unsigned int effects)
+{
+	const struct finding *finding = comparison->finding;
+
+	if (finding_is(finding, FINDING_POD_UNSCHEDULABLE))
+		return effects & AFFECTS_PLACE;
+	if (finding_is(finding, FINDING_POD_IMAGE))
+		return effects & AFFECTS_IMAGE;
+	if (finding_is(finding, FINDING_POD_MISSING) || finding_is(finding, FINDING_POD_NOT_STARTING) ||
+	    finding_is(finding, FINDING_DATA_SHARED))
+		return effects & AFFECTS_START;
+	if (finding_is(finding, FINDING_CANNOT_CONNECT) &&
+	    count_if(comparison, &comparison->broken, advertises_elsewhere) == 0)
+		return effects & AFFECTS_NETWORK;
+	if (finding_is(finding, FINDING_NAME_UNRESOLVED) &&
+	    dns_is_silent(&comparison->diagnosis->state->diagnostics.investigation))
+		return effects & AFFECTS_NETWORK;
+	return effects != 0;
+}
+
+/* Its raft has had contact since it started, and so with the settings that it has now. */
+static bool has_worked(const struct comparison *comparison, const struct server *server)
+{
+	(void)comparison;
+	return server->view.self_known && server->view.self.last_contact_ms >= 0;
+}
+
+/* All servers have reached each other after the change, and only later fell apart. Too few resources can do that. */
+static bool fell_apart_later(const struct comparison *comparison)
+{
+	const struct template_change *change = &comparison->diagnosis->state->diagnostics.investigation.template_change;
+
+	if (comparison->sound.count > 0 || (change->effects & AFFECTS_PLACE))
+		return false;
+	return (finding_is(comparison->finding, FINDING_NO_LEADER) ||
+	        finding_is(comparison->finding, FINDING_CANNOT_CONNECT)) &&
+	       count_if(comparison, &comparison->broken, has_worked) == comparison->broken.count;
+}
+
+/* " 50s ago by helm" */
+static char *when_and_who(const struct diagnosis *diagnosis, const struct object_change *change)
+{
+	_cleanup_free_ char *age = change->at > 0 ? diagnosis_age(diagnosis, change->at) : NULL;
+
+	return xasprintf("%s%s%s%s%s", age ? " " : "", age ? age : "", age ? " ago" : "", change->manager ? " by " : "",
+	                 change->manager ? change->manager : "");
+}
+
+/* ------------------------------------------------------------------------------------- the pod template */
+
+/* A pod that does not exist would get it, too. */
+static bool has_newest(const struct comparison *comparison, const struct server *server)
+{
+	return !server->other && !cluster_state_has_old_pod(comparison->diagnosis->state, server);
+}
+
+static bool is_held(const struct comparison *comparison, const struct server *server)
+{
+	return cluster_state_is_held(comparison->diagnosis->state, server);
+}
+
+static char *differences_text(const struct template_change *change)
+{
+	struct strv shown = change->differences;
+	char *text;
+
+	shown.count = shown.count > DIFFERENCES_MAX ? DIFFERENCES_MAX : shown.count;
+	text = strv_join(&shown, "; ", "; ");
+	if (shown.count < change->differences.count)
+		replace_string(&text, xasprintf("%s; and %zu more", text, change->differences.count - shown.count));
+	return text;
+}
+
+static void add_new_template(struct comparison *comparison, const char *made, const char *differences)
+{
+	struct group *sound = &comparison->sound;
+
+	if (sound->count > 0)
+		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
+		                     "only %s %s the pod template that was changed%s: %s",
+		                     group_names(&comparison->broken), comparison->broken.count == 1 ? "has" : "have",
+		                     made, differences);
+	else
+		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE, "the pod template was changed%s: %s", made,
+		                     differences);
+	if (sound->count > 0 && count_if(comparison, sound, is_held) == 0)
+		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
+		                     "%s would get that template in a new pod, and may then fail, too",
+		                     group_names(sound));
+	if (fell_apart_later(comparison))
+		return;
+	/* What works on the other servers is more certain than any other cure. */
+	if (!finding_has_cure(comparison->finding) ||
+	    (sound->count > 0 && finding_is(comparison->finding, FINDING_POD_CRASHING)))
+		remedy_roll_back(comparison->diagnosis, &comparison->broken, comparison->finding);
+}
+
+static void compare_templates(struct comparison *comparison)
+{
+	const struct diagnosis *diagnosis = comparison->diagnosis;
+	const struct template_change *change = &diagnosis->state->diagnostics.investigation.template_change;
+	size_t broken = count_if(comparison, &comparison->broken, has_newest);
+	size_t sound = count_if(comparison, &comparison->sound, has_newest);
+	_cleanup_free_ char *made = when_and_who(diagnosis, &change->made), *differences = differences_text(change);
+	bool is_recent = diagnosis->state->taken_at - change->made.at <= RECENT_CHANGE_S;
+
+	if (change->differences.count == 0 || !can_explain(comparison, change->effects))
+		return;
+	if (broken == comparison->broken.count && sound == 0 && (comparison->sound.count > 0 || is_recent)) {
+		add_new_template(comparison, made, differences);
+		return;
+	}
+	if (broken > 0 || (sound == 0 && comparison->sound.count > 0))
+		return;
+	finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
+	                     "the last change of the pod template%s has not reached %s: %s", made,
+	                     group_names(&comparison->broken), differences);
+	if (!finding_has_cure(comparison->finding))
+		remedy_renew_pods(diagnosis, &comparison->broken, comparison->finding);
+}
+
+/* ------------------------------------------------------------------------------- ConfigMaps and Secrets */
+
+/* Consul reads its configuration when it starts. */
+static bool has_started_since(const struct comparison *comparison, const struct server *server)
+{
+	const struct kube_container *container = server->container;
+	int64_t at = comparison->changed_at;
+
+	if (container && container->running)
+		return container->started_at >= at;
+	return !container || server->pod.created_at >= at || container->last_finished_at >= at;
+}
+
+static void compare_object(struct comparison *comparison, const struct object_change *change)
+{
+	const struct diagnosis *diagnosis = comparison->diagnosis;
+	struct group *broken = &comparison->broken, *sound = &comparison->sound;
+	_cleanup_free_ char *made = when_and_who(diagnosis, change);
+
+	comparison->changed_at = change->at;
+	if (!can_explain(comparison, AFFECTS_PROGRAM | AFFECTS_START) ||
+	    change->at <= diagnosis->state->set.created_at + JOIN_S / 3 ||
+	    count_if(comparison, broken, has_started_since) < broken->count ||
+	    count_if(comparison, sound, has_started_since) > 0 ||
+	    (sound->count == 0 && diagnosis->state->taken_at - change->at > RECENT_CHANGE_S))
+		return;
+	if (sound->count > 0)
+		finding_add_evidence(
+		    comparison->finding, EVIDENCE_CHANGE,
+		    "%s was changed%s, and only %s %s started since; %s may fail, too, after a restart", change->object,
+		    made, group_names(broken), broken->count == 1 ? "has" : "have", group_names(sound));
+	else
+		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
+		                     "%s was changed%s, before these servers started", change->object, made);
+	if (!finding_has_cure(comparison->finding) && !fell_apart_later(comparison) &&
+	    str_starts_with(change->object, "configmap/"))
+		remedy_edit_object(diagnosis, change->object, comparison->finding);
+}
+
+/* ------------------------------------------------------------------------------------------- the others */
+
+static bool is_on_same_node(const struct comparison *comparison, const struct server *server)
+{
+	return server->pod.node && str_equal(server->pod.node, comparison->broken.infos[0]->server->pod.node);
+}
+
+static void compare_nodes(struct comparison *comparison)
+{
+	const struct group *broken = &comparison->broken, *sound = &comparison->sound;
+
+	if (broken->count > 1 && sound->count > 0 && count_if(comparison, broken, is_on_same_node) == broken->count &&
+	    count_if(comparison, sound, is_on_same_node) == 0)
+		finding_add_evidence(comparison->finding, EVIDENCE_STATE, "only %s run on node %s",
+		                     group_names(&comparison->broken), broken->infos[0]->server->pod.node);
+}
+
+/* Servers with findings of one kind are compared together. In an outage without such servers, all are broken. */
+static void sort_servers(struct comparison *comparison)
+{
+	struct diagnosis *diagnosis = comparison->diagnosis;
+	bool is_of_all = comparison->finding->servers.count == 0;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct finding *own = finding_root(diagnosis, finding_of_server(diagnosis, info));
+
+		if (!info->wanted)
+			continue;
+		if (own ? own->kind == comparison->finding->kind : is_of_all) {
+			if (has_lasted(diagnosis, info))
+				group_add(&comparison->broken, info);
+		} else if (!own && info->running) {
+			group_add(&comparison->sound, info);
+		}
+	}
+}
+
+void evidence_of_changes(struct diagnosis *diagnosis)
+{
+	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
+
+	FOR_EACH_FINDING (finding, diagnosis) {
+		struct comparison comparison = { .diagnosis = diagnosis, .finding = finding };
+
+		if (!investigation->is_done || finding->cause_id || finding->kind->severity < SEVERITY_DEGRADED ||
+		    finding_has_class(finding, CLASS_NOT_BY_CHANGE) ||
+		    (finding->servers.count == 0 && finding != finding_of_outage(diagnosis)))
+			continue;
+		sort_servers(&comparison);
+		if (comparison.broken.count > 0) {
+			compare_templates(&comparison);
+			for (size_t i = 0; i < investigation->change_count; i++)
+				compare_object(&comparison, &investigation->changes[i]);
+			compare_nodes(&comparison);
+		}
+		group_release(&comparison.broken);
+		group_release(&comparison.sound);
+	}
+}

@@ -1,0 +1,168 @@
+/* Quotes what the servers log: under the finding that it may explain, or else as finding 136. */
+#include "consul/health/evidence/evidence.h"
+
+#include "consul/health/evidence/log_quotes.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/logs/log_lines.h"
+#include "consul/model/logs/log_patterns.h"
+#include "consul/model/parse.h"
+#include "util/mem.h"
+
+static void take_sign(const struct diagnosis *diagnosis, const struct log_pattern *sign, struct finding *finding)
+{
+	finding_put_cause(finding, sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", sign->cause);
+	if (sign->cure && statefulset_is_ours(&diagnosis->state->set))
+		remedy_plugin(diagnosis, sign->cure, finding);
+	else
+		remedy_explain(finding);
+}
+
+/* ------------------------------------------------------------------------------------ for other findings */
+
+static bool names_server(const char *words, const struct server_info *info)
+{
+	return log_words_name(words, server_name(info)) || log_words_name(words, server_address(info->server));
+}
+
+/* A server that does not run or has no pod, or the address of an earlier pod. */
+static bool names_absent_server(const struct diagnosis *diagnosis, const char *words)
+{
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+
+	for (size_t i = 0; view && i < view->member_count; i++)
+		if (view->members[i].is_server && !diagnosis->member_taken[i] &&
+		    view->members[i].status != MEMBER_ALIVE &&
+		    (log_words_name(words, view->members[i].address) || log_words_name(words, view->members[i].name)))
+			return true;
+	FOR_EACH_SERVER (info, diagnosis) {
+		int64_t port;
+		_cleanup_free_ char *in_raft = info->peer ? parse_split_address(info->peer->address, &port) : NULL;
+		const char *former[] = { in_raft, info->member ? info->member->address : NULL };
+
+		if (!info->running && names_server(words, info))
+			return true;
+		for (size_t i = 0; i < ARRAY_SIZE(former); i++)
+			if (log_words_name(words, former[i]) && !server_has_address(info->server, former[i]) &&
+			    !parse_address_is(info->server->view.self.network.gossip_address, former[i]))
+				return true;
+	}
+	return false;
+}
+
+/* A line about a connection from elsewhere does not tell why the servers do not work together. */
+static bool is_among_servers(const struct diagnosis *diagnosis, const char *words)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (names_server(words, info))
+			return true;
+	return !strstr(words, "from=");
+}
+
+/* The log may have its cause, or Consul's words for it; else NULL. */
+static struct finding *if_open(struct finding *finding)
+{
+	if (!finding || finding_has_class(finding, CLASS_ALWAYS_QUOTES))
+		return finding;
+	if (!finding_has_class(finding, CLASS_SYMPTOM | CLASS_MAY_QUOTE))
+		return NULL;
+	return !finding->cause || finding->basis != CAUSE_SEEN || finding_count_quotes(finding) > 0 ? finding : NULL;
+}
+
+/* Of a server that logs the line, else of one that it names, else of the whole cluster; NULL: none. */
+static struct finding *finding_for(const struct diagnosis *diagnosis, const struct log_quote *quote)
+{
+	struct finding *finding = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (!finding && strv_contains(&quote->pods, server_name(info)))
+			finding = if_open(finding_root(diagnosis, finding_of_server(diagnosis, info)));
+	FOR_EACH_SERVER (info, diagnosis)
+		if (!finding && names_server(quote->latest->words, info))
+			finding = if_open(finding_root(diagnosis, finding_of_server(diagnosis, info)));
+	FOR_EACH_FINDING (general, diagnosis)
+		if (!finding && general->servers.count == 0 &&
+		    (general->kind->severity >= SEVERITY_DEGRADED || finding_is(general, FINDING_MESH_NO_AUTHORITY)))
+			finding = if_open(finding_root(diagnosis, general));
+	return finding;
+}
+
+static void explain(struct diagnosis *diagnosis, struct log_quote *quote, struct finding *finding)
+{
+	const struct log_group *group = quote->latest;
+
+	if (group->meaning == LOG_CONSEQUENCE && (finding->evidence_count > 0 || finding->cause))
+		return;
+	/* Raft does not reach beyond its datacenter. */
+	if (str_starts_with(group->words, "agent.server.raft") && !quote->goes_on &&
+	    (finding_is(finding, FINDING_DATACENTER_LOST) || finding_is(finding, FINDING_ACL_REPLICATION)))
+		return;
+	if (group->sign && group->sign->cause && finding_count_quotes(finding) == 0 &&
+	    is_among_servers(diagnosis, group->words) && finding_has_class(finding, CLASS_SYMPTOM) &&
+	    (!finding->cause || finding->basis != CAUSE_SEEN))
+		take_sign(diagnosis, group->sign, finding);
+	finding_add_quote(finding, diagnosis, quote);
+}
+
+/* ------------------------------------------------------------------------------------- findings of their own */
+
+/* One for each known cause, and one for the other lines. */
+static struct finding *own_finding(struct diagnosis *diagnosis, const struct log_group *group)
+{
+	const char *cause = group->sign ? group->sign->cause : NULL;
+	struct finding *added;
+
+	FOR_EACH_FINDING (finding, diagnosis)
+		if (finding_is(finding, FINDING_LOG_ERRORS) && str_equal(finding->cause, cause))
+			return finding;
+	added = diagnosis_add(diagnosis, FINDING_LOG_ERRORS, NULL,
+	                      "the same warnings or errors are logged again and again");
+	remedy_explain(added);
+	if (cause)
+		take_sign(diagnosis, group->sign, added);
+	return added;
+}
+
+/* The checks have reported these kinds of errors. They also know better whether a volume is still full. */
+static bool is_reported(const struct diagnosis *diagnosis, const struct log_group *group)
+{
+	if (group->sign && group->sign->log_error == LOG_ERROR_FULL)
+		return true;
+	FOR_EACH_FINDING (finding, diagnosis)
+		if (group->sign && group->sign->log_error != LOG_ERROR_NONE &&
+		    finding->log_error == group->sign->log_error)
+			return true;
+	return false;
+}
+
+static void add_own_quote(const struct diagnosis *diagnosis, struct log_quote *quote, struct finding *finding)
+{
+	finding_add_quote(finding, diagnosis, quote);
+	if (finding->evidence_count == 1)
+		finding_add_senders(finding, diagnosis, &quote->senders, quote->latest->all.last_at);
+}
+
+void evidence_of_logs(struct diagnosis *diagnosis)
+{
+	const bool is_broken = diagnosis_has(diagnosis, SEVERITY_DEGRADED);
+	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
+
+	log_quotes_add_servers(&quotes, diagnosis);
+	ARRAY_FOR_EACH (quote, quotes.items, quotes.count) {
+		const struct log_group *group = quote->latest;
+		bool stands_alone = group->sign && group->sign->cure;
+		struct finding *finding = stands_alone ? NULL : finding_for(diagnosis, quote);
+		bool is_own = !finding && quote->goes_on && !is_reported(diagnosis, group) &&
+		              !(is_broken && group->meaning == LOG_CONSEQUENCE);
+
+		if (group->meaning == LOG_OF_CLIENT || (!stands_alone && names_absent_server(diagnosis, group->words)))
+			continue;
+		finding = is_own ? own_finding(diagnosis, group) : finding;
+		if (!finding || log_quotes_repeat(&quotes, quote, finding))
+			continue;
+		if (is_own)
+			add_own_quote(diagnosis, quote, finding);
+		else
+			explain(diagnosis, quote, finding);
+	}
+}

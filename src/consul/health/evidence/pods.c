@@ -1,0 +1,201 @@
+/* What Kubernetes says of a server's pod, and what the containers say that hold the server up. */
+#include "consul/health/evidence/evidence.h"
+
+#include "consul/health/evidence/log_quotes.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/owners/injector.h"
+#include "consul/model/logs/log_patterns.h"
+#include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/redact.h"
+#include "util/mem.h"
+
+#define EVENTS_MAX 2 /* of one finding */
+
+/* What shows more of the things that an event names. */
+static const struct {
+	const char *words, *objects;
+} lookups[] = {
+	{ "quota", "resourcequotas" },
+	{ "usage per ", "limitranges" },
+	{ "AdmissionPolicy", "validatingadmissionpolicies" },
+	{ "storageclass", "storageclasses" },
+	{ "storage class", "storageclasses" },
+};
+
+static bool is_about_probe(const struct server_event *event)
+{
+	return str_equal(event->reason, "Unhealthy") || str_equal(event->reason, "ProbeWarning");
+}
+
+/* Kubernetes does all this before it starts the first container. */
+static bool is_about_setup(const struct server_event *event)
+{
+	static const char *const reasons[] = { "FailedMount",     "FailedAttachVolume",
+		                               "FailedMapVolume", "FailedCreatePodSandBox",
+		                               "NetworkNotReady", NULL };
+
+	return str_is_one_of(event->reason, reasons);
+}
+
+/* After a restart of its node the pod is set up again, and how its containers have ended is "Unknown". */
+static bool is_set_up(const struct kube_container *container)
+{
+	if (container->terminated_reason)
+		return !strstr(container->terminated_reason, "Unknown");
+	return container->running || not_ready_kind_of(container->waiting_reason) != NOT_READY_STARTING;
+}
+
+/* The pod has got further since. */
+static bool is_refuted(const struct server_event *event, const struct server *server)
+{
+	const struct kube_pod *pod = &server->pod;
+	const struct kube_container *current = kube_pod_blocker(pod) ? kube_pod_blocker(pod) : server->container;
+
+	if (!current)
+		return false;
+	if (is_about_setup(event))
+		return is_set_up(current);
+	if (is_about_probe(event) && !str_starts_with(event->message, "Readiness"))
+		return false;
+	if (event->is_of_consul && current->ready)
+		return true;
+	if (str_starts_with(event->message, "Failed to pull") &&
+	    not_ready_kind_of(current->waiting_reason) == NOT_READY_CRASHED)
+		return true;
+	return current->running && event->last_at <= current->started_at;
+}
+
+/* Not what the pod's status has already, or what follows from the finding. */
+static bool says_more(const struct server_event *event, const struct finding *finding)
+{
+	if (is_about_probe(event))
+		return finding_is(finding, FINDING_POD_NOT_READY) ||
+		       (finding_has_class(finding, CLASS_OF_EXIT) && !str_starts_with(event->message, "Readiness"));
+	return !str_equal(event->reason, "BackOff") && !str_equal(event->reason, "FailedScheduling") &&
+	       !str_starts_with(event->message, "Error: ") && !strstr(finding->message, event->message) &&
+	       (!finding_has_class(finding, CLASS_OF_EXIT) || str_equal(event->reason, "Failed") ||
+	        str_equal(event->reason, "FailedPostStartHook"));
+}
+
+static void advise(const struct diagnosis *diagnosis, const struct server_event *event, struct finding *finding)
+{
+	if (finding_has_cure(finding))
+		return;
+	if (is_about_probe(event) || strstr(event->message, "PodSecurity")) {
+		remedy_edit_set(diagnosis, is_about_probe(event) ? "another probe" : "another securityContext",
+		                finding);
+		return;
+	}
+	remedy_explain(finding); /* `kubectl describe` would show the same event */
+	if (str_equal(event->reason, "FailedMount") && str_ends_with(event->message, " not found"))
+		finding_set_lookup(finding, "kubectl consul explain object-missing");
+	for (size_t i = 0; i < ARRAY_SIZE(lookups); i++)
+		if (strstr(event->message, lookups[i].words))
+			finding_set_lookup(finding, "kubectl describe %s {namespace}", lookups[i].objects);
+}
+
+/* Returns false if the event is not about a webhook. */
+static bool blame_webhook(const struct diagnosis *diagnosis, const struct server *server,
+                          const struct server_event *event, struct finding *finding)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(event->message);
+	_cleanup_(webhook_advice_release) struct webhook_advice advice = { 0 };
+
+	if (!rejection.name || server->has_pod)
+		return false;
+	advice = webhook_advice_for(&rejection, finding->target,
+	                            !server->other && statefulset_is_ours(&diagnosis->state->set));
+	finding_set_cause(finding, "%s", advice.text);
+	finding_put_command(finding, !advice.is_fix, "%s", advice.command);
+	return true;
+}
+
+static void add_events(const struct diagnosis *diagnosis, const struct server *server, struct finding *finding)
+{
+	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
+	_cleanup_strv_ struct strv reasons = STRV_INIT;
+
+	for (size_t i = 0; i < investigation->event_count && reasons.count < EVENTS_MAX; i++) {
+		const struct server_event *event = &investigation->events[i];
+		_cleanup_free_ char *age = diagnosis_age(diagnosis, event->last_at);
+
+		if (!str_equal(event->server, server->name) || strv_contains(&reasons, event->reason) ||
+		    is_refuted(event, server) || !says_more(event, finding))
+			continue;
+		strv_add(&reasons, event->reason);
+		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes says (%s, %s ago): %s", event->reason, age,
+		                     event->message);
+		if (finding_take_as_cause(finding) && !blame_webhook(diagnosis, server, event, finding))
+			advise(diagnosis, event, finding);
+	}
+}
+
+/* Consul's reason is a cause. Other lines may have nothing to do with the end. */
+static void quote_consul(const struct server *server, struct finding *finding)
+{
+	const struct container_quote *quote = &server->diagnostics.own;
+	const bool is_of_exit = finding_has_class(finding, CLASS_OF_EXIT);
+	const bool quotes_exit = quote->is_previous || !server->container || !server->container->running;
+
+	if (server->exit_message && is_of_exit) {
+		_cleanup_free_ char *words = redact_quote(server->exit_message);
+
+		finding_add_evidence(finding, EVIDENCE_LOG, "Consul says: %s", words);
+		(void)finding_take_as_cause(finding);
+	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {
+		finding_add_container_quote(finding, quote);
+	} else {
+		return;
+	}
+	if (finding->shows_log)
+		remedy_explain(finding);
+}
+
+static void quote_other_container(const struct server *server, struct finding *finding)
+{
+	const struct container_quote *quote = &server->diagnostics.other;
+	const bool holds_up =
+	    finding_is(finding, FINDING_POD_NOT_STARTING) ||
+	    (finding_is(finding, FINDING_POD_NOT_READY) && server->container && server->container->ready);
+
+	if (!quote->words || finding_is(finding, FINDING_POD_TERMINATING) || (!holds_up && !quote->states_error))
+		return;
+	finding_add_container_quote(finding, quote);
+	if (holds_up)
+		remedy_container_log(&server->pod, quote->container, quote->is_previous, finding);
+}
+
+/* Whatever is wrong with a file of its data: a server can get all of it from the leader. */
+static void advise_on_data(const struct diagnosis *diagnosis, struct server_info *info, struct finding *finding)
+{
+	const char *words = info->server->exit_message;
+	const struct log_pattern *sign = words ? log_pattern_of(words) : NULL;
+	_cleanup_free_ char *path = data_volume_path(info->server), *directory = xasprintf("%s/", path);
+	_cleanup_group_ struct group group = GROUP_INIT;
+
+	if (!words || !finding_is(finding, FINDING_POD_CRASHING) || finding_has_cure(finding))
+		return;
+	group_add(&group, info);
+	if (sign && sign->log_error == LOG_ERROR_FULL)
+		remedy_volumes(diagnosis, &group, finding);
+	else if (strstr(words, directory) && remedy_replace(diagnosis, info, finding))
+		finding->is_lookup = true; /* a change that has caused it is better taken back */
+}
+
+void evidence_of_pods(struct diagnosis *diagnosis)
+{
+	FOR_EACH_FINDING (finding, diagnosis) {
+		/* Pods that share a finding have the same trouble. */
+		const char *name = finding->servers.count > 0 ? finding->servers.items[0] : NULL;
+		const struct server *server = name ? cluster_state_server_by_name(diagnosis->state, name) : NULL;
+
+		if (!server || !finding_has_class(finding, CLASS_OF_POD) || finding->cause_id)
+			continue;
+		quote_consul(server, finding);
+		quote_other_container(server, finding);
+		add_events(diagnosis, server, finding);
+		advise_on_data(diagnosis, &diagnosis->infos[server - diagnosis->state->servers], finding);
+	}
+}

@@ -1,0 +1,523 @@
+#include "consul/health/output/monitoring.h"
+
+#include <inttypes.h>
+#include <math.h>
+
+#include "consul/health/conditions.h"
+#include "consul/model/tls/certificate.h"
+#include "consul/model/tls/encryption.h"
+#include "util/buf.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+struct metrics {
+	const struct cluster_state *state;
+	const struct assessment *assessment;
+	struct buf labels; /* namespace="…",statefulset="…" */
+	struct buf *out;
+};
+
+enum cluster_value {
+	TAKEN_AT = 1,
+	REPLICAS,
+	HAS_LEADER,
+	VIEWS_AGREE,
+	VOTERS,
+	LIVE_VOTERS,
+	QUORUM,
+	TOLERANCE,
+	WRITES_COMMIT,
+	ELECTIONS,
+	FAILED_CLIENTS,
+	LOST_DATACENTERS,
+	REPLICATES,
+	SNAPSHOT_SAVED,
+	SNAPSHOT_COPIED,
+	CLUSTER_VALUES
+};
+
+enum server_value {
+	IS_UP = 1,
+	IS_READY,
+	IS_ALIVE,
+	SEEN_ALIVE_BY,
+	IS_VOTER,
+	IS_LEADER,
+	LAG,
+	TERM,
+	APPLIED_INDEX,
+	LAST_CONTACT,
+	RESTARTS,
+	CERTIFICATE_END,
+	AT_CONNECTION_LIMIT,
+	VOLUME_USED,
+	VOLUME_SIZE,
+	MEMORY_USED,
+	MEMORY_LIMIT,
+	SERVER_VALUES
+};
+
+/* Exactly one of the last three is set. */
+struct family {
+	const char *name;
+	const char *type;
+	const char *unit; /* NULL: none; else the end of the name */
+	const char *help;
+	enum cluster_value cluster_value;
+	enum server_value server_value;
+	void (*samples)(const struct metrics *metrics, const struct family *family); /* with other labels */
+};
+
+/* NAN is a value that is not known. */
+static double when(bool known, int64_t value)
+{
+	return known ? (double)value : NAN;
+}
+
+static int64_t count_failed_clients(const struct assessment *assessment)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	condition_failed_clients(assessment, &names);
+	return (int64_t)names.count;
+}
+
+static double value_of_cluster(const struct metrics *metrics, enum cluster_value value)
+{
+	const struct cluster_state *state = metrics->state;
+	const struct assessment *assessment = metrics->assessment;
+	const struct quorum *quorum = &assessment->quorum;
+	const struct federation *federation = &state->diagnostics.federation;
+	const struct log_error_count *elections = condition_elections(state);
+	int64_t commits = condition_writes_commit(state, assessment);
+	const double values[CLUSTER_VALUES] = {
+		[TAKEN_AT] = when(state->taken_at > 0, state->taken_at),
+		[REPLICAS] = (double)state->set.replicas,
+		[HAS_LEADER] = assessment->leader_name != NULL,
+		[VIEWS_AGREE] = assessment->views_agree,
+		[VOTERS] = when(quorum->known, quorum->voters),
+		[LIVE_VOTERS] = when(quorum->known, quorum->live_voters),
+		[QUORUM] = when(quorum->known, quorum->quorum),
+		[TOLERANCE] = when(quorum->known, quorum->tolerance),
+		[WRITES_COMMIT] = when(commits >= 0, commits),
+		[ELECTIONS] = elections ? (double)elections->count : NAN,
+		[FAILED_CLIENTS] = when(assessment->members_of != NULL, count_failed_clients(assessment)),
+		[LOST_DATACENTERS] =
+		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
+		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
+		[SNAPSHOT_SAVED] = when(state->schedule.saved_at > 0, state->schedule.saved_at),
+		[SNAPSHOT_COPIED] = when(state->schedule.copied_at > 0, state->schedule.copied_at),
+	};
+
+	return values[value];
+}
+
+static double value_of_server(const struct metrics *metrics, const struct server_status *status,
+                              enum server_value value)
+{
+	const struct server *server = status->server;
+	const struct agent_view *view = &server->view;
+	const struct self *self = &view->self;
+	const struct usage *volume = &server->diagnostics.volume, *memory = &server->diagnostics.memory;
+	const double values[SERVER_VALUES] = {
+		[IS_UP] = agent_view_answered(view),
+		[IS_READY] = server->has_pod && server->pod.ready,
+		[IS_ALIVE] = when(status->asked > 0, status->member == MEMBER_ALIVE),
+		[SEEN_ALIVE_BY] = when(status->asked > 0, status->seen_alive_by),
+		[IS_VOTER] = when(metrics->assessment->quorum.known, status->voter),
+		[IS_LEADER] = status->leader,
+		[LAG] = when(status->lag_known, (int64_t)status->lag),
+		[TERM] = when(view->self_known, (int64_t)self->term),
+		[APPLIED_INDEX] = when(view->self_known, (int64_t)self->applied_index),
+		[LAST_CONTACT] = when(view->self_known && self->last_contact_ms >= 0, self->last_contact_ms) / 1000,
+		[RESTARTS] = server->container ? (double)server->container->restarts : NAN,
+		[CERTIFICATE_END] = when(view->certificate.known, view->certificate.not_after),
+		[AT_CONNECTION_LIMIT] =
+		    when(agent_view_answered(view) || view->at_connection_limit, view->at_connection_limit),
+		[VOLUME_USED] = when(volume->size > 0, (int64_t)volume->used),
+		[VOLUME_SIZE] = when(volume->size > 0, (int64_t)volume->size),
+		[MEMORY_USED] = when(memory->size > 0, (int64_t)memory->used),
+		[MEMORY_LIMIT] = when(memory->size > 0, (int64_t)memory->size),
+	};
+
+	return values[value];
+}
+
+/* ------------------------------------------------------------------------------------------- samples */
+
+/* Without control characters, because users also read metrics on a terminal. NULL adds no label. */
+static void add_label(struct buf *out, const char *name, const char *value)
+{
+	_cleanup_free_ char *visible = value ? str_visible(value, 0) : NULL;
+
+	if (!visible)
+		return;
+	if (out->len > 0 && out->data[out->len - 1] != '{')
+		buf_addc(out, ',');
+	buf_addf(out, "%s=\"", name);
+	for (const char *at = visible; *at; at++) {
+		if (*at == '"' || *at == '\\')
+			buf_addc(out, '\\');
+		buf_addc(out, *at);
+	}
+	buf_addc(out, '"');
+}
+
+/* labels: further ones, ready. Adds nothing if the value is not known. */
+static void add_sample(const struct metrics *metrics, const char *name, const char *suffix, const struct buf *labels,
+                       double value)
+{
+	if (isnan(value))
+		return;
+	buf_addf(metrics->out, "%s%s{%s", name, suffix, buf_text(&metrics->labels));
+	if (labels && labels->len > 0)
+		buf_addf(metrics->out, ",%s", buf_text(labels));
+	buf_addf(metrics->out, "} %.15g\n", value);
+}
+
+static void add_family(const struct metrics *metrics, const struct family *family)
+{
+	size_t begin = metrics->out->len, samples;
+	const char *suffix = str_equal(family->type, "counter") ? "_total" : "";
+
+	buf_addf(metrics->out, "# TYPE %s %s\n", family->name, family->type);
+	if (family->unit)
+		buf_addf(metrics->out, "# UNIT %s %s\n", family->name, family->unit);
+	buf_addf(metrics->out, "# HELP %s %s\n", family->name, family->help);
+	samples = metrics->out->len;
+	if (family->samples)
+		family->samples(metrics, family);
+	if (family->cluster_value)
+		add_sample(metrics, family->name, suffix, NULL, value_of_cluster(metrics, family->cluster_value));
+	for (size_t i = 0; family->server_value && i < metrics->assessment->server_count; i++) {
+		const struct server_status *status = &metrics->assessment->servers[i];
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, "server", status->server->name);
+		add_sample(metrics, family->name, suffix, &labels,
+		           value_of_server(metrics, status, family->server_value));
+	}
+	if (metrics->out->len == samples)
+		metrics->out->len = begin;
+}
+
+/* ------------------------------------------------------------------------------------- with other labels */
+
+static void verdict_samples(const struct metrics *metrics, const struct family *family)
+{
+	for (enum verdict verdict = VERDICT_HEALTHY; verdict <= VERDICT_UNKNOWN; verdict++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, family->name, verdict_name(verdict));
+		add_sample(metrics, family->name, "", &labels, metrics->assessment->verdict == verdict);
+	}
+}
+
+/* Several findings of one kind about the cluster are one sample. */
+static void finding_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct findings *findings = &metrics->assessment->findings;
+
+	for (size_t i = 0; i < findings->count; i++) {
+		const struct finding *finding = &findings->items[i], *before = i > 0 ? finding - 1 : NULL;
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		if (before && before->kind == finding->kind && str_equal(before->server, finding->server))
+			continue;
+		add_label(&labels, "code", finding->kind->code);
+		add_label(&labels, "name", finding->kind->name);
+		add_label(&labels, "severity", severity_name(finding->kind->severity));
+		add_label(&labels, "server", finding->server ? finding->server : "");
+		add_sample(metrics, family->name, "", &labels, 1);
+	}
+}
+
+static void instance_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct instance_counts *counts = &metrics->state->diagnostics.instances;
+
+	for (enum entry_verdict verdict = 0; counts->known && verdict < ENTRY_VERDICTS; verdict++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, "state", entry_verdict_name(verdict));
+		add_sample(metrics, family->name, "", &labels, (double)counts->of[verdict]);
+	}
+}
+
+static void dead_passing_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct instance_counts *counts = &metrics->state->diagnostics.instances;
+
+	if (counts->known)
+		add_sample(metrics, family->name, "", NULL, (double)counts->dead_passing);
+}
+
+static void encryption_samples(const struct metrics *metrics, const struct family *family)
+{
+	struct encryption encryption;
+	const struct {
+		const char *plane;
+		const enum encrypted *state;
+	} planes[] = { { "gossip", &encryption.gossip }, { "rpc", &encryption.rpc }, { "https", &encryption.https } };
+
+	encryption_of(metrics->state, &encryption);
+	for (size_t i = 0; i < ARRAY_SIZE(planes); i++) {
+		enum encrypted state = *planes[i].state;
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		if (state == ENCRYPTED_UNKNOWN)
+			continue;
+		add_label(&labels, "plane", planes[i].plane);
+		add_sample(metrics, family->name, "", &labels,
+		           state == ENCRYPTED_FULLY    ? 1
+		           : state == ENCRYPTED_PARTLY ? 0.5
+		                                       : 0);
+	}
+}
+
+static void server_samples(const struct metrics *metrics, const struct family *family)
+{
+	ARRAY_FOR_EACH (status, metrics->assessment->servers, metrics->assessment->server_count) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, "server", status->server->name);
+		add_label(&labels, "version", status->version);
+		add_label(&labels, "node", status->server->pod.node);
+		add_label(&labels, "pod_ip", status->server->pod.ip);
+		add_sample(metrics, family->name, "", &labels, 1);
+	}
+}
+
+static void log_error_samples(const struct metrics *metrics, const struct family *family)
+{
+	ARRAY_FOR_EACH (server, metrics->state->servers, metrics->state->server_count) {
+		for (enum log_error_kind kind = LOG_ERROR_FULL;
+		     server->diagnostics.log.known && kind < LOG_ERROR_ELECTION; kind++) {
+			_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+			add_label(&labels, "server", server->name);
+			add_label(&labels, "kind", log_error_name(kind));
+			add_sample(metrics, family->name, "", &labels,
+			           (double)recent_log_count(&server->diagnostics.log, kind));
+		}
+	}
+}
+
+/* One for each use: of the authority that ends first. */
+static void authority_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct certificates *certs = &metrics->state->diagnostics.certs;
+
+	for (enum cert_use use = CERT_USE_RPC; use <= CERT_USE_MESH; use++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+		int64_t end = INT64_MAX;
+
+		ARRAY_FOR_EACH (cert, certs->items, certs->count)
+			if (!cert->is_leaf && (cert->uses & 1u << use) && cert->certificate.not_after < end)
+				end = cert->certificate.not_after;
+		add_label(&labels, "use", cert_use_name(use));
+		add_sample(metrics, family->name, "", &labels, when(end < INT64_MAX, end));
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- families */
+
+/* clang-format off */
+static const struct family families[] = {
+	{ "kubectl_consul_verdict", "gauge", NULL, "The verdict of health: 1 for that one, 0 for the others.",
+	  .samples = verdict_samples },
+	{ "kubectl_consul_finding", "gauge", NULL, "The findings of health, by code; kubectl consul explain says more.",
+	  .samples = finding_samples },
+	{ "kubectl_consul_taken_timestamp_seconds", "gauge", "seconds", "When the cluster was checked.",
+	  .cluster_value = TAKEN_AT },
+	{ "consul_replicas", "gauge", NULL, "Servers that the StatefulSet wants.", .cluster_value = REPLICAS },
+	{ "consul_has_leader", "gauge", NULL, "Whether there is a leader that all servers agree on.",
+	  .cluster_value = HAS_LEADER },
+	{ "consul_views_agree", "gauge", NULL, "Whether all servers have the same member list.",
+	  .cluster_value = VIEWS_AGREE },
+	{ "consul_raft_voters", "gauge", NULL, "Voters in the peer set.", .cluster_value = VOTERS },
+	{ "consul_raft_live_voters", "gauge", NULL, "Voters that run and answer.", .cluster_value = LIVE_VOTERS },
+	{ "consul_raft_quorum", "gauge", NULL, "Voters that are needed.", .cluster_value = QUORUM },
+	{ "consul_raft_failure_tolerance", "gauge", NULL, "Further failures that the cluster survives.",
+	  .cluster_value = TOLERANCE },
+	{ "consul_raft_writes_commit", "gauge", NULL, "Whether the leader commits its log entries.",
+	  .cluster_value = WRITES_COMMIT },
+	{ "consul_raft_recent_elections", "gauge", NULL, "Elections of the last five minutes, after the last start of a server.",
+	  .cluster_value = ELECTIONS },
+	{ "consul_failed_clients", "gauge", NULL, "Client agents that gossip has as failed.", .cluster_value = FAILED_CLIENTS },
+	{ "consul_service_instances", "gauge", NULL, "Service instances that the token sees, by whether their pods live.",
+	  .samples = instance_samples },
+	{ "consul_dead_passing_instances", "gauge", NULL, "Dead service instances that lookups still return.",
+	  .samples = dead_passing_samples },
+	{ "consul_lost_datacenters", "gauge", NULL, "Other datacenters without a live server.",
+	  .cluster_value = LOST_DATACENTERS },
+	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last replication of ACLs has succeeded.",
+	  .cluster_value = REPLICATES },
+	{ "consul_snapshot_saved_timestamp_seconds", "gauge", "seconds", "When the last scheduled snapshot was saved.",
+	  .cluster_value = SNAPSHOT_SAVED },
+	{ "consul_snapshot_copied_timestamp_seconds", "gauge", "seconds", "When the last snapshot was copied to the remote.",
+	  .cluster_value = SNAPSHOT_COPIED },
+	{ "consul_authority_expiry_timestamp_seconds", "gauge", "seconds", "When the certificate authority expires.",
+	  .samples = authority_samples },
+	{ "consul_encrypted", "gauge", NULL, "1: fully encrypted; 0.5: on some servers, or in one direction; 0: not.",
+	  .samples = encryption_samples },
+	{ "consul_server_info", "gauge", NULL, "The servers.", .samples = server_samples },
+	{ "consul_server_up", "gauge", NULL, "Whether the server answered.", .server_value = IS_UP },
+	{ "consul_server_ready", "gauge", NULL, "Whether the server's pod is ready.", .server_value = IS_READY },
+	{ "consul_server_alive", "gauge", NULL, "Whether gossip has the server as alive.", .server_value = IS_ALIVE },
+	{ "consul_server_seen_alive_by", "gauge", NULL, "Servers that have this one as alive.",
+	  .server_value = SEEN_ALIVE_BY },
+	{ "consul_server_voter", "gauge", NULL, "Whether the server is a voter.", .server_value = IS_VOTER },
+	{ "consul_server_leader", "gauge", NULL, "Whether the server is the leader.", .server_value = IS_LEADER },
+	{ "consul_server_raft_lag_entries", "gauge", "entries", "Log entries that the server is behind the leader.",
+	  .server_value = LAG },
+	{ "consul_server_raft_term", "gauge", NULL, "The raft term the server is in.", .server_value = TERM },
+	{ "consul_server_raft_applied_index", "gauge", NULL, "The last log entry that the server applied.",
+	  .server_value = APPLIED_INDEX },
+	{ "consul_server_raft_last_contact_seconds", "gauge", "seconds", "Time since the server heard from the leader.",
+	  .server_value = LAST_CONTACT },
+	{ "consul_server_restarts", "counter", NULL, "Restarts of the server's container.", .server_value = RESTARTS },
+	{ "consul_server_certificate_expiry_timestamp_seconds", "gauge", "seconds",
+	  "When the certificate expires that the server's HTTPS port presented.", .server_value = CERTIFICATE_END },
+	{ "consul_server_refuses_connections", "gauge", NULL,
+	  "Whether the pod's loopback address has used up http_max_conns_per_client.", .server_value = AT_CONNECTION_LIMIT },
+	{ "consul_server_volume_used_bytes", "gauge", "bytes", "What is used of the data volume.", .server_value = VOLUME_USED },
+	{ "consul_server_volume_size_bytes", "gauge", "bytes", "The size of the data volume.", .server_value = VOLUME_SIZE },
+	{ "consul_server_memory_used_bytes", "gauge", "bytes", "The container's memory, without the cache of files.",
+	  .server_value = MEMORY_USED },
+	{ "consul_server_memory_limit_bytes", "gauge", "bytes", "The container's memory limit.", .server_value = MEMORY_LIMIT },
+	{ "consul_server_recent_complaints", "gauge", NULL, "Lines of this kind in the server's log of the last five minutes.",
+	  .samples = log_error_samples },
+};
+/* clang-format on */
+
+void health_metrics(const struct cluster_state *state, const struct assessment *assessment, struct buf *out)
+{
+	struct metrics metrics = { .state = state, .assessment = assessment, .labels = BUF_TEXT, .out = out };
+
+	add_label(&metrics.labels, "namespace", state->namespace_name);
+	add_label(&metrics.labels, kube_workload_word(state->set.workload), state->set.name);
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
+		add_family(&metrics, &families[i]);
+	buf_adds(out, "# EOF\n");
+	buf_release(&metrics.labels);
+}
+
+/* --------------------------------------------------------------------------------------------------- nagios */
+
+/* Below these the guidelines' ranges alert. */
+#define CERTIFICATE_CRITICAL_DAYS 7
+
+enum nagios_status nagios_status_of(enum verdict verdict)
+{
+	static const enum nagios_status statuses[] = { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_CRITICAL };
+
+	return statuses[verdict];
+}
+
+/* One line, without the sign that begins the performance data. */
+static void add_text(struct buf *out, const char *text)
+{
+	_cleanup_free_ char *visible = str_visible(text, 0);
+
+	for (const char *at = visible; *at; at++)
+		buf_addc(out, *at == '|' ? '/' : *at);
+}
+
+static void begin(struct buf *out, enum nagios_status status)
+{
+	static const char *const words[] = { "OK", "WARNING", "CRITICAL", "UNKNOWN" };
+
+	buf_addf(out, "CONSUL %s - ", words[status]);
+}
+
+/* The worst finding, if the cluster is not HEALTHY. */
+static void add_reason(struct buf *out, const struct assessment *assessment)
+{
+	const struct findings *findings = &assessment->findings;
+
+	if (assessment->verdict == VERDICT_HEALTHY || findings->count == 0)
+		return;
+	buf_addf(out, "; %s ", findings->items[0].kind->code);
+	add_text(out, findings->items[0].message);
+}
+
+/* -------------------------------------------------------------------------------- performance data */
+
+static void add_raft(struct buf *out, const struct assessment *assessment)
+{
+	const struct quorum *quorum = &assessment->quorum;
+
+	if (quorum->known) {
+		buf_addf(out, " voters=%" PRId64 ";;;0", quorum->voters);
+		buf_addf(out, " live_voters=%" PRId64 ";%" PRId64 ":;%" PRId64 ":;0;%" PRId64, quorum->live_voters,
+		         quorum->voters, quorum->quorum, quorum->voters);
+		buf_addf(out, " tolerance=%" PRId64 ";;;0", quorum->tolerance);
+	}
+	buf_addf(out, " leader=%d;;1:;0;1", assessment->leader_name != NULL);
+}
+
+static void add_servers(struct buf *out, const struct cluster_state *state, const struct assessment *assessment)
+{
+	int64_t replicas = state->set.replicas, answered = 0;
+	bool lag_known = false;
+	uint64_t lag = 0;
+
+	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
+		answered += agent_view_answered(&status->server->view);
+		lag_known |= status->lag_known;
+		if (status->lag_known && status->lag > lag)
+			lag = status->lag;
+	}
+	buf_addf(out, " replicas=%" PRId64 ";;;0 answered=%" PRId64 ";%" PRId64 ":;;0", replicas, answered, replicas);
+	if (lag_known)
+		buf_addf(out, " lag=%" PRIu64 ";;;0", lag);
+}
+
+static void add_findings(struct buf *out, const struct findings *findings)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < findings->count; i++)
+		count += findings->items[i].kind->severity >= SEVERITY_WARNING;
+	buf_addf(out, " findings=%zu;;;0", count);
+}
+
+static void add_certificate(struct buf *out, const struct cluster_state *state)
+{
+	struct encryption encryption;
+
+	encryption_of(state, &encryption);
+	if (encryption.has_certificates)
+		buf_addf(out, " certificate_days=%" PRId64 ";%" PRId64 ":;%" PRId64 ":", encryption.days_left,
+		         encryption.warning_days,
+		         encryption.warning_days * CERTIFICATE_CRITICAL_DAYS * CERTIFICATE_DAY_S / CERTIFICATE_WARN_S);
+}
+
+char *health_nagios(const struct cluster_state *state, const struct assessment *assessment)
+{
+	struct buf out = BUF_TEXT;
+
+	begin(&out, nagios_status_of(assessment->verdict));
+	add_text(&out, state->namespace_name);
+	buf_addc(&out, '/');
+	add_text(&out, state->set.name);
+	buf_adds(&out, ": ");
+	add_text(&out, assessment->summary);
+	add_reason(&out, assessment);
+	buf_adds(&out, " |");
+	add_servers(&out, state, assessment);
+	add_raft(&out, assessment);
+	add_findings(&out, &assessment->findings);
+	add_certificate(&out, state);
+	return buf_detach(&out);
+}
+
+char *health_nagios_unknown(const char *message)
+{
+	struct buf out = BUF_TEXT;
+
+	begin(&out, NAGIOS_UNKNOWN);
+	add_text(&out, message);
+	return buf_detach(&out);
+}

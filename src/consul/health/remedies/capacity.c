@@ -1,0 +1,209 @@
+/* Commands that give servers more room, or free some. */
+#include "consul/health/remedies/remedy.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "consul/model/settings/data_volume.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/owners/owner_advice.h"
+#include "kube/objects/quota.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* Twice a quantity as the API server returns it, an integer and a unit: "10Gi". New string; NULL: it is none. */
+static char *doubled(const char *quantity)
+{
+	size_t digits = quantity ? strspn(quantity, "0123456789") : 0;
+	_cleanup_free_ char *number = digits > 0 ? xstrndup(quantity, digits) : NULL;
+	int64_t amount;
+
+	if (!number || str_to_int64(number, &amount) < 0 || amount > INT64_MAX / 2 ||
+	    quantity[digits + strspn(quantity + digits, "EPTGMKkim")])
+		return NULL;
+	return xasprintf("%" PRId64 "%s", 2 * amount, quantity + digits);
+}
+
+/* Twice the largest claim, for all servers: they store the same. */
+static char *deploy_size(const struct cluster_state *state)
+{
+	const char *largest = NULL;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct kube_claim *claim = data_volume_claim(state, &state->servers[i]);
+
+		if (claim && kube_quantity(claim->requested) > kube_quantity(largest))
+			largest = claim->requested;
+	}
+	return state->other_count == 0 && statefulset_is_ours(&state->set) ? doubled(largest) : NULL;
+}
+
+/* One command for each size that the claims have. */
+static void patch_claims(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
+{
+	_cleanup_strv_ struct strv sizes = STRV_INIT, commands = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	for (size_t i = 0; i < group->count; i++) {
+		const struct kube_claim *claim = data_volume_claim(diagnosis->state, group->infos[i]->server);
+		_cleanup_free_ char *size = claim ? doubled(claim->requested) : NULL;
+
+		if (!size) {
+			finding_set_command(finding, "kubectl consul explain volume-full");
+			return;
+		}
+		strv_add_once(&sizes, claim->requested);
+	}
+	for (size_t k = 0; k < sizes.count; k++) {
+		_cleanup_strv_ struct strv names = STRV_INIT;
+		_cleanup_free_ char *size = doubled(sizes.items[k]), *words = NULL;
+
+		for (size_t i = 0; i < group->count; i++) {
+			const struct kube_claim *claim = data_volume_claim(diagnosis->state, group->infos[i]->server);
+
+			if (claim && str_equal(claim->requested, sizes.items[k]))
+				strv_add(&names, claim->name);
+		}
+		words = shell_quote_all(&names);
+		strv_take(&commands, printed_text(finding->target,
+		                                  "kubectl patch pvc%s {namespace} -p "
+		                                  "'{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'",
+		                                  words, size));
+	}
+	text = strv_join(&commands, " && ", " && ");
+	finding_set_command(finding, "%s", text);
+}
+
+void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
+{
+	_cleanup_free_ char *size = deploy_size(diagnosis->state);
+
+	if (size)
+		finding_set_command(finding, "kubectl consul deploy --storage-size %s {set}", size);
+	else
+		patch_claims(diagnosis, group, finding);
+}
+
+bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+
+	if (!diagnosis_works(diagnosis) || cluster_state_size(state) < 3 || info->server->ordinal < 0 ||
+	    !data_volume_claim(state, info->server))
+		return false;
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other != info && other->wanted && !other->live)
+			return false;
+	finding_set_command(finding, "kubectl consul replace %s {set}", info->word);
+	return true;
+}
+
+/* Kubernetes may not replace pods while others are not ready. Those whose data would go with them are left to the
+ * user. */
+static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_statefulset *set)
+{
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *words = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct data_volume home = data_volume_of(diagnosis->state, info->server);
+
+		if (cluster_state_set_of(diagnosis->state, info->server) == set && server_is_out_of_memory(info) &&
+		    !info->server->pod.ready && !(diagnosis_works(diagnosis) && info->live) &&
+		    data_volume_outlives_pod(&home))
+			strv_add(&pods, server_name(info));
+	}
+	words = shell_quote_all(&pods);
+	return pods.count > 0 ? remedy_then_delete(diagnosis, words) : xstrdup("");
+}
+
+/* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */
+static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *resource, const char *limit,
+                                struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	bool works = diagnosis_works(diagnosis);
+	_cleanup_free_ char *values = xasprintf("server.resources.limits.%s=%s,server.updatePartition=%" PRId64,
+	                                        resource, limit, works ? state->set.replicas : 0);
+	_cleanup_free_ char *command = NULL, *then = NULL, *field = xasprintf("a higher %s limit", resource);
+
+	if (state->owner.kind == OWNER_NONE)
+		return false;
+	command = owner_advice_command(state, values);
+	if (!command)
+		return remedy_owner(diagnosis, values, field, finding);
+	then = works ? printed_text(cluster_state_target(state), " && kubectl consul restart {set}")
+	             : delete_killed(diagnosis, &state->set);
+	finding_set_command(finding, "%s%s", command, then);
+	return true;
+}
+
+void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct kube_statefulset *set = cluster_state_set_of(diagnosis->state, info->server);
+	const struct kube_container *container = info->server->container;
+	const struct data_volume home = data_volume_of(diagnosis->state, info->server);
+	_cleanup_free_ char *limit = container ? doubled(container->memory_limit) : NULL;
+	_cleanup_free_ char *name = NULL, *set_word = NULL, *then = NULL;
+
+	if (limit && set == &diagnosis->state->set && remedy_owners_limit(diagnosis, "memory", limit, finding))
+		return;
+	/* The update replaces every pod. */
+	if (!limit || set->workload != KUBE_STATEFULSET || !data_volume_outlives_pod(&home)) {
+		finding_set_command(finding, "kubectl consul explain memory-near-limit");
+		return;
+	}
+	name = shell_quote(container->name);
+	set_word = shell_quote(set->name);
+	then = delete_killed(diagnosis, set);
+	finding_set_command(finding, "kubectl set resources statefulset/%s {namespace} -c %s --limits=memory=%s%s",
+	                    set_word, name, limit, then);
+}
+
+void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct kube_container *container = info->server->container;
+	const struct data_volume home = data_volume_of(state, info->server);
+	_cleanup_free_ char *limit = container ? doubled(container->cpu_limit) : NULL, *name = NULL;
+
+	if (limit && kube_quantity(limit) < 1)
+		replace_string(&limit, xstrdup("1"));
+	if (limit && !info->server->other && remedy_owners_limit(diagnosis, "cpu", limit, finding))
+		return;
+	if (!limit || info->server->other || state->set.workload != KUBE_STATEFULSET ||
+	    !data_volume_outlives_pod(&home)) {
+		remedy_explain(finding);
+		return;
+	}
+	name = shell_quote(container->name);
+	finding_set_command(finding, "kubectl set resources statefulset/%s {namespace} -c %s --limits=cpu=%s",
+	                    diagnosis->set_word, name, limit);
+}
+
+void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding)
+{
+	if (limit > 0 && limit < INT32_MAX && statefulset_is_ours(&diagnosis->state->set))
+		finding_set_command(finding,
+		                    "kubectl consul deploy --set-config 'limits { http_max_conns_per_client = %" PRId64
+		                    " }' {set}",
+		                    limit < 100 ? 200 : 2 * limit);
+	else
+		remedy_explain(finding);
+}
+
+char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names)
+{
+	const struct command_target target = cluster_state_target(state);
+	_cleanup_free_ char *words = shell_quote_all(names);
+
+	if (names->count == 1)
+		return printed_text(target, "kubectl consul exec {set} -- force-leave -prune --%s", words);
+	if (names->count <= CLIENTS_NAMED_MAX)
+		return printed_text(
+		    target, "for n in%s; do kubectl consul exec {set} -- force-leave -prune -- \"$n\"; done", words);
+	return printed_text(
+	    target, "kubectl consul health {set} -o jsonpath='{range .members[?(@.status==\"failed\")]}{.server} "
+	            "{.name}{\"\\n\"}{end}' "
+	            "| sed -n 's/^false //p' | xargs -r -n 1 kubectl consul exec {set} -- force-leave -prune --");
+}

@@ -1,0 +1,404 @@
+#include "consul/health/remedies/remedy.h"
+
+#include <inttypes.h>
+
+#include "consul/health/evidence/acl_denial.h"
+#include "consul/health/remedies/snapshot_advice.h"
+#include "consul/model/access.h"
+#include "consul/model/settings/agent_settings.h"
+#include "consul/model/logs/data_too_new.h"
+#include "consul/model/tls/encryption.h"
+#include "consul/model/owners/owner_advice.h"
+#include "consul/model/errors/permission_error.h"
+#include "consul/observe/data_dir.h"
+#include "util/buf.h"
+#include "util/format.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(pod->name), *name = container ? shell_quote(container) : NULL;
+
+	finding_set_lookup(finding, "kubectl logs %s {namespace}%s%s%s", word, name ? " -c " : "", name ? name : "",
+	                   previous ? " --previous" : "");
+}
+
+void remedy_logs(const struct server_info *info, bool previous, struct finding *finding)
+{
+	const struct kube_container *container = info->server->container;
+
+	if (!previous && info->server->diagnostics.log.known) {
+		remedy_explain(finding);
+		return;
+	}
+	remedy_container_log(&info->server->pod, container ? container->name : NULL, previous, finding);
+	finding->shows_log = true;
+}
+
+void remedy_describe_client(const struct kube_pod *pod, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(pod->name);
+
+	finding_set_lookup(finding, "kubectl describe pod %s {namespace}", word);
+}
+
+void remedy_describe_pod(const struct server_info *info, struct finding *finding)
+{
+	finding_set_lookup(finding, "kubectl describe pod %s {namespace}", info->word);
+}
+
+void remedy_save(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_free_ char *command =
+	    snapshot_source(diagnosis->state) ? snapshot_save_command(diagnosis->state, "save") : NULL;
+
+	if (command)
+		finding_set_command(finding, "%s", command);
+	else
+		remedy_explain(finding);
+}
+
+void remedy_newer_image(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	_cleanup_free_ char *command = data_too_new_command(diagnosis->state, info->server);
+
+	finding_set_command(finding, "%s", command);
+}
+
+void remedy_describe_node(const struct server_info *info, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(info->server->pod.node);
+
+	finding_set_lookup(finding, "kubectl describe node %s {context}", word);
+}
+
+void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	finding_set_lookup(finding, "kubectl describe %s %s {namespace}",
+	                   kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
+}
+
+void remedy_list_pods(struct finding *finding)
+{
+	finding_set_lookup(finding, "kubectl get pods {namespace} -o wide");
+}
+
+void remedy_find_address(const char *address, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(address);
+
+	finding_set_lookup(finding, "kubectl get pods -A -o wide --field-selector=status.podIP=%s {context}", word);
+}
+
+void remedy_health(const char *option, struct finding *finding)
+{
+	finding_set_lookup(finding, "kubectl consul health %s {set}", option);
+}
+
+void remedy_explain(struct finding *finding)
+{
+	finding_set_lookup(finding, "kubectl consul explain %s", finding->kind->name);
+}
+
+/* Other commands refuse if no StatefulSet runs the servers: then the finding points to its explanation. */
+static bool explains_instead(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	if (diagnosis->state->set.workload == KUBE_STATEFULSET)
+		return false;
+	remedy_explain(finding);
+	return true;
+}
+
+/* With the consul command in a live server. False: there is none. */
+static bool force_leave(const struct diagnosis *diagnosis, const struct strv *words, struct finding *finding)
+{
+	_cleanup_strv_ struct strv commands = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
+		_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
+
+		if (!info->live || !name)
+			continue;
+		for (size_t i = 0; i < words->count; i++)
+			strv_take(&commands, printed_text(cluster_state_target(diagnosis->state),
+			                                  "kubectl exec %s {namespace} -c %s -- consul force-leave %s",
+			                                  info->word, name, words->items[i]));
+		text = strv_join(&commands, " && ", " && ");
+		finding_set_command(finding, "%s", text);
+		return true;
+	}
+	return false;
+}
+
+/* A server of this StatefulSet that was scaled away: reap finds it without its name. */
+static bool is_of_this_set(const struct diagnosis *diagnosis, const char *name)
+{
+	int64_t ordinal = kube_ordinal(diagnosis->state->set.name, name);
+
+	return ordinal >= 0 && !cluster_state_wants_ordinal(diagnosis->state, ordinal);
+}
+
+void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding)
+{
+	_cleanup_strv_ struct strv words = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	bool all_ours = true;
+
+	for (size_t i = 0; i < names->count; i++) {
+		strv_take(&words, shell_quote(names->items[i]));
+		all_ours &= is_of_this_set(diagnosis, names->items[i]);
+	}
+	if (diagnosis->state->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, &words, finding))
+		return;
+	list = strv_join(&words, " ", " ");
+	if (!explains_instead(diagnosis, finding))
+		finding_set_command(finding, "kubectl consul reap%s%s {set}", all_ours ? "" : " ",
+		                    all_ours ? "" : list);
+}
+
+static bool syncs_our_render(const struct cluster_state *state)
+{
+	return statefulset_is_ours(&state->set) && owner_syncs_render(&state->owner);
+}
+
+bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_free_ char *command = NULL, *words = NULL;
+
+	if (state->owner.kind == OWNER_NONE)
+		return false;
+	command = owner_advice_command(state, values);
+	if (command) {
+		finding_set_command(finding, "%s", command);
+		return true;
+	}
+	words = owner_advice_message(state, values, field);
+	replace_string(&finding->cause,
+	               xasprintf("%s%s%s", finding->cause ? finding->cause : "", finding->cause ? "; " : "", words));
+	finding_set_command(finding, "kubectl consul explain %s", syncs_our_render(state) ? "gitops" : "helm");
+	return true;
+}
+
+void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
+{
+	int64_t running = diagnosis->state->set.replicas;
+	_cleanup_free_ char *values = owner_advice_size_values(&diagnosis->state->owner, replicas, running);
+	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
+
+	if (replicas != running && syncs_our_render(diagnosis->state)) {
+		replace_string(&finding->cause,
+		               xasprintf("%s%spause %s, run deploy with replicas: %" PRId64
+		                         " in the values file, and then commit the new render",
+		                         finding->cause ? finding->cause : "", finding->cause ? "; " : "",
+		                         diagnosis->state->owner.title, replicas));
+		finding_set_command(finding, "kubectl consul explain gitops");
+		return;
+	}
+	if (running <= 1 && replicas > running && remedy_owner(diagnosis, values, field, finding))
+		return;
+	if (!explains_instead(diagnosis, finding))
+		finding_set_command(finding, "kubectl consul scale %" PRId64 " {set}", replicas);
+}
+
+/* The replicas that the highest ordinal of these pods needs; 0: the set has as many. */
+static int64_t replicas_for(const struct kube_statefulset *set, const struct strv *pods)
+{
+	int64_t replicas = set->replicas;
+
+	for (size_t i = 0; i < pods->count; i++) {
+		int64_t ordinal = kube_ordinal(set->name, pods->items[i]);
+
+		if (ordinal >= 0 && ordinal - set->ordinal_start >= replicas)
+			replicas = ordinal - set->ordinal_start + 1;
+	}
+	return replicas > set->replicas ? replicas : 0;
+}
+
+static void add_scale_back(const struct cluster_state *state, const struct kube_statefulset *set,
+                           const struct strv *pods, struct strv *commands)
+{
+	int64_t replicas = replicas_for(set, pods);
+	_cleanup_free_ char *name = shell_quote(set->name),
+	                    *values = owner_advice_size_values(&state->owner, replicas, replicas);
+	bool is_undone = set == &state->set && state->owner.replicas_known && state->owner.replicas < replicas;
+	char *lasting = is_undone ? owner_advice_command(state, values) : NULL;
+
+	if (lasting)
+		strv_take(commands, lasting);
+	else if (replicas > 0)
+		strv_take(commands, printed_text(cluster_state_target(state),
+		                                 "kubectl scale statefulset/%s --replicas=%" PRId64 " {namespace}",
+		                                 name, replicas));
+}
+
+char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods)
+{
+	_cleanup_strv_ struct strv commands = STRV_INIT;
+
+	add_scale_back(state, &state->set, pods, &commands);
+	for (size_t i = 0; i < state->other_count; i++)
+		add_scale_back(state, &state->others[i], pods, &commands);
+	return strv_join(&commands, " && ", " && ");
+}
+
+char *remedy_environment(const struct server *server)
+{
+	_cleanup_strv_ struct strv variables = STRV_INIT;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	agent_cli_environment(&server->agent, server->pod.ip, &variables);
+	if (variables.count > 0)
+		buf_adds(&text, "env ");
+	for (size_t i = 0; i < variables.count; i++) {
+		_cleanup_free_ char *word = shell_quote(variables.items[i]);
+
+		buf_addf(&text, "%s ", word);
+	}
+	return buf_detach(&text);
+}
+
+void remedy_join(const struct diagnosis *diagnosis, const struct server_info *info, const char *address,
+                 struct finding *finding)
+{
+	const struct kube_container *container = info->server->container;
+	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
+	_cleanup_free_ char *environment = remedy_environment(info->server);
+	bool has_acls = info->server->view.self.acls_enabled == 1 || diagnosis->state->token.source != TOKEN_NONE;
+
+	if (has_acls || !name)
+		finding_set_command(finding, "kubectl delete pod %s {namespace}", info->word);
+	else
+		finding_set_command(finding, "kubectl exec %s {namespace} -c %s -- %sconsul join %s", info->word, name,
+		                    environment, address);
+}
+
+void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	if (remedy_owner(diagnosis, NULL, "podManagementPolicy: Parallel", finding))
+		return;
+	finding_set_command(finding,
+	                    "kubectl get statefulset %s {namespace} -o json | sed 's/\"OrderedReady\"/\"Parallel\"/' | "
+	                    "kubectl replace --force --cascade=orphan -f - {context}",
+	                    diagnosis->set_word);
+}
+
+void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_free_ char *service = shell_quote(diagnosis->state->set.service_name);
+
+	if (remedy_owner(diagnosis, NULL, "publishNotReadyAddresses: true", finding))
+		return;
+	finding_set_command(finding,
+	                    "kubectl patch service %s {namespace} -p '{\"spec\":{\"publishNotReadyAddresses\":true}}'",
+	                    service);
+}
+
+static bool configures_node_id(const struct kube_container *container)
+{
+	const struct strv *const words[] = { &container->command, &container->args };
+
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		for (size_t k = 0; k < words[i]->count; k++)
+			if (strstr(words[i]->items[k], "-node-id"))
+				return true;
+	return false;
+}
+
+void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct kube_container *container = info->server->container;
+	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
+	_cleanup_free_ char *data_dir = data_volume_path(info->server), *directory = shell_quote(data_dir);
+	bool is_configured = !container || configures_node_id(container);
+
+	if (is_configured && remedy_owner(diagnosis, NULL, "another -node-id for each server", finding))
+		return;
+	if (is_configured)
+		finding_set_command(finding, "kubectl edit %s %s {namespace}",
+		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
+	else
+		finding_set_command(
+		    finding, "kubectl exec %s {namespace} -c %s -- rm %s/node-id && kubectl delete pod %s {namespace}",
+		    info->word, name, directory, info->word);
+}
+
+void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct server *from = diagnosis->members_of;
+	_cleanup_free_ char *source = NULL, *source_container = NULL, *container = NULL, *pack = NULL,
+	                    *directory = NULL;
+	_cleanup_free_ char *from_dir = data_volume_path(from), *to_dir = data_volume_path(info->server);
+
+	if (diagnosis->state->set.claim_templates.count == 0 || !from->container || !info->server->container) {
+		remedy_explain(finding); /* the copied keys would be deleted with the pod */
+		return;
+	}
+	source = shell_quote(from->name);
+	source_container = shell_quote(from->container->name);
+	container = shell_quote(info->server->container->name);
+	directory = shell_quote(to_dir);
+	replace_string(&from_dir, xasprintf("cd %s/serf && tar cf - *.keyring", from_dir));
+	pack = shell_quote(from_dir);
+	finding_set_command(finding,
+	                    "kubectl exec %s {namespace} -c %s -- sh -c %s | kubectl exec -i %s {namespace} -c %s -- "
+	                    "tar xf - -C %s/serf && kubectl delete pod %s {namespace}",
+	                    source, source_container, pack, info->word, container, directory, info->word);
+}
+
+void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding)
+{
+	if (!explains_instead(diagnosis, finding))
+		finding_set_command(finding, "kubectl consul %s {set}", words);
+}
+
+/* For an administrator: gives the user the right to read the Secret with the token. False: the user is not known. */
+static bool grant_secret(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_free_ char *user = permission_error_user(&diagnosis->state->token.err);
+	_cleanup_free_ char *user_word = user ? shell_quote(user) : NULL;
+	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
+	_cleanup_free_ char *secret_word = shell_quote(secret);
+	_cleanup_free_ char *space = shell_quote(diagnosis->state->namespace_name);
+	const char *set = diagnosis->set_word;
+
+	if (!user)
+		return false;
+	finding_set_command(
+	    finding,
+	    "kubectl create role %s-token -n %s {admin} --verb=get --resource=secrets --resource-name=%s "
+	    "&& kubectl create rolebinding %s-token -n %s {admin} --role=%s-token --user=%s",
+	    set, space, secret_word, set, space, set, user_word);
+	return true;
+}
+
+void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding)
+{
+	const struct token_state *token = &diagnosis->state->token;
+
+	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
+		return;
+	if (acl_denial_lacks_leader(diagnosis))
+		finding_set_lookup(finding, "kubectl consul explain no-leader");
+	else if (!diagnosis->state->owner.is_chart &&
+	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
+		remedy_plugin(diagnosis, "deploy", finding);
+	else if (refused == VIA_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
+		remedy_health("--via exec", finding);
+	else
+		finding_set_command(finding, "kubectl consul explain acl-denied");
+}
+
+void remedy_reload(const struct group *group, struct finding *finding)
+{
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *words = NULL;
+
+	for (size_t i = 0; i < group->count; i++)
+		strv_add(&pods, server_name(group->infos[i]));
+	words = shell_quote_all(&pods);
+	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
+}

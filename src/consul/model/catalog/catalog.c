@@ -1,0 +1,153 @@
+#include "consul/model/catalog/catalog.h"
+
+#include <stdlib.h>
+
+#define BY_NAME "--dead NAME"
+
+/* clang-format off */
+static const struct reason_row reasons[REASONS] = {
+	[REASON_NOT_LISTED] = { ENTRY_UNKNOWN, "pods-not-listed", "the pods could not be listed", NULL },
+	[REASON_POD_UNCONFIRMED] = { ENTRY_UNKNOWN, "pod-unconfirmed", "the pod is not listed, but its absence was not confirmed", NULL },
+	[REASON_NODE_UNCONFIRMED] = { ENTRY_UNKNOWN, "node-unconfirmed", "the node is not listed, but its absence was not confirmed", NULL },
+	[REASON_LIST_FILTERED] = { ENTRY_UNKNOWN, "list-filtered", "lists appear to be filtered, so a hidden pod may have the address", NULL },
+	[REASON_EXTERNAL] = { ENTRY_UNKNOWN, "external", "registered as an external service, which reap never removes", NULL },
+	[REASON_NOT_POD_ADDRESS] = { ENTRY_UNKNOWN, "not-pod-address", "synced with an address that is not a pod's; reap never removes it", NULL },
+	[REASON_SYNCED_ADDRESS] = { ENTRY_UNKNOWN, "synced-address", "the pod is gone, but the synced address may be an Ingress's",
+				    "--pod-cidr RANGE or " BY_NAME },
+	[REASON_OTHER_CLUSTER] = { ENTRY_UNKNOWN, "other-cluster", "its pod is not here, but may be in another Kubernetes cluster",
+				   "--only-cluster, --pod-cidr RANGE or " BY_NAME },
+	[REASON_OTHER_METHOD] = { ENTRY_UNKNOWN, "other-method", "its pod is not here, but the auth method may be another cluster's",
+				  "--auth-method NAME or --only-cluster" },
+	[REASON_NAMES_NO_POD] = { ENTRY_UNKNOWN, "names-no-pod", "the login has named no pod", BY_NAME },
+	[REASON_ONLY_ADDRESS] = { ENTRY_UNKNOWN, "only-address", "the address is not known to be one of this cluster's pods",
+				  "--pod-cidr RANGE or " BY_NAME },
+	[REASON_POD_STARTS] = { ENTRY_UNKNOWN, "pod-starts", "a starting pod has not reported its address yet: try again", NULL },
+	[REASON_CHECK_FAILS] = { ENTRY_UNKNOWN, "check-fails", "a check fails, but a running pod or agent has the address", "--dead SERVICE" },
+	[REASON_HIDDEN] = { ENTRY_UNKNOWN, "hidden", "the node may have instances that are not listed", NULL },
+	[REASON_NODES_NOT_LISTED] = { ENTRY_UNKNOWN, "nodes-not-listed", "Kubernetes' nodes could not be listed", NULL },
+	[REASON_HAS_UNKNOWN] = { ENTRY_UNKNOWN, "has-unknown", "the node has instances that are not known to be dead", NULL },
+	[REASON_OTHER_NODE] = { ENTRY_UNKNOWN, "other-node", "no such node here, but it may be in another Kubernetes cluster",
+				"--only-cluster or " BY_NAME },
+	[REASON_PROXY_LIVES] = { ENTRY_UNKNOWN, "proxy-lives", "its sidecar proxy may be alive, and would be removed with it", NULL },
+
+	[REASON_POD_EXISTS] = { ENTRY_ALIVE, "pod-exists", "the pod exists", NULL },
+	[REASON_ADDRESS_IN_USE] = { ENTRY_ALIVE, "address-in-use", "a pod has the address", NULL },
+	[REASON_CHECK_PASSES] = { ENTRY_ALIVE, "check-passes", "an agent's check passes", NULL },
+	[REASON_AGENT_LIVES] = { ENTRY_ALIVE, "agent-lives", "a live agent has the address", NULL },
+	[REASON_NODE_EXISTS] = { ENTRY_ALIVE, "node-exists", "the Kubernetes node exists", NULL },
+	[REASON_HAS_LIVING] = { ENTRY_ALIVE, "has-living", "the node has living instances", NULL },
+
+	[REASON_POD_GONE] = { ENTRY_DEAD, "pod-gone", "pod is gone", NULL },
+	[REASON_POD_ENDED] = { ENTRY_DEAD, "pod-ended", "pod has ended", NULL },
+	[REASON_POD_REPLACED] = { ENTRY_DEAD, "pod-replaced", "pod was replaced", NULL },
+	[REASON_ADDRESS_FREE] = { ENTRY_DEAD, "address-free", "no pod has the address", NULL },
+	[REASON_SERVICE_DEAD] = { ENTRY_DEAD, "service-dead", "proxy of a dead instance", NULL },
+	[REASON_NODE_GONE] = { ENTRY_DEAD, "node-gone", "no node has its name", NULL },
+	[REASON_NAMED] = { ENTRY_DEAD, "named", "named by --dead", NULL },
+};
+/* clang-format on */
+
+const struct reason_row *entry_reason(enum entry_reason reason)
+{
+	return &reasons[reason];
+}
+
+enum entry_verdict entry_verdict(const struct catalog_entry *entry)
+{
+	return reasons[entry->reason].verdict;
+}
+
+const char *entry_verdict_name(enum entry_verdict verdict)
+{
+	static const char *const names[ENTRY_VERDICTS] = { "unknown", "alive", "dead" };
+
+	return names[verdict];
+}
+
+int entry_compare(const struct catalog_entry *a, const struct catalog_entry *b)
+{
+	int order = (int)a->kind - (int)b->kind;
+
+	if (order == 0 && a->node && b->node)
+		order = strcmp(a->node->name, b->node->name);
+	return order ? order : strcmp(a->id, b->id);
+}
+
+char *catalog_kubernetes_name(const struct catalog_node *node)
+{
+	return xstrndup(node->name, strlen(node->name) - (node->is_virtual ? strlen(CATALOG_VIRTUAL_SUFFIX) : 0));
+}
+
+static int compare_with_id(const void *id, const void *entry)
+{
+	return strcmp(id, ((const struct catalog_entry *)entry)->id);
+}
+
+const struct catalog_entry *catalog_instance(const struct catalog *catalog, const struct catalog_node *node,
+                                             const char *id)
+{
+	return id ? bsearch(id, catalog->entries + node->first, node->count, sizeof(*catalog->entries), compare_with_id)
+	          : NULL;
+}
+
+void catalog_count(const struct catalog *catalog, struct instance_counts *ret_counts)
+{
+	_cleanup_strv_ struct strv failing = STRV_INIT;
+
+	ret_counts->known = true;
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
+		const enum entry_verdict verdict = entry_verdict(entry);
+
+		if (entry->kind != ENTRY_INSTANCE)
+			continue;
+		ret_counts->of[verdict]++;
+		if (verdict == ENTRY_DEAD) {
+			ret_counts->dead_passing += !entry->is_critical;
+			strv_add_once(entry->is_critical ? &failing : &ret_counts->dead_services, entry->group);
+		} else if (verdict == ENTRY_UNKNOWN && (entry->is_failing || entry->reason == REASON_OTHER_CLUSTER)) {
+			ret_counts->doubtful++;
+			strv_add_once(&ret_counts->doubtful_services, entry->group);
+		}
+	}
+	for (size_t i = 0; i < failing.count; i++)
+		strv_add_once(&ret_counts->dead_services, failing.items[i]);
+}
+
+void instance_counts_release(struct instance_counts *counts)
+{
+	strv_release(&counts->dead_services);
+	strv_release(&counts->doubtful_services);
+	err_release(&counts->err);
+}
+
+void catalog_release(struct catalog *catalog)
+{
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
+		free(entry->id);
+		free(entry->group);
+		free(entry->address);
+		free(entry->namespace_name);
+		free(entry->pod);
+		free(entry->uid);
+		free(entry->destination);
+		free(entry->synced_node);
+	}
+	for (size_t i = 0; i < catalog->node_count; i++) {
+		struct catalog_node *node = catalog->nodes[i];
+
+		free(node->name);
+		free(node->address);
+		free(node->pod);
+		free(node->host_ip);
+		free(node->agent_pod);
+		free(node);
+	}
+	free(catalog->entries);
+	free(catalog->nodes);
+	err_release(&catalog->hidden);
+	strv_release(&catalog->own_methods);
+	strv_release(&catalog->unchecked);
+	for (size_t sign = 0; sign < SIGNS; sign++)
+		strv_release(&catalog->signs[sign]);
+	*catalog = (struct catalog){ 0 };
+}

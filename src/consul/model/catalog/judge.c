@@ -1,0 +1,352 @@
+#include "consul/model/catalog/judge.h"
+
+#include "util/cidr.h"
+
+struct judge {
+	struct catalog *catalog;
+	const struct pod_index *index;
+	const struct user_word *word;
+	struct strv used; /* of word->names */
+};
+
+static bool is_in_range(const struct judge *judge, const char *address)
+{
+	return cidr_any_contains(&judge->word->ranges, address);
+}
+
+static const char *kubernetes_address(const struct catalog_node *node)
+{
+	return node->is_virtual ? node->address : node->host_ip;
+}
+
+/* ------------------------------------------------------------------------------------------ by address */
+
+/* A pod can run and register for seconds before its status has its address. */
+static enum entry_reason judge_address(const struct judge *judge, const char *address, bool was_pod_here)
+{
+	const struct pod_index *index = judge->index;
+
+	if (strv_search(&index->addresses, address))
+		return REASON_ADDRESS_IN_USE;
+	if (strv_search(&index->nodes, address))
+		return REASON_NODE_EXISTS;
+	if (!index->has_all_pods)
+		return REASON_NOT_LISTED;
+	if (!was_pod_here && !is_in_range(judge, address))
+		return REASON_ONLY_ADDRESS;
+	if (index->is_filtered)
+		return REASON_LIST_FILTERED;
+	return index->starting ? REASON_POD_STARTS : REASON_ADDRESS_FREE;
+}
+
+static enum entry_reason judge_without_pod(const struct judge *judge, const struct catalog_entry *entry)
+{
+	const struct catalog_node *node = entry->node;
+	enum entry_reason reason = judge_address(judge, entry->address, false);
+
+	if (!node->has_live_agent)
+		return reason;
+	if (entry->is_probed || entry->has_heartbeat)
+		return REASON_CHECK_PASSES;
+	if (entry_reason(reason)->verdict != ENTRY_ALIVE && str_equal(entry->address, node->address))
+		reason = REASON_AGENT_LIVES;
+	if (entry->is_failing && (reason == REASON_ADDRESS_IN_USE || reason == REASON_AGENT_LIVES))
+		return REASON_CHECK_FAILS;
+	return reason;
+}
+
+/* ---------------------------------------------------------------------------------------------- by pod */
+
+/* Older releases of consul-k8s write no uid. A pod never changes its node. */
+static bool is_other_pod(const struct catalog_entry *entry, const struct indexed_pod *pod)
+{
+	_cleanup_free_ char *node =
+	    entry->node && entry->node->is_virtual ? catalog_kubernetes_name(entry->node) : NULL;
+
+	if (entry->uid && pod->uid)
+		return !str_equal(entry->uid, pod->uid);
+	return node && pod->node && !str_equal(node, pod->node);
+}
+
+/* is_of_here: the entry's pod was in this cluster; otherwise a missing pod is only doubt. A uid proves that, too. */
+static enum entry_reason judge_pod(const struct judge *judge, const struct catalog_entry *entry, bool is_of_here,
+                                   enum entry_reason doubt)
+{
+	const struct pod_index *index = judge->index;
+	const struct indexed_pod *pod = pod_index_find(index, entry->namespace_name, entry->pod);
+	const bool is_its_pod = pod && !is_other_pod(entry, pod);
+
+	if (is_its_pod && !pod->has_ended)
+		return REASON_POD_EXISTS;
+	if (!index->has_all_pods && !strv_search(&index->namespaces, entry->namespace_name))
+		return REASON_NOT_LISTED;
+	if (!pod && !pod_index_is_gone(index, entry->namespace_name, entry->pod))
+		return REASON_POD_UNCONFIRMED;
+	if (!is_of_here && !(is_its_pod && entry->uid))
+		return doubt;
+	if (!pod)
+		return REASON_POD_GONE;
+	return is_its_pod ? REASON_POD_ENDED : REASON_POD_REPLACED;
+}
+
+/* A pod's annotations can overwrite the meta, but not the id. */
+static bool id_has_pod(const struct catalog_entry *entry)
+{
+	_cleanup_free_ char *id = xasprintf("%s-%s", entry->pod, entry->group);
+
+	return str_equal(entry->id, id) || str_equal(entry->id, entry->pod);
+}
+
+static enum entry_reason judge_with_pod(const struct judge *judge, const struct catalog_entry *entry)
+{
+	const struct pod_index *index = judge->index;
+	_cleanup_free_ char *node = catalog_kubernetes_name(entry->node);
+	const bool is_on_our_node = pod_index_has_pair(&index->nodes, node, kubernetes_address(entry->node)) ||
+	                            strv_search(&index->nodes, entry->synced_node);
+	const bool is_address_used = strv_search(&index->addresses, entry->address);
+	const enum entry_reason reason = judge_pod(
+	    judge, entry, is_on_our_node || judge->word->is_only_cluster || is_in_range(judge, entry->address),
+	    REASON_OTHER_CLUSTER);
+
+	if (reason == REASON_POD_EXISTS)
+		return reason;
+	if (pod_index_has_pair(&index->addresses, entry->address, entry->pod))
+		return REASON_ADDRESS_IN_USE;
+	/* Another pod that has taken over the address can pass the check, too. */
+	if (entry->is_probed && entry->node->has_live_agent && !is_address_used)
+		return REASON_CHECK_PASSES;
+	if (reason == REASON_POD_UNCONFIRMED && !is_address_used)
+		return reason;
+	if (!id_has_pod(entry) && (!index->has_all_pods || index->is_filtered || is_address_used))
+		return judge_without_pod(judge, entry);
+	return reason;
+}
+
+/* A NodePort instance has the address of the pod's node, so that node must be known or gone. */
+static bool knows_synced_node(const struct pod_index *index, const struct catalog_entry *entry)
+{
+	if (!entry->synced_node)
+		return index->has_all_nodes;
+	return strv_search(&index->nodes, entry->synced_node) || strv_search(&index->gone_nodes, entry->synced_node);
+}
+
+/*
+ * Catalog sync also registers the address of a node, a load balancer or an Ingress, and may name one of the pods behind
+ * it. Such an instance keeps working when that pod is gone. reason is the result for the pod, and is not an alive one.
+ */
+static enum entry_reason judge_synced(const struct judge *judge, const struct catalog_entry *entry,
+                                      enum entry_reason reason)
+{
+	const struct pod_index *index = judge->index;
+
+	if (strv_search(&index->nodes, entry->address))
+		return REASON_NODE_EXISTS;
+	if (!entry->pod || !cidr_is_address(entry->address) || strv_search(&index->ingresses, entry->address))
+		return REASON_NOT_POD_ADDRESS;
+	if (entry_reason(reason)->verdict != ENTRY_DEAD || is_in_range(judge, entry->address))
+		return reason;
+	if (!index->has_all_ingresses || !knows_synced_node(index, entry) ||
+	    !cidr_any_contains(&index->networks, entry->address))
+		return REASON_SYNCED_ADDRESS;
+	return reason;
+}
+
+/* On a node without an agent, only a monitor such as consul-esm runs probes. Its node meta can be configured. */
+static bool is_external(const struct catalog_entry *entry)
+{
+	return entry->is_external || (entry->is_probed && !entry->node->has_agent);
+}
+
+static enum entry_reason judge_instance(const struct judge *judge, const struct catalog_entry *entry)
+{
+	const enum entry_reason reason = entry->pod ? judge_with_pod(judge, entry) : judge_without_pod(judge, entry);
+
+	if (entry_reason(reason)->verdict == ENTRY_ALIVE)
+		return reason;
+	if (is_external(entry))
+		return REASON_EXTERNAL;
+	return entry->is_synced ? judge_synced(judge, entry, reason) : reason;
+}
+
+/* Another datacenter may have an auth method of the same name. */
+static enum entry_reason judge_token(const struct judge *judge, const struct catalog_entry *entry)
+{
+	const bool is_our_method =
+	    judge->word->is_only_cluster || strv_contains(&judge->catalog->own_methods, entry->group);
+
+	if (!entry->pod)
+		return REASON_NAMES_NO_POD;
+	return judge_pod(judge, entry,
+	                 (is_our_method && !entry->is_shared) || strv_contains(&judge->word->methods, entry->group),
+	                 REASON_OTHER_METHOD);
+}
+
+/* --------------------------------------------------------------------------------------------- by name */
+
+/* An instance without an id has its service's name as that. */
+static bool has_id(const struct catalog_entry *entry, const char *name)
+{
+	return str_equal(entry->id, name) && !str_equal(entry->id, entry->group);
+}
+
+/* No option removes an entry that shows that it is not a pod. */
+static bool is_undecided(const struct catalog_entry *entry)
+{
+	return entry_verdict(entry) == ENTRY_UNKNOWN && entry->reason != REASON_EXTERNAL &&
+	       entry->reason != REASON_NOT_POD_ADDRESS;
+}
+
+/* The name of a node or a service does not include an instance whose pod may be hidden from the user. */
+static bool names_instance(const struct catalog_entry *entry, const char *name)
+{
+	const struct catalog_node *node = entry->node;
+	const char *rest = str_starts_with(name, node->name) ? name + strlen(node->name) : NULL;
+
+	if (rest && *rest == '/' && str_equal(rest + 1, entry->id))
+		return true;
+	if (entry->reason == REASON_POD_UNCONFIRMED)
+		return false;
+	if (rest && !*rest && !node->has_live_agent)
+		return true;
+	return str_equal(name, entry->group) && entry->is_failing;
+}
+
+static void take_name(struct judge *judge, const char *name)
+{
+	size_t with_id = 0;
+
+	ARRAY_FOR_EACH (entry, judge->catalog->entries, judge->catalog->count)
+		with_id += entry->kind == ENTRY_INSTANCE && entry_verdict(entry) != ENTRY_ALIVE && has_id(entry, name);
+	ARRAY_FOR_EACH (entry, judge->catalog->entries, judge->catalog->count) {
+		const bool is_named = entry->kind == ENTRY_INSTANCE
+		                          ? names_instance(entry, name) || (with_id == 1 && has_id(entry, name))
+		                          : entry->kind == ENTRY_TOKEN && has_id(entry, name);
+
+		if (!is_named || !is_undecided(entry))
+			continue;
+		entry->reason = REASON_NAMED;
+		strv_add_once(&judge->used, name);
+	}
+}
+
+/* ------------------------------------------------------------------------------------- what follows from it */
+
+/* Returns whether a proxy is undecided by itself, so that it shares the fate of its instance. */
+static bool follows_instance(const struct catalog_entry *proxy)
+{
+	return is_undecided(proxy) && proxy->reason != REASON_POD_UNCONFIRMED;
+}
+
+/* An agent removes the sidecar of a service with it. */
+static void spare_sidecar(const struct judge *judge, struct catalog_entry *entry)
+{
+	_cleanup_free_ char *id = xasprintf("%s-sidecar-proxy", entry->id);
+	const struct catalog_entry *sidecar = catalog_instance(judge->catalog, entry->node, id);
+
+	if (sidecar && entry_verdict(sidecar) != ENTRY_DEAD && !follows_instance(sidecar))
+		entry->reason = REASON_PROXY_LIVES;
+}
+
+static void judge_proxy(const struct judge *judge, struct catalog_entry *entry)
+{
+	const struct catalog_entry *instance = catalog_instance(judge->catalog, entry->node, entry->destination);
+
+	if (instance && entry_verdict(instance) == ENTRY_DEAD && follows_instance(entry))
+		entry->reason = REASON_SERVICE_DEAD;
+}
+
+/* Only HashiCorp's chart tells that an agent ran in a pod. */
+static enum entry_reason judge_agent(const struct judge *judge, const struct catalog_node *node)
+{
+	const bool was_pod = node->pod && node->host_ip;
+	const enum entry_reason reason = judge_address(judge, node->address, was_pod && judge->word->is_only_cluster);
+
+	if (reason == REASON_ONLY_ADDRESS && was_pod)
+		return REASON_OTHER_CLUSTER;
+	return reason == REASON_ADDRESS_FREE ? REASON_NODE_GONE : reason;
+}
+
+/* Instances that the user has named one by one do not show whose node it is. */
+static enum entry_reason judge_virtual(const struct judge *judge, const struct catalog_node *node)
+{
+	for (size_t i = 0; i < node->count; i++)
+		if (is_in_range(judge, judge->catalog->entries[node->first + i].address))
+			return REASON_NODE_GONE;
+	return judge->word->is_only_cluster ? REASON_NODE_GONE : REASON_OTHER_NODE;
+}
+
+/*
+ * Consul removes a node with all its instances, also with one that is registered at that moment. So the virtual node of
+ * a Kubernetes node that exists stays, even if it is empty.
+ */
+static enum entry_reason judge_node(struct judge *judge, const struct catalog_node *node)
+{
+	_cleanup_free_ char *name = catalog_kubernetes_name(node);
+	enum entry_reason reason = node->is_virtual ? judge_virtual(judge, node) : judge_agent(judge, node);
+	size_t instances[ENTRY_VERDICTS] = { 0 };
+
+	for (size_t i = 0; i < node->count; i++)
+		instances[entry_verdict(&judge->catalog->entries[node->first + i])]++;
+	if (strv_search(&judge->index->nodes, name))
+		return REASON_NODE_EXISTS;
+	if (instances[ENTRY_ALIVE] > 0)
+		return REASON_HAS_LIVING;
+	if (entry_reason(reason)->verdict == ENTRY_ALIVE)
+		return reason;
+	if (err_is_set(&judge->catalog->hidden))
+		return REASON_HIDDEN;
+	if (strv_contains(&judge->word->names, node->name)) {
+		if (instances[ENTRY_UNKNOWN] > 0)
+			return REASON_HAS_UNKNOWN;
+		strv_add_once(&judge->used, node->name);
+		return REASON_NAMED;
+	}
+	if (!judge->index->has_all_nodes)
+		return REASON_NODES_NOT_LISTED;
+	if (!strv_search(&judge->index->gone_nodes, name))
+		return REASON_NODE_UNCONFIRMED;
+	return reason == REASON_NODE_GONE && instances[ENTRY_UNKNOWN] > 0 ? REASON_HAS_UNKNOWN : reason;
+}
+
+void catalog_judge(struct catalog *catalog, const struct pod_index *index, const struct user_word *word,
+                   struct strv *unused)
+{
+	struct judge judge = { .catalog = catalog, .index = index, .word = word };
+
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
+		if (entry->kind == ENTRY_INSTANCE)
+			entry->reason = judge_instance(&judge, entry);
+		else if (entry->kind == ENTRY_TOKEN)
+			entry->reason = judge_token(&judge, entry);
+	}
+	for (size_t i = 0; i < word->names.count; i++)
+		take_name(&judge, word->names.items[i]);
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent && entry_verdict(entry) == ENTRY_DEAD)
+			spare_sidecar(&judge, entry);
+	/* The entry of a node comes after its instances. */
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
+		if (entry->kind == ENTRY_INSTANCE)
+			judge_proxy(&judge, entry);
+		else if (entry->kind != ENTRY_TOKEN)
+			entry->reason = judge_node(&judge, entry->node);
+	}
+	if (unused)
+		strv_add_except(unused, &word->names, &judge.used);
+	strv_release(&judge.used);
+}
+
+bool catalog_relies_on_list(const struct catalog_entry *entry)
+{
+	if (entry_verdict(entry) != ENTRY_DEAD || entry->reason == REASON_NAMED || entry->reason == REASON_SERVICE_DEAD)
+		return false;
+	return entry->kind == ENTRY_AGENT || (entry->kind == ENTRY_INSTANCE && (!entry->pod || !id_has_pod(entry)));
+}
+
+/* The instances that showed whose node it is may have been removed since. */
+bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now)
+{
+	if (planned->index != now->index)
+		return false;
+	return entry_verdict(now) == ENTRY_DEAD || (now->reason == REASON_OTHER_NODE && now->node->count == 0);
+}

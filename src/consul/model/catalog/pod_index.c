@@ -1,0 +1,149 @@
+#include "consul/model/catalog/pod_index.h"
+
+#include <stdlib.h>
+
+#include "util/cidr.h"
+#include "util/json.h"
+
+/* Addresses in further networks are not recognized as pod addresses, which only keeps more entries. */
+enum { NETWORKS_MAX = 256 };
+
+static void add_network(struct pod_index *index, const char *ip)
+{
+	if (index->networks.count < NETWORKS_MAX && cidr_is_address(ip) && !cidr_any_contains(&index->networks, ip))
+		strv_addf(&index->networks, "%s/%d", ip, strchr(ip, ':') ? 48 : 16);
+}
+
+static void add_address(struct pod_index *index, const char *address, const char *pod)
+{
+	char *ip = cidr_canonical(address);
+
+	if (!ip)
+		return;
+	strv_addf(&index->addresses, "%s %s", ip, pod);
+	strv_take(&index->addresses, ip);
+}
+
+static void add_node(struct pod_index *index, const char *name, const char *address)
+{
+	char *ip = cidr_canonical(address);
+
+	strv_add(&index->nodes, name);
+	if (!ip)
+		return;
+	strv_addf(&index->nodes, "%s %s", name, ip);
+	strv_take(&index->nodes, ip);
+}
+
+void pod_index_add_pod(struct pod_index *index, const cJSON *json)
+{
+	const char *namespace_name = json_string_at(json, "metadata.namespace"),
+	           *name = json_string_at(json, "metadata.name");
+	const char *phase = json_string_at(json, "status.phase"), *node = json_string_at(json, "spec.nodeName");
+	struct indexed_pod *pod;
+
+	if (!namespace_name || !name)
+		return;
+	pod = ARRAY_PUSH(index->pods, index->count);
+	*pod = (struct indexed_pod){
+		.key = xasprintf("%s/%s", namespace_name, name),
+		.uid = xstrdup_null(json_string_at(json, "metadata.uid")),
+		.node = xstrdup_null(node),
+		.ip = cidr_canonical(json_string_at(json, "status.podIP")),
+		.host_ip = cidr_canonical(json_string_at(json, "status.hostIP")),
+		.has_ended = str_equal(phase, "Succeeded") || str_equal(phase, "Failed"),
+	};
+	if (pod->has_ended || str_is_empty(node))
+		return;
+	add_node(index, node, pod->host_ip);
+	add_address(index, pod->ip, name);
+	JSON_FOR_EACH (item, json_at(json, "status.podIPs"))
+		if (!str_equal(json_string_at(item, "ip"), pod->ip))
+			add_address(index, json_string_at(item, "ip"), name);
+	if (!str_equal(pod->ip, pod->host_ip))
+		add_network(index, pod->ip);
+	if (!pod->ip)
+		replace_string(&index->starting, xstrdup(pod->key));
+}
+
+void pod_index_add_node(struct pod_index *index, const cJSON *json)
+{
+	const char *name = json_string_at(json, "metadata.name");
+
+	if (!name)
+		return;
+	add_node(index, name, NULL);
+	JSON_FOR_EACH (item, json_at(json, "status.addresses"))
+		add_node(index, name, json_string_at(item, "address"));
+}
+
+void pod_index_add_ingress(struct pod_index *index, const cJSON *json)
+{
+	JSON_FOR_EACH (item, json_at(json, "status.loadBalancer.ingress")) {
+		char *ip = cidr_canonical(json_string_at(item, "ip"));
+
+		if (ip)
+			strv_take(&index->ingresses, ip);
+	}
+}
+
+static int compare_pods(const void *a, const void *b)
+{
+	return strcmp(((const struct indexed_pod *)a)->key, ((const struct indexed_pod *)b)->key);
+}
+
+void pod_index_sort(struct pod_index *index)
+{
+	if (index->count > 1)
+		qsort(index->pods, index->count, sizeof(*index->pods), compare_pods);
+	strv_sort(&index->namespaces);
+	strv_sort(&index->addresses);
+	strv_sort(&index->nodes);
+	strv_sort(&index->ingresses);
+	strv_sort(&index->gone_pods);
+	strv_sort(&index->gone_nodes);
+}
+
+const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name)
+{
+	_cleanup_free_ char *key = xasprintf("%s/%s", namespace_name, name);
+	const struct indexed_pod wanted = { .key = key };
+
+	return index->count > 0 ? bsearch(&wanted, index->pods, index->count, sizeof(*index->pods), compare_pods)
+	                        : NULL;
+}
+
+bool pod_index_is_gone(const struct pod_index *index, const char *namespace_name, const char *name)
+{
+	_cleanup_free_ char *key = xasprintf("%s/%s", namespace_name, name);
+
+	return strv_search(&index->gone_pods, key);
+}
+
+bool pod_index_has_pair(const struct strv *list, const char *first, const char *second)
+{
+	_cleanup_free_ char *pair = first && second ? xasprintf("%s %s", first, second) : NULL;
+
+	return strv_search(list, pair);
+}
+
+void pod_index_release(struct pod_index *index)
+{
+	ARRAY_FOR_EACH (pod, index->pods, index->count) {
+		free(pod->key);
+		free(pod->uid);
+		free(pod->node);
+		free(pod->ip);
+		free(pod->host_ip);
+	}
+	free(index->pods);
+	free(index->starting);
+	strv_release(&index->namespaces);
+	strv_release(&index->addresses);
+	strv_release(&index->nodes);
+	strv_release(&index->ingresses);
+	strv_release(&index->networks);
+	strv_release(&index->gone_pods);
+	strv_release(&index->gone_nodes);
+	*index = (struct pod_index){ 0 };
+}

@@ -1,0 +1,64 @@
+#include "consul/model/errors/exec_error.h"
+
+#include <string.h>
+
+#include "util/mem.h"
+#include "util/str.h"
+
+#define SHOWN_BYTES 200 /* how much of a program's output is shown */
+
+/* The container runtime's message for a missing program. crun writes "executable file `sh` not found". */
+bool exec_error_is_no_shell(const struct err *err)
+{
+	return err->kind == ERR_FAILED && err->message &&
+	       (strstr(err->message, "executable file not found") ||
+	        strcasestr(err->message, "no such file or directory"));
+}
+
+char *exec_error_last_line(const char *text, size_t length)
+{
+	_cleanup_free_ char *copy = xstrndup(text, length);
+	char *state = NULL, *last = NULL;
+
+	for (char *line = strtok_r(copy, "\r\n", &state); line; line = strtok_r(NULL, "\r\n", &state))
+		if (line[strspn(line, " \t")])
+			last = line;
+	return str_visible(last ? last : "no output", SHOWN_BYTES);
+}
+
+/* A debug container sees the process and, below /proc/1/root, its files. */
+static int fail_as_missing(struct command_target target, const struct server *server, const char *what, struct err *err)
+{
+	const struct kube_pod *pod = &server->pod;
+
+	err_set(err, ERR_FAILED, "pod %s: the container has no shell, which %s needs", pod->name, what);
+	return printed_hint(err, target,
+	                    "do it by hand: kubectl debug {namespace} %s -it --image=busybox --target=%s -- sh (Consul "
+	                    "is process 1 there, its files are below /proc/1/root); or use a shell on its node, %s",
+	                    pod->name, server->container->name, pod->node ? pod->node : "where it runs");
+}
+
+/* Messages of the kubelet and the container runtimes. */
+static bool has_no_container(const struct err *err)
+{
+	static const char *const words[] = { "container not found", "CONTAINER_EXITED", "stopped container",
+		                             "container is not running", NULL };
+
+	return str_has_any(err->message, words);
+}
+
+int exec_error_set(struct command_target target, const struct server *server, const char *what, struct err *cause,
+                   struct err *err)
+{
+	if (exec_error_is_no_shell(cause)) {
+		err_release(cause);
+		return fail_as_missing(target, server, what, err);
+	}
+	if (has_no_container(cause)) {
+		err_release(cause);
+		err_set(err, ERR_NOT_FOUND, "pod %s: container %s is not running", server->pod.name,
+		        server->container->name);
+		return printed_hint(err, target, "see why: kubectl describe pod %s {namespace}", server->pod.name);
+	}
+	return err_move(err, cause);
+}

@@ -1,0 +1,281 @@
+#include "consul/model/errors/not_ready_reason.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* Longer reasons are cut. */
+#define REASON_SHOWN ((size_t)300)
+/* Older events have another cause. */
+#define EVENT_AGE_MAX_S 600
+
+enum not_ready_kind not_ready_kind_of(const char *reason)
+{
+	static const struct {
+		const char *reason;
+		enum not_ready_kind kind;
+	} kinds[] = {
+		{ "ContainerCreating", NOT_READY_STARTING },
+		{ "PodInitializing", NOT_READY_STARTING },
+		{ "ErrImagePull", NOT_READY_PULL },
+		{ "ImagePullBackOff", NOT_READY_PULL },
+		{ "RegistryUnavailable", NOT_READY_PULL },
+		{ "InvalidImageName", NOT_READY_IMAGE },
+		{ "ErrImageNeverPull", NOT_READY_IMAGE },
+		{ "ImageInspectError", NOT_READY_IMAGE },
+		{ "CreateContainerConfigError", NOT_READY_CONFIG },
+		{ "CreateContainerError", NOT_READY_CONFIG },
+		{ "RunContainerError", NOT_READY_RUN },
+		{ "CrashLoopBackOff", NOT_READY_CRASHED },
+	};
+
+	for (size_t i = 0; reason && i < ARRAY_SIZE(kinds); i++)
+		if (str_equal(reason, kinds[i].reason))
+			return kinds[i].kind;
+	return reason ? NOT_READY_OTHER : NOT_READY_STARTING;
+}
+
+/* Long messages have the cause at the end: after the last colon but one. */
+const char *not_ready_cause(const char *message)
+{
+	const char *last = message, *before = message;
+
+	for (const char *at = message; (at = strstr(at, ": ")); at += 2) {
+		before = last;
+		last = at + 2;
+	}
+	return before;
+}
+
+/* On one line, escaped. */
+static char *one_line(const char *text)
+{
+	_cleanup_free_ char *line = str_one_line(text, strlen(text));
+
+	return str_visible(line, REASON_SHOWN);
+}
+
+static char *with_message(const char *reason, const char *message)
+{
+	_cleanup_free_ char *text = str_is_empty(message) ? xstrdup(reason) : xasprintf("%s: %s", reason, message);
+
+	return one_line(text);
+}
+
+/* ----------------------------------------------------------------------------------- from the state */
+
+/* While the node tries to pull an image, the reason changes, and has a message only sometimes: the events have the
+ * cause. */
+static void explain_container(const struct kube_container *container, struct not_ready *not_ready)
+{
+	const char *reason = container->waiting_reason;
+	enum not_ready_kind kind = not_ready_kind_of(reason);
+
+	if (!reason && container->terminated_reason) {
+		not_ready->reason = with_message("its container ended", container->terminated_reason);
+	} else if (!reason || kind == NOT_READY_STARTING) {
+		not_ready->reason = xstrdup("starting");
+		not_ready->needs_events = true;
+	} else if (kind == NOT_READY_PULL) {
+		not_ready->reason = with_message("cannot pull image", container->image);
+		not_ready->needs_events = true;
+		not_ready->broken = true;
+	} else {
+		not_ready->reason = with_message(reason, container->waiting_message);
+		not_ready->broken = kind != NOT_READY_OTHER;
+	}
+}
+
+/* Consul's container waits for an init container or a sidecar that does not start. False: it does not. */
+static bool explain_blocker(const struct kube_pod *pod, struct not_ready *not_ready)
+{
+	const struct kube_container *blocker = kube_pod_blocker(pod);
+
+	if (!blocker || !blocker->waiting_reason || str_equal(blocker->waiting_reason, "PodInitializing"))
+		return false;
+	explain_container(blocker, not_ready);
+	replace_string(&not_ready->reason, xasprintf("%s: %s", blocker->name, not_ready->reason));
+	return true;
+}
+
+static void explain_pod(const struct kube_pod *pod, const struct kube_container *container, struct not_ready *not_ready)
+{
+	if (pod->deleting) {
+		not_ready->reason =
+		    xstrdup(container && !container->running ? "stopped, waiting for Kubernetes to remove the pod"
+		                                             : "stopping");
+	} else if (pod->unscheduled_message) {
+		not_ready->reason = with_message("not scheduled", pod->unscheduled_message);
+		not_ready->needs_events = true;
+	} else if (pod->status_reason) {
+		not_ready->reason = with_message("its pod has ended", pod->status_reason);
+	} else if (explain_blocker(pod, not_ready)) {
+		return;
+	} else if (container) {
+		explain_container(container, not_ready);
+	} else {
+		not_ready->reason = xstrdup("starting");
+		not_ready->needs_events = true;
+	}
+}
+
+static const char *consul_reason(const struct agent_view *view, bool peer, bool voter)
+{
+	if (voter)
+		return "a voter, not ready yet";
+	if (peer)
+		return "joined, not a voter yet";
+	if (!agent_view_answered(view))
+		return "running, does not answer yet";
+	return "running, not in raft yet";
+}
+
+/* Consul's own reason, if its log was read (consul/observe/data_dir.h): Kubernetes only says that the container ended.
+ */
+static void add_exit_message(const struct server *server, struct not_ready *not_ready)
+{
+	const struct kube_container *container = server->container;
+	const char *state = container ? container->waiting_reason : NULL;
+
+	if (!server->exit_message || !container || (state && not_ready_kind_of(state) != NOT_READY_CRASHED))
+		return;
+	replace_string(&not_ready->reason,
+	               xasprintf("%s: %s", state ? state : "its container ended", server->exit_message));
+}
+
+void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready)
+{
+	if (!server->has_pod) {
+		ret_not_ready->reason = xstrdup("its pod does not exist yet");
+		ret_not_ready->needs_events = true;
+	} else if (server_is_running(server)) {
+		ret_not_ready->reason = xstrdup(consul_reason(&server->view, peer, voter));
+		ret_not_ready->needs_events = !server->pod.ready;
+	} else {
+		explain_pod(&server->pod, server->container, ret_not_ready);
+		add_exit_message(server, ret_not_ready);
+	}
+}
+
+void not_ready_release(struct not_ready *not_ready)
+{
+	free(not_ready->reason);
+	*not_ready = (struct not_ready)NOT_READY_INIT;
+}
+
+/* --------------------------------------------------------------------------------------- from events */
+
+/* RFC 3339 times sort as text. */
+static const char *event_time(const cJSON *event)
+{
+	const char *last = json_string_at(event, "lastTimestamp");
+
+	if (!last)
+		last = json_string_at(event, "eventTime");
+	return last ? last : "";
+}
+
+static bool is_recent(const cJSON *event, int64_t now_s)
+{
+	int64_t when_s;
+
+	return clock_parse_rfc3339(event_time(event), &when_s) == 0 && now_s - when_s <= EVENT_AGE_MAX_S;
+}
+
+/* Events that repeat what the pod's status says, which is newer. */
+static const char *const told_by_status[] = { "Unhealthy", "Failed", "BackOff", "FailedScheduling", NULL };
+
+static bool is_about_pull(const char *reason, const char *message)
+{
+	(void)reason;
+	return str_starts_with(message, "Failed to pull image");
+}
+
+static bool says_more(const char *reason, const char *message)
+{
+	(void)message;
+	return !str_is_one_of(reason, told_by_status);
+}
+
+/* A pod that is being deleted still has the events from its start, which do not explain why it is slow to stop. */
+static bool is_about_stop(const char *reason, const char *message)
+{
+	static const char *const reasons[] = { "FailedKillPod", "FailedPreStopHook", "ExceededGracePeriod",
+		                               "NodeNotReady", NULL };
+
+	(void)message;
+	return str_is_one_of(reason, reasons);
+}
+
+/* Containerd and CRI-O pass on these words of the container runtime. */
+#define EXEC_FAILED "exec failed: "
+
+/* A probe whose program is not in the image, such as a shell: the pod never becomes ready. Other files can be missing
+ * for a moment, such as those of a cgroup.
+ */
+static bool is_about_probe(const char *reason, const char *message)
+{
+	return str_equal(reason, "Unhealthy") && strstr(message, EXEC_FAILED) &&
+	       (strstr(message, "executable file") || strstr(message, ": stat "));
+}
+
+typedef bool tells(const char *reason, const char *message);
+
+static tells *choose_events(const struct server *server, const struct not_ready *not_ready)
+{
+	if (server->pod.deleting)
+		return is_about_stop;
+	if (server_is_running(server))
+		return is_about_probe;
+	return not_ready->broken ? is_about_pull : says_more;
+}
+
+/* The newest event about the object with this uid that fits. */
+static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
+{
+	const cJSON *newest = NULL;
+
+	JSON_FOR_EACH (event, items) {
+		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+
+		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))
+			continue;
+		if (fits(reason, message) && is_recent(event, now_s) &&
+		    (!newest || strcmp(event_time(event), event_time(newest)) > 0))
+			newest = event;
+	}
+	return newest;
+}
+
+/* "executable file `/bin/sh` not found in $PATH: …" */
+static char *probe_cause(const char *message)
+{
+	const char *cause = message;
+
+	for (const char *at = message; (at = strstr(at, EXEC_FAILED));)
+		cause = at += strlen(EXEC_FAILED);
+	return with_message("its probe cannot run", cause);
+}
+
+void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
+                         struct not_ready *not_ready)
+{
+	bool running = server_is_running(server) && !server->pod.deleting;
+	const cJSON *event = newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : state->set.uid,
+	                                  choose_events(server, not_ready), state->taken_at);
+	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+	_cleanup_free_ char *shown = NULL;
+
+	if (!not_ready->needs_events || !reason || !message)
+		return;
+	if (running)
+		shown = probe_cause(message);
+	else
+		shown = not_ready->broken ? one_line(not_ready_cause(message)) : with_message(reason, message);
+	replace_string(&not_ready->reason, xasprintf("%s: %s", not_ready->reason, shown));
+	not_ready->broken |= running || (!server->has_pod && str_equal(reason, "FailedCreate"));
+}

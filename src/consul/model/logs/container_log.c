@@ -1,0 +1,143 @@
+#include "consul/model/logs/container_log.h"
+
+#include "consul/model/redact.h"
+#include "util/str.h"
+
+/* An error further from the end of the log did not keep the program from going on. */
+#define ERROR_LINES_BACK ((size_t)40)
+#define NO_LINE          SIZE_MAX
+
+/* How clearly a line states an error. */
+enum clarity { NO_ERROR, MAY_BE_ERROR, IS_ERROR, HAS_ERROR_LEVEL };
+
+/* Kubernetes' programs begin a line with its level and date: "E1228 ". */
+static bool has_klog_level(const char *line, const char *levels)
+{
+	return *line && strchr(levels, *line) && strspn(line + 1, "0123456789") == 4;
+}
+
+static enum clarity clarity_of(const char *line)
+{
+	static const char *const harmless[] = { "[INFO]",      "[DEBUG]",        "[TRACE]",         "level=info",
+		                                "level=debug", "level\":\"info", "level\":\"debug", NULL };
+	static const char *const levels[] = { "[ERR",        "[FATAL]",     "error: ",         "fatal: ",
+		                              "level=error", "level=fatal", "level\":\"error", "level\":\"fatal",
+		                              NULL };
+	static const char *const clear[] = { "error",          "fatal",     "exception", "failed",
+		                             "failure",        "cannot ",   "can't ",    "could not",
+		                             "couldn't",       "unable to", "denied",    "refused",
+		                             "not permitted",  "no such ",  "not found", "timed out",
+		                             "read-only file", NULL };
+	static const char *const likely[] = { "unknown ",    "invalid",     "illegal",     "unexpected",
+		                              "unsupported", "not defined", "forbidden",   "unauthorized",
+		                              "missing",     "bad ",        "expired",     "x509: ",
+		                              "must ",       "required",    "unreachable", "no route",
+		                              "no space",    NULL };
+
+	if (str_has_any_nocase(line, harmless) || strstr(line, "INFO ") || has_klog_level(line, "I"))
+		return NO_ERROR;
+	if (str_has_any_nocase(line, levels) || strstr(line, "ERROR") || strstr(line, "FATAL") ||
+	    has_klog_level(line, "EF"))
+		return HAS_ERROR_LEVEL;
+	if (str_has_any_nocase(line, clear))
+		return IS_ERROR;
+	return str_has_any_nocase(line, likely) ? MAY_BE_ERROR : NO_ERROR;
+}
+
+/* Go prints traces and registers after such a line. */
+static bool begins_crash(const char *line)
+{
+	return str_starts_with(line, "panic: ") || str_starts_with(line, "fatal error: ") ||
+	       (str_starts_with(line, "SIG") && line[strspn(line, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == ':');
+}
+
+/* Of Java, Node or Python. */
+static bool is_stack_frame(const char *line)
+{
+	const char *words = line + strspn(line, " \t");
+
+	return words > line && (str_starts_with(words, "at ") || str_starts_with(words, "File \""));
+}
+
+/* After that line Consul only tells of its shutdown. NULL: it is another line. */
+static const char *stop_signal(const char *line)
+{
+	return strstr(line, "terminated") || strstr(line, "interrupt") ? strstr(line, "agent: Caught") : NULL;
+}
+
+/* The lines that say something, up to a crash. The commands that a shell traces with "+ " may have passwords. */
+static void split(const char *text, struct strv *lines)
+{
+	bool is_usage = false;
+
+	while (*text) {
+		_cleanup_free_ char *line = str_next_line(&text);
+
+		is_usage |= str_starts_with(line, "Usage");
+		if (!line[strspn(line, " \t\r")] || is_stack_frame(line) || line[0] == '+' ||
+		    (is_usage && strspn(line, " \t") > 0))
+			continue;
+		if (str_starts_with(line, "goroutine "))
+			return;
+		strv_add(lines, line);
+		if (begins_crash(line) || stop_signal(line))
+			return;
+	}
+}
+
+static size_t find_error(const struct strv *lines)
+{
+	enum clarity best = MAY_BE_ERROR;
+	size_t found = NO_LINE;
+
+	for (size_t i = lines->count > ERROR_LINES_BACK ? lines->count - ERROR_LINES_BACK : 0; i < lines->count; i++) {
+		const enum clarity clarity = clarity_of(lines->items[i]);
+
+		if (clarity < best)
+			continue;
+		best = clarity;
+		found = i;
+	}
+	return found;
+}
+
+static char *quote_lines(const struct strv *lines, size_t first, size_t last)
+{
+	_cleanup_free_ char *words = strv_join(&(struct strv){ lines->items + first, last - first + 1 }, " / ", " / ");
+
+	return redact_quote(words);
+}
+
+void container_quote_read(const char *text, struct container_quote *quote)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	size_t last, before, error;
+	const char *caught;
+
+	split(text, &lines);
+	/* The kubelet's answer for a log that is gone has the status 200. */
+	if (lines.count == 0 || str_starts_with(lines.items[0], "unable to retrieve container logs"))
+		return;
+	last = lines.count - 1;
+	before = last > 0 ? last - 1 : 0;
+	error = find_error(&lines);
+	caught = stop_signal(lines.items[last]);
+	quote->states_error = !caught && (error != NO_LINE || begins_crash(lines.items[last]));
+	if (caught)
+		quote->words = redact_quote(caught);
+	else if (begins_crash(lines.items[last]))
+		quote->words =
+		    quote_lines(&lines, str_starts_with(lines.items[before], "runtime") ? before : last, last);
+	else if (error != NO_LINE)
+		quote->words =
+		    quote_lines(&lines, error, error + (error < last && str_ends_with(lines.items[error], ":")));
+	else
+		quote->words = quote_lines(&lines, before, last);
+}
+
+void container_quote_release(struct container_quote *quote)
+{
+	free(quote->container);
+	free(quote->words);
+	*quote = (struct container_quote){ 0 };
+}

@@ -1,0 +1,115 @@
+#include "consul/model/logs/failed_request.h"
+
+#include "consul/model/logs/log_lines.h"
+#include "util/buf.h"
+#include "util/str.h"
+
+#define FORWARDED "rpc error making call: "
+#define NO_TOKEN  "these requests have no token, and the anonymous token lacks that permission"
+
+/* The first row whose words the error has, in any case. */
+static const struct {
+	const char *words;
+	enum request_failure failure;
+	const char *cause;
+} errors[] = {
+	{ "ACL not found", REQUEST_DENIED, "Consul does not know the token of these requests" },
+	{ "anonymous token", REQUEST_DENIED, NO_TOKEN },
+	{ "AccessorID '00000000-0000-0000-0000-000000000002'", REQUEST_DENIED, NO_TOKEN },
+	{ ":write'", REQUEST_MAY_NOT_WRITE, "the token of these requests lacks that permission" },
+	{ "Permission denied", REQUEST_DENIED, NULL },
+	{ "Unknown service", REQUEST_NOT_REGISTERED, NULL },
+	{ "Unknown check", REQUEST_NOT_REGISTERED, NULL },
+	{ "does not have associated TTL", REQUEST_NOT_REGISTERED, NULL },
+	{ "not allowed", REQUEST_MALFORMED, NULL },
+	{ "decode failed", REQUEST_MALFORMED, NULL },
+	{ "Missing ", REQUEST_MALFORMED, NULL },
+	{ "No path to datacenter", REQUEST_FAILED,
+	  "the requests need a datacenter of which these servers know no server" },
+	{ "Connect must be enabled", REQUEST_FAILED, "the service mesh is off (connect.enabled)" },
+};
+
+/* How many parts of a path name the endpoint, if that is not three as in /v1/health/service. */
+static const struct {
+	const char *prefix;
+	size_t parts;
+} depths[] = {
+	{ "/v1/kv/", 2 },          { "/v1/query/", 2 },         { "/v1/agent/service/register", 4 },
+	{ "/v1/agent/check/", 4 }, { "/v1/agent/connect/", 5 }, { "/v1/agent/service/deregister", 4 },
+	{ "/v1/connect/ca/", 4 },  { "/v1/operator/", 4 },
+};
+
+static char *endpoint_of(const char *method, const char *url)
+{
+	size_t parts = 3, length = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(depths); i++)
+		if (str_starts_with(url, depths[i].prefix))
+			parts = depths[i].parts;
+	for (; parts > 0 && url[length] == '/'; parts--)
+		length += 1 + strcspn(url + length + 1, "/?");
+	return xasprintf("%s %.*s", method, (int)length, url);
+}
+
+static char *pattern_of(const char *error)
+{
+	_cleanup_buf_ struct buf without_names = BUF_INIT(strlen(error) + 1);
+	bool is_quoted = false;
+
+	for (; *error; error++) {
+		is_quoted ^= *error == '"';
+		if (!is_quoted)
+			buf_addc(&without_names, *error);
+	}
+	return log_words_pattern(buf_text(&without_names));
+}
+
+static void classify(const char *url, struct failed_request *request)
+{
+	request->failure = REQUEST_FAILED;
+	for (size_t i = 0; i < ARRAY_SIZE(errors); i++) {
+		if (!strcasestr(request->error, errors[i].words) ||
+		    (errors[i].failure == REQUEST_NOT_REGISTERED && !str_starts_with(url, "/v1/agent/")))
+			continue;
+		request->failure = errors[i].failure;
+		request->cause = errors[i].cause;
+		return;
+	}
+}
+
+/* After a login, consul-k8s asks for its token until a follower has it, too. */
+static bool is_absent(const char *url, const struct failed_request *request)
+{
+	if (!str_starts_with(request->endpoint, "GET ") || !strcasestr(request->error, "not found"))
+		return false;
+	return request->failure == REQUEST_FAILED || str_starts_with(url, "/v1/acl/");
+}
+
+void failed_request_read(const char *words, struct failed_request *ret)
+{
+	_cleanup_free_ char *method = log_words_field(words, "method"), *url = log_words_field(words, "url");
+	_cleanup_free_ char *error = log_words_field(words, "error"), *pattern = NULL;
+	const char *reason = error;
+
+	if (!str_starts_with(words, "agent.http: ") || !method || !url || !error || !str_starts_with(url, "/v1/"))
+		return;
+	while (str_starts_with(reason, FORWARDED))
+		reason += strlen(FORWARDED);
+	ret->endpoint = endpoint_of(method, url);
+	ret->target = xasprintf("%s %s", method, url);
+	ret->error = xstrdup(reason);
+	classify(url, ret);
+	if (is_absent(url, ret))
+		ret->failure = REQUEST_ABSENT;
+	pattern = pattern_of(reason);
+	ret->error_pattern = xasprintf("%s %s", pattern, ret->cause ? ret->cause : "");
+}
+
+void failed_request_release(struct failed_request *request)
+{
+	free(request->endpoint);
+	free(request->target);
+	free(request->error);
+	free(request->error_pattern);
+	*request = (struct failed_request){ 0 };
+}

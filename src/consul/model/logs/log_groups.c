@@ -1,0 +1,359 @@
+#include "consul/model/logs/log_groups.h"
+
+#include <string.h>
+
+#include "consul/model/logs/log_lines.h"
+#include "consul/model/logs/log_patterns.h"
+#include "consul/model/redact.h"
+#include "util/clock.h"
+#include "util/mem.h"
+
+#define GROUPS_MAX  ((size_t)64) /* of one log */
+#define SENDERS_MAX ((size_t)8)  /* of one group */
+
+/* "Again and again": so many bursts of lines, over such a time. */
+#define BURST_S        ((int64_t)2)
+#define REPEATS        3
+#define REPEATS_OVER_S ((int64_t)20)
+/* So many lines push all older ones out of the log that is read. */
+#define FLOOD 100
+/* The next line is overdue after this time at the earliest, and at the latest. */
+#define OVERDUE_MIN_S ((int64_t)10)
+#define OVERDUE_MAX_S ((int64_t)150)
+/* The leader checks its members once a minute. */
+#define RECENT_S ((int64_t)75)
+
+/* -------------------------------------------------------------------------------------------- meaning */
+
+/* Requests and health checks that fail may quote any words, so no known pattern applies to them. */
+static bool is_about_client(const char *words)
+{
+	return str_starts_with(words, "agent.http: ") || log_words_are_of_check(words) ||
+	       strstr(words, "http: TLS handshake error");
+}
+
+/* The line is about a connection from an address that is no agent's, as that of a metrics scraper. */
+static bool is_about_stranger(const char *words, const struct strv *agents)
+{
+	const char *from = strstr(words, "from=");
+
+	if (!from || !agents)
+		return false;
+	for (size_t i = 0; i < agents->count; i++)
+		if (log_words_name(from, agents->items[i]))
+			return false;
+	return true;
+}
+
+/* Consul's auto_config warns of the same settings at each reload. It also has failures to tell. */
+static bool is_of_reload(const char *line, const char *words)
+{
+	static const char *const failures[] = { "error", "failed", "expired", "No servers", NULL };
+
+	return str_starts_with(words, "agent.auto_config: ") && !str_has_any_nocase(line, failures);
+}
+
+/* The servers themselves need the primary datacenter. */
+static bool is_about_primary(const char *words, const struct log_context *context)
+{
+	_cleanup_free_ char *datacenter = log_words_field(words, "datacenter");
+
+	return datacenter && str_equal(datacenter, context->primary_datacenter);
+}
+
+static enum log_meaning meaning_of(const char *words, const struct log_pattern *sign, const struct log_context *context)
+{
+	if (sign && (sign->meaning == LOG_ROUTINE || (sign->meaning == LOG_CONSEQUENCE && is_about_client(words))))
+		return LOG_ROUTINE;
+	if (is_about_client(words) ||
+	    ((!sign || sign->may_be_of_stranger) && is_about_stranger(words, context->agents)))
+		return LOG_OF_CLIENT;
+	if (sign && sign->meaning == LOG_OF_CLIENT && !is_about_primary(words, context))
+		return LOG_OF_CLIENT;
+	return sign && sign->meaning == LOG_CONSEQUENCE ? LOG_CONSEQUENCE : LOG_FAULT;
+}
+
+/* ------------------------------------------------------------------------------------------- counting */
+
+static void count_at(struct log_times *times, int64_t at)
+{
+	const int64_t gap_s = times->count > 0 ? at - times->burst_at : 0;
+
+	times->last_at = at;
+	if (times->count++ == 0)
+		times->first_at = at;
+	else if (gap_s < BURST_S)
+		return;
+	times->bursts++;
+	times->burst_at = at;
+	times->last_gap_s = gap_s;
+	if (gap_s > times->longest_gap_s) {
+		times->second_gap_s = times->longest_gap_s;
+		times->longest_gap_s = gap_s;
+	} else if (gap_s > times->second_gap_s) {
+		times->second_gap_s = gap_s;
+	}
+}
+
+/* Checks that fail in the same way are one group, whatever their names. */
+static char *pattern_of(const char *words)
+{
+	const char *check = log_words_are_of_check(words) ? strstr(words, " check=") : NULL;
+	_cleanup_(failed_request_release) struct failed_request request = { 0 };
+
+	if (check)
+		return xstrndup(words, (size_t)(check - words));
+	failed_request_read(words, &request);
+	return request.endpoint ? xasprintf("%s: %s", request.endpoint, request.error_pattern)
+	                        : log_words_pattern(words);
+}
+
+/* If there are too many, the one that has been silent for the longest time gives way. */
+static void count_sender(struct log_group *group, int64_t at)
+{
+	char *address = log_words_sender(group->words);
+	struct log_sender *same = NULL, *oldest = group->senders;
+
+	if (!address)
+		return;
+	ARRAY_FOR_EACH (sender, group->senders, group->sender_count) {
+		same = str_equal(sender->address, address) ? sender : same;
+		oldest = sender->last_at < oldest->last_at ? sender : oldest;
+	}
+	if (!same)
+		same = group->sender_count < SENDERS_MAX ? ARRAY_PUSH(group->senders, group->sender_count) : oldest;
+	replace_string(&same->address, address);
+	same->last_at = at;
+}
+
+static void group_release(struct log_group *group)
+{
+	free(group->pattern);
+	free(group->words);
+	failed_request_release(&group->request);
+	for (size_t i = 0; i < group->sender_count; i++)
+		free(group->senders[i].address);
+	free(group->senders);
+}
+
+/* Makes room: the group of clients that has been silent for the longest time goes. */
+static void drop_oldest_of_clients(struct recent_log *log)
+{
+	struct log_group *oldest = NULL;
+
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		if (group->meaning == LOG_OF_CLIENT && (!oldest || group->all.last_at < oldest->all.last_at))
+			oldest = group;
+	if (!oldest)
+		return;
+	group_release(oldest);
+	*oldest = log->groups[--log->group_count];
+}
+
+/* Takes words. NULL: there are too many groups. Clients, who can make any number of them, give way. */
+static struct log_group *group_of(struct recent_log *log, char *words, enum log_meaning meaning)
+{
+	_cleanup_free_ char *pattern = pattern_of(words);
+	struct log_group *group = NULL;
+
+	for (size_t i = 0; !group && i < log->group_count; i++)
+		if (log->groups[i].meaning == meaning && str_equal(log->groups[i].pattern, pattern))
+			group = &log->groups[i];
+	if (!group && log->group_count == GROUPS_MAX)
+		drop_oldest_of_clients(log);
+	if (!group && log->group_count < GROUPS_MAX) {
+		group = ARRAY_PUSH(log->groups, log->group_count);
+		*group = (struct log_group){ .pattern = TAKE(pattern), .meaning = meaning };
+	}
+	if (group)
+		replace_string(&group->words, words);
+	else
+		free(words);
+	return group;
+}
+
+static bool follows_restarts(enum log_error_kind log_error)
+{
+	return log_error == LOG_ERROR_ELECTION || log_error == LOG_ERROR_GOSSIP || log_error == LOG_ERROR_TLS;
+}
+
+static void count_kind(const struct log_pattern *sign, const char *words, int64_t at, int64_t settled_at,
+                       struct recent_log *log)
+{
+	struct log_error_count *kind = sign ? &log->of[sign->log_error] : NULL;
+
+	if (!kind || sign->log_error == LOG_ERROR_NONE || (follows_restarts(sign->log_error) && at <= settled_at))
+		return;
+	if (kind->count++ == 0)
+		kind->first_at = at;
+	kind->last_at = at;
+	kind->sign = sign;
+	replace_string(&kind->words, xstrdup(words));
+}
+
+/* "serf: EventMemberJoin: NAME ADDRESS" */
+static void read_member_event(const char *line, int64_t at, struct recent_log *log)
+{
+	const char *join = strstr(line, "EventMemberJoin: "),
+	           *event = join ? join : strstr(line, "EventMemberFailed: ");
+	_cleanup_free_ char *name = NULL;
+	struct member_stay *stay = NULL;
+
+	if (!event)
+		return;
+	event += strcspn(event, " ") + 1;
+	name = xstrndup(event, strcspn(event, " "));
+	ARRAY_FOR_EACH (known, log->stays, log->stay_count)
+		stay = str_equal(known->name, name) ? known : stay;
+	if (!stay && join) {
+		stay = ARRAY_PUSH(log->stays, log->stay_count);
+		stay->name = TAKE(name);
+	}
+	if (stay)
+		*stay = (struct member_stay){ stay->name, join ? at : stay->joined_at, join ? 0 : at };
+}
+
+/* A line that is no warning or error. */
+static void read_information(const char *line, int64_t at, int64_t settled_at, struct recent_log *log)
+{
+	const char *const *ended = log_pattern_ended_by(line);
+
+	for (size_t i = 0; ended && i < log->group_count; i++)
+		if (log->groups[i].meaning != LOG_OF_CLIENT && str_has_any(log->groups[i].words, ended))
+			log->groups[i].has_ended = !log->groups[i].has_returned;
+	if (at > settled_at)
+		read_member_event(line, at, log);
+}
+
+/* If the client has closed its side of the connection, Consul logs the error of a request as information. */
+static char *words_of(const char *line)
+{
+	const char *cancelled = strstr(line, "agent.http: Request cancelled: ");
+
+	return cancelled ? xstrdup(cancelled) : log_line_words(line);
+}
+
+static void read_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
+{
+	const int64_t settled_at = context->settled_at;
+	char *words = words_of(line);
+	const struct log_pattern *sign = log_pattern_of(words ? words : line);
+	enum log_meaning meaning = words && !is_of_reload(line, words) ? meaning_of(words, sign, context) : LOG_ROUTINE;
+	struct log_group *group;
+
+	if (meaning == LOG_FAULT || (!words && sign && sign->log_error == LOG_ERROR_ELECTION))
+		count_kind(sign, words ? words : line, at, settled_at, log);
+	if (!words)
+		read_information(line, at, settled_at, log);
+	if (meaning == LOG_ROUTINE) {
+		free(words);
+		return;
+	}
+	group = group_of(log, words, meaning);
+	if (!group)
+		return;
+	group->sign = meaning == LOG_FAULT ? sign : NULL;
+	group->has_returned |= group->has_ended;
+	group->has_ended = false;
+	count_sender(group, at);
+	count_at(&group->all, at);
+	if (at > settled_at)
+		count_at(&group->settled, at);
+}
+
+/* A request is quoted without the rest of its line, so that a long line does not cost a part of its error. */
+static void make_fit(struct log_group *group)
+{
+	struct failed_request *request = &group->request;
+
+	failed_request_read(group->words, request);
+	if (!request->endpoint) {
+		replace_string(&group->words, redact_quote(group->words));
+		return;
+	}
+	replace_string(&request->endpoint, redact_quote(request->endpoint));
+	replace_string(&request->target, redact_quote(request->target));
+	replace_string(&request->error, redact_quote(request->error));
+	replace_string(&group->words, xasprintf("%s: %s", request->target, request->error));
+}
+
+void recent_log_read(const char *text, const struct log_context *context, struct recent_log *ret_log)
+{
+	_cleanup_free_ char *lines = log_unfold(text);
+
+	for (char *line = lines, *next; line; line = next) {
+		char *rest;
+		int64_t at;
+
+		next = strchr(line, '\n');
+		if (next)
+			*next++ = '\0';
+		rest = strchr(line, ' ');
+		if (!rest)
+			continue;
+		*rest++ = '\0';
+		if (clock_parse_rfc3339(line, &at) == 0)
+			read_line(rest, at, context, ret_log);
+	}
+	for (size_t i = 0; i < ret_log->group_count; i++)
+		make_fit(&ret_log->groups[i]);
+	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
+		if (ret_log->of[i].words)
+			replace_string(&ret_log->of[i].words, redact_quote(ret_log->of[i].words));
+	ret_log->known = true;
+}
+
+void recent_log_release(struct recent_log *log)
+{
+	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
+		free(log->of[i].words);
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		group_release(group);
+	free(log->groups);
+	for (size_t i = 0; i < log->stay_count; i++)
+		free(log->stays[i].name);
+	free(log->stays);
+	err_release(&log->err);
+	*log = (struct recent_log){ 0 };
+}
+
+/* Consul doubles the time between some tries. One long pause in the past says nothing about the next line. */
+static bool is_overdue(const struct log_times *times, int64_t now_s)
+{
+	int64_t silent_s = now_s - times->last_at;
+	int64_t gap_s = times->last_gap_s > times->second_gap_s ? times->last_gap_s : times->second_gap_s;
+
+	return silent_s > OVERDUE_MAX_S || silent_s > OVERDUE_MIN_S + 2 * gap_s;
+}
+
+bool log_times_go_on(const struct log_times *times, int64_t now_s)
+{
+	bool lasts = times->last_at - times->first_at >= REPEATS_OVER_S && times->bursts >= REPEATS;
+
+	return (lasts || times->count >= FLOOD) && !is_overdue(times, now_s);
+}
+
+bool log_group_goes_on(const struct log_group *group, int64_t now_s)
+{
+	return !group->has_ended && log_times_go_on(&group->settled, now_s);
+}
+
+bool log_group_is_over(const struct log_group *group, int64_t now_s)
+{
+	return group->has_ended || is_overdue(&group->all, now_s);
+}
+
+void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses)
+{
+	ARRAY_FOR_EACH (sender, group->senders, group->sender_count)
+		if (now_s - sender->last_at <= RECENT_S || sender->last_at == group->all.last_at)
+			strv_add_once(addresses, sender->address);
+}
+
+bool log_group_is_recent(const struct log_group *group, int64_t now_s)
+{
+	bool has_cause = group->sign && group->sign->cause;
+
+	return !group->has_ended && (group->all.count > 1 || group->settled.count > 0 || has_cause) &&
+	       (now_s - group->all.last_at <= RECENT_S || !is_overdue(&group->all, now_s));
+}

@@ -1,0 +1,170 @@
+/*
+ * startup_log.c tells where the lines of servers that do not start come from.
+ * Those of running servers are from hashicorp/raft (raft.go, replication.go), hashicorp/memberlist (state.go, net.go,
+ * security.go), hashicorp/raft-wal (wal.go) and Consul's agent/consul (rpc.go, server_serf.go,
+ * server_log_verification.go).
+ */
+#include "consul/model/logs/log_patterns.h"
+
+#include <string.h>
+
+#include "util/mem.h"
+
+/* clang-format off */
+#define ENDS_START(error_, first_, second_) { .words = { first_, second_ }, .startup_error = (error_) }
+#define LOGS_ERROR(kind_, first_, second_, ...) { .words = { first_, second_ }, .log_error = (kind_), .cause = __VA_ARGS__ }
+#define ROUTINE(first_, second_)                { .words = { first_, second_ }, .meaning = LOG_ROUTINE }
+#define OF_CLIENT(words_)                       { .words = { words_, "" }, .meaning = LOG_OF_CLIENT }
+#define CONSEQUENCE(words_)                     { .words = { words_, "" }, .meaning = LOG_CONSEQUENCE }
+/* clang-format on */
+
+#define UNKNOWN_TOKEN "Consul does not know the agent's own ACL token"
+#define WEAK_TOKEN    "the agent has no ACL token that may write its own node"
+#define NO_SEGMENT    "its write-ahead log could not create its next file, as happens on a full volume"
+#define HALF_WRITTEN  "its write-ahead log has not recovered from a write that failed, as on a full volume"
+
+static const struct log_pattern signs[] = {
+	/* Certain signs of why a server does not start. */
+	ENDS_START(STARTUP_NEWER, "Unrecognized msg type", ""),
+	ENDS_START(STARTUP_ENTERPRISE, "is a Consul Enterprise log entry", ""),
+	ENDS_START(STARTUP_NEWER, "failed to restore snapshot", "invalid config entry kind"),
+	ENDS_START(STARTUP_NEWER, "panic: failed to decode request", "invalid config entry kind"),
+	ENDS_START(STARTUP_TOO_OLD, "refusing to rejoin cluster", "server_rejoin_age_max"),
+	ENDS_START(STARTUP_BAD_METADATA, "error reading server metadata", ""),
+	ENDS_START(STARTUP_BAD_PEERS, "recovery failed to parse peers.json", ""),
+	ENDS_START(STARTUP_BAD_PEERS, "recovery failed: refused to recover cluster with no initial state", ""),
+	ENDS_START(STARTUP_BAD_PEERS, "failed to delete peers.json", ""),
+	ENDS_START(STARTUP_CORRUPT, "panic: log not found", ""),
+	ENDS_START(STARTUP_CORRUPT, "panic: failed to read segment index", ""),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", ".wal: file exists"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "WAL is corrupt"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "unsealed segment is not at tail"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", ".wal: no such file or directory"),
+	ENDS_START(STARTUP_CORRUPT, "fail to open write-ahead-log", "uses an unknown codec"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "invalid database"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "file size too small"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "version mismatch"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "checksum error"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to load any existing snapshots"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to restore any of the available snapshots"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to load current term"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to find last log"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get last log at index"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get log at index"),
+
+	/* Not the words alone: other servers quote them from the leader's answers. */
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "segment is sealed", NO_SEGMENT),
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "segment is sealed", NO_SEGMENT),
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "non-monotonic append to segment", HALF_WRITTEN),
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "non-monotonic append to segment", HALF_WRITTEN),
+	LOGS_ERROR(LOG_ERROR_SEALED, "wal", "rotate error", NO_SEGMENT),
+	LOGS_ERROR(LOG_ERROR_CHECKSUM, "verification checksum FAILED", "",
+	           "entries of raft's log differ from the leader's"),
+	LOGS_ERROR(LOG_ERROR_FULL, "no space left on device", "", "the data volume is full"),
+	LOGS_ERROR(LOG_ERROR_FULL, "disk quota exceeded", "", "the data volume has reached its quota"),
+	LOGS_ERROR(LOG_ERROR_FILES, "too many open files", "", "clients hold too many connections", .is_guess = true),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "input/output error",
+	           "the disk of the data volume fails, or was detached", .is_guess = true),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "read-only file system", "the data volume is mounted read-only"),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "permission denied", "Consul may not write to its data directory"),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "failed to append to logs", "", "raft cannot write to the data volume"),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "failed to commit logs", "", "raft cannot write to the data volume"),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "failed to create snapshot", "raft cannot write to the data volume"),
+	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: certificate has expired",
+	           "a certificate or its authority has expired, or a clock is wrong", .is_guess = true),
+	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: certificate signed by unknown authority",
+	           "another agent has a certificate from another authority"),
+	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: ", "a server does not accept another agent's certificate"),
+	LOGS_ERROR(LOG_ERROR_TLS, "agent.server",
+	           "remote error: tls: ", "another agent does not accept a server's certificate"),
+	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "tls: client didn't provide a certificate",
+	           "another agent has no certificate, and verify_incoming is on", .may_be_of_stranger = true),
+	LOGS_ERROR(LOG_ERROR_TLS, "Non-TLS connection attempted with VerifyIncoming set", "",
+	           "another agent connects without TLS, and verify_incoming is on", .may_be_of_stranger = true),
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "probes failed, network may be misconfigured",
+	           "the network drops UDP on the gossip port, or an agent lacks CPU and answers too late",
+	           .is_guess = true),
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "Refuting a suspect message",
+	           "other agents get no answers from this server in time: it lacks CPU, or the network drops packets",
+	           .is_guess = true),
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "o installed keys could decrypt the message",
+	           "an agent with another gossip key sends to this server"),
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is not encrypted",
+	           "an agent without a gossip key sends to this server", .may_be_of_stranger = true),
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "emote state is encrypted and encryption is not configured",
+	           "a server has no gossip key, and another agent has one"),
+	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
+
+	ROUTINE("ACL system must be bootstrapped", ""),
+	ROUTINE("cert-manager", "No cluster leader"),
+	ROUTINE("verification checksum skipped", ""),
+	ROUTINE("rejecting pre-vote request since we have a leader", ""),
+	ROUTINE("new leader elected, stepping down", ""),
+	ROUTINE("addrConn.createTransport failed", "operation was canceled"),
+	ROUTINE("Static Runtime config has changed", ""),
+	ROUTINE("Error receiving new DeltaDiscoveryRequest", "context canceled"),
+	ROUTINE("subscribe call failed", "ACL change occurred"),
+	ROUTINE("Rejecting lock of key due to lock-delay", ""),
+	ROUTINE("agent.http: Request ", "context canceled"),
+	ROUTINE("Retrying RPC to server", ""),
+	/* A server has answered a client agent with an error, which the caller logs, too. */
+	ROUTINE("RPC failed to server", "rpc error making call"),
+
+	OF_CLIENT("QName invalid"),
+	OF_CLIENT("RPC request for DC is currently failing as no path was found"),
+	OF_CLIENT("no terminating-gateway or ingress-gateway associated with this gateway"),
+
+	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update error", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "Envoy", "is too old and is not supported by Consul",
+	           "the servers refuse proxies of the service mesh, which get no configuration until they restart with "
+	           "a newer Envoy or dataplane"),
+
+	CONSEQUENCE("No cluster leader"),
+	CONSEQUENCE("No servers available"),
+	CONSEQUENCE("no known peers"),
+	CONSEQUENCE("lection timeout reached"),
+	CONSEQUENCE("eartbeat timeout reached"),
+	CONSEQUENCE("stable configuration, aborting election"),
+	CONSEQUENCE("ejecting vote request"),
+	CONSEQUENCE("failed to contact"),
+	CONSEQUENCE("appendEntries rejected, sending older logs"),
+	CONSEQUENCE("leadership lost"),
+	CONSEQUENCE("node is not the leader"),
+	CONSEQUENCE("unable to get address for server"),
+	CONSEQUENCE("error getting server health from server"),
+};
+
+const struct log_pattern *log_pattern_of(const char *line)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(signs); i++)
+		if (strstr(line, signs[i].words[0]) && strstr(line, signs[i].words[1]))
+			return &signs[i];
+	return NULL;
+}
+
+static const struct {
+	const char *success, *errors[5];
+} cures[] = {
+	{ "Updated agent's ACL token", { "ACL not found", "blocked by ACLs" } },
+	{ "Synced node info", { "ACL not found", "update blocked by ACLs", "failed to sync" } },
+	{ "Join cluster completed", { "Join cluster failed", "couldn't join", "Failed to resolve" } },
+	{ "pipelining replication", { "failed to heartbeat to", "failed to appendEntries to", "failed to contact" } },
+	{ "New leader elected", { "No cluster leader", "lection timeout reached", "failed to make requestVote" } },
+	{ "adding server", { "No servers available", "No known Consul servers" } },
+	{ "datacenter CA ", { "Failed to initialize Connect CA", "CA is uninitialized" } },
+};
+
+const char *const *log_pattern_ended_by(const char *line)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(cures); i++)
+		if (strstr(line, cures[i].success))
+			return cures[i].errors;
+	return NULL;
+}

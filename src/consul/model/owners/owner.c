@@ -1,0 +1,159 @@
+#include "consul/model/owners/owner.h"
+
+#include <string.h>
+
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define SERVER_SUFFIX "-server"
+
+static const struct {
+	const char *title;
+	const char *manager; /* a part of the name of its field manager */
+} tools[] = {
+	[OWNER_HELM] = { "Helm release", "helm" },
+	[OWNER_ARGO] = { "Argo CD application", "argocd" },
+	[OWNER_FLUX_RELEASE] = { "Flux HelmRelease", "helm-controller" },
+	[OWNER_FLUX_KUSTOMIZATION] = { "Flux Kustomization", "kustomize-controller" },
+};
+
+/* The first that the object has counts: Flux and Argo CD may use Helm. */
+static const struct {
+	enum owner_kind kind;
+	const char *path;
+	bool needs_manager; /* charts set this label, too */
+} marks[] = {
+	{ OWNER_FLUX_RELEASE, "metadata.labels|helm.toolkit.fluxcd.io/name", false },
+	{ OWNER_FLUX_KUSTOMIZATION, "metadata.labels|kustomize.toolkit.fluxcd.io/name", false },
+	{ OWNER_ARGO, "metadata.annotations|argocd.argoproj.io/tracking-id", false },
+	{ OWNER_ARGO, "metadata.labels|argocd.argoproj.io/instance", false },
+	{ OWNER_ARGO, "metadata.labels|app.kubernetes.io/instance", true },
+	{ OWNER_HELM, "metadata.annotations|meta.helm.sh/release-name", false },
+};
+
+static bool is_manager(enum owner_kind kind, const cJSON *entry)
+{
+	const char *manager = json_string_at(entry, "manager");
+
+	return kind != OWNER_NONE && manager && strstr(manager, tools[kind].manager);
+}
+
+bool owner_is_manager(const struct owner *owner, const cJSON *entry)
+{
+	return is_manager(owner->kind, entry);
+}
+
+bool owner_syncs_render(const struct owner *owner)
+{
+	return owner->kind == OWNER_ARGO || owner->kind == OWNER_FLUX_KUSTOMIZATION;
+}
+
+static bool has_manager(const cJSON *object, enum owner_kind kind)
+{
+	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields"))
+		if (is_manager(kind, entry))
+			return true;
+	return false;
+}
+
+static void read_marks(const cJSON *object, struct owner *owner)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
+		const char *name = json_string_at(object, marks[i].path);
+
+		if (str_is_empty(name) || (marks[i].needs_manager && !has_manager(object, marks[i].kind)))
+			continue;
+		owner->kind = marks[i].kind;
+		/* A tracking id is APPLICATION:GROUP/KIND:NAMESPACE/NAME. */
+		owner->title = xasprintf("%s %.*s", tools[owner->kind].title, (int)strcspn(name, ":"), name);
+		return;
+	}
+}
+
+static void read_managers(const cJSON *object, struct owner *owner)
+{
+	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields")) {
+		bool has_replicas = json_at(entry, "fieldsV1.f:spec.f:replicas") != NULL;
+
+		if (owner_is_manager(owner, entry)) {
+			owner->applies |= str_equal(json_string_at(entry, "operation"), "Apply");
+			owner->has_replicas |= has_replicas;
+		} else if (has_replicas) {
+			replace_string(&owner->scaled_by, xstrdup_null(json_string_at(entry, "manager")));
+		}
+	}
+}
+
+/* Argo CD applies as kubectl does, which keeps the applied object in an annotation. -1: not known. */
+static int64_t replicas_last_applied(const cJSON *object)
+{
+	const char *text =
+	    json_string_at(object, "metadata.annotations|kubectl.kubernetes.io/last-applied-configuration");
+	_cleanup_json_ cJSON *applied = text ? json_parse_or_null(text, strlen(text)) : NULL;
+
+	return json_int_at(applied, "spec.replicas", -1);
+}
+
+static void read_replicas(const cJSON *object, struct owner *owner)
+{
+	int64_t replicas = -1;
+
+	if (owner->has_replicas)
+		replicas = json_int_at(object, "spec.replicas", -1);
+	else if (owner->kind == OWNER_ARGO)
+		replicas = replicas_last_applied(object);
+	owner->replicas_known = replicas >= 0;
+	owner->replicas = owner->replicas_known ? replicas : 0;
+}
+
+/* The user's own Secret, which the servers get as a variable; else the one that the chart's job creates. */
+static void read_chart(const cJSON *object, struct owner *owner)
+{
+	const char *name = json_string_at(object, "metadata.name");
+	const cJSON *container = json_named(json_at(object, "spec.template.spec.containers"), "consul");
+	const cJSON *own =
+	    json_at(json_named(json_get(container, "env"), "ACL_BOOTSTRAP_TOKEN"), "valueFrom.secretKeyRef");
+
+	owner->is_chart = str_equal(json_string_at(object, "metadata.labels.chart"), "consul-helm") && name &&
+	                  str_ends_with(name, SERVER_SUFFIX);
+	if (!owner->is_chart)
+		return;
+	if (json_string_at(own, "name") && json_string_at(own, "key")) {
+		owner->token_secret = xstrdup(json_string_at(own, "name"));
+		owner->token_key = xstrdup(json_string_at(own, "key"));
+		return;
+	}
+	owner->token_secret = xasprintf("%.*s-bootstrap-acl-token", (int)(strlen(name) - strlen(SERVER_SUFFIX)), name);
+	owner->token_key = xstrdup("token");
+}
+
+void owner_read(const cJSON *object, struct owner *ret_owner)
+{
+	read_marks(object, ret_owner);
+	read_chart(object, ret_owner);
+	ret_owner->is_rolling = json_at(object, "metadata.annotations|" OWNER_ANNOTATION_HELD) != NULL;
+	if (ret_owner->kind == OWNER_NONE)
+		return;
+	ret_owner->release = xstrdup_null(json_string_at(object, "metadata.annotations|meta.helm.sh/release-name"));
+	ret_owner->release_namespace =
+	    xstrdup_null(json_string_at(object, "metadata.annotations|meta.helm.sh/release-namespace"));
+	ret_owner->flux_namespace =
+	    xstrdup_null(json_string_at(object, "metadata.labels|helm.toolkit.fluxcd.io/namespace"));
+	read_managers(object, ret_owner);
+	read_replicas(object, ret_owner);
+}
+
+void owner_release(struct owner *owner)
+{
+	free(owner->title);
+	free(owner->release);
+	free(owner->release_namespace);
+	free(owner->flux_namespace);
+	free(owner->scaled_by);
+	free(owner->token_secret);
+	free(owner->token_key);
+	free(owner->chart_version);
+	cJSON_Delete(owner->spec);
+	*owner = (struct owner){ 0 };
+}

@@ -1,0 +1,268 @@
+#include "consul/model/owners/owner_advice.h"
+
+#include <inttypes.h>
+
+#include "util/buf.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define NO_PARTITION "server.updatePartition=0"
+
+static const struct {
+	const char *undoing; /* what sets a change back */
+	const char *pause;
+} habits[] = {
+	[OWNER_HELM] = { "the next `helm upgrade`", NULL },
+	[OWNER_ARGO] = { "its next sync", "remove spec.syncPolicy.automated from" },
+	[OWNER_FLUX_RELEASE] = { "its next upgrade or drift correction", "set spec.suspend: true in" },
+	[OWNER_FLUX_KUSTOMIZATION] = { "its next reconciliation", "set spec.suspend: true in" },
+};
+
+/* ------------------------------------------------------------------------------------------ one value */
+
+bool owner_takes_helm(const struct cluster_state *state)
+{
+	return state->owner.kind == OWNER_HELM && !(state->connection && state->connection->is_beyond_helm);
+}
+
+/* Without --version Helm would change to the newest chart, and with it to another Consul. values may be NULL. */
+static char *helm_upgrade(const struct cluster_state *state, const char *values)
+{
+	const struct owner *owner = &state->owner;
+	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_quote(values) : NULL;
+
+	if (!owner_takes_helm(state) || !owner->is_chart || !owner->chart_version)
+		return NULL;
+	release = shell_quote(owner->release);
+	version = shell_quote(owner->chart_version);
+	return printed_text(cluster_state_target(state),
+	                    "helm upgrade %s hashicorp/consul {helm} --version %s --reuse-values%s%s", release, version,
+	                    word ? " --set " : "", word ? word : "");
+}
+
+char *owner_advice_command(const struct cluster_state *state, const char *values)
+{
+	return values ? helm_upgrade(state, values) : NULL;
+}
+
+char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
+{
+	const struct owner *owner = &state->owner;
+
+	if (owner->is_chart && values)
+		return xasprintf("set %s in the values of %s", values, owner->title);
+	return xasprintf("set %s in the source of %s", field, owner->title);
+}
+
+char *owner_advice(const struct cluster_state *state, const char *values, const char *field)
+{
+	char *command = owner_advice_command(state, values);
+
+	return command ? command : owner_advice_message(state, values, field);
+}
+
+static void add_way(struct strv *lines, const char *label, const struct cluster_state *state, const char *values,
+                    const char *field)
+{
+	_cleanup_free_ char *way = owner_advice(state, values, field);
+
+	strv_addf(lines, "%s %s", label, way);
+}
+
+void owner_advice_pause(const struct owner *owner, struct strv *lines)
+{
+	if (habits[owner->kind].pause)
+		strv_addf(lines, "to pause %s, %s it", owner->title, habits[owner->kind].pause);
+}
+
+int owner_hint_pause(const struct owner *owner, struct err *err)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	owner_advice_pause(owner, &lines);
+	return err_hint(err, "%s",
+	                lines.count > 0 ? lines.items[0] : "run `helm upgrade` only before or after this command");
+}
+
+int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err)
+{
+	err_set(err, ERR_CONFLICT, "the %s of statefulset \"%s\" was reverted or changed during this run, %s%s", field,
+	        set_name, owner->title ? "probably by its owner, " : "by another user or program",
+	        owner->title ? owner->title : "");
+	err->cause = ERR_CAUSE_REVERTED;
+	if (owner->title)
+		return owner_hint_pause(owner, err);
+	return err_hint(err, "find out what else applies the StatefulSet, and stop it before you try again");
+}
+
+/* --------------------------------------------------------------------------------------------- size */
+
+/* The number is a part of the pods' checksum: without a partition Kubernetes would restart all servers. */
+char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running)
+{
+	_cleanup_free_ char *expect =
+	    owner->has_expect ? xasprintf(",server.bootstrapExpect=%" PRId64, replicas) : NULL;
+
+	return xasprintf("server.replicas=%" PRId64 "%s,server.updatePartition=%" PRId64, replicas,
+	                 expect ? expect : "", running);
+}
+
+char *owner_revert_warning(const struct owner *owner, int64_t replicas)
+{
+	int64_t more = replicas - owner->replicas;
+	struct buf text = BUF_TEXT;
+
+	buf_adds(&text, habits[owner->kind].undoing);
+	if (owner->kind == OWNER_HELM && owner->applies)
+		buf_adds(&text, " fails halfway with a conflict, or with --force-conflicts");
+	if (!owner->replicas_known)
+		buf_adds(&text, " sets its own number again, all at once");
+	else if (more > 1)
+		buf_addf(&text, " removes %" PRId64 " servers at once, which can cost the quorum", more);
+	else
+		buf_addf(&text, " goes back to %" PRId64 " server%s", owner->replicas, PLURAL(owner->replicas));
+	return buf_detach(&text);
+}
+
+void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines)
+{
+	const struct owner *owner = &state->owner;
+	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
+	                    *values = owner_advice_size_values(owner, replicas, replicas);
+	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
+
+	if (owner->replicas_known && owner->replicas == replicas)
+		return;
+	if (owner->replicas_known)
+		strv_addf(lines, "%s owns the StatefulSet, and has replicas: %" PRId64 "; %s", owner->title,
+		          owner->replicas, warning);
+	else
+		strv_addf(lines, "%s owns the StatefulSet; %s", owner->title, warning);
+	owner_advice_pause(owner, lines);
+	add_way(lines, "to make the new number last, after this command:", state, values, field);
+	if (owner->is_chart)
+		strv_take(lines,
+		          printed_text(cluster_state_target(state),
+		                       "that changes the pod template; to roll it out: kubectl consul restart {set}"));
+}
+
+/* ------------------------------------------------------------------------------------------ updates */
+
+void owner_advice_restart(const struct cluster_state *state, struct strv *lines)
+{
+	const struct owner *owner = &state->owner;
+
+	strv_add(lines, "a partition holds an update back: the updateStrategy is OnDelete during this run, and is put "
+	                "back at its end");
+	if (owner->kind == OWNER_NONE)
+		return;
+	strv_addf(lines, "%s owns the StatefulSet; %s must wait until then", owner->title, habits[owner->kind].undoing);
+	owner_advice_pause(owner, lines);
+}
+
+void owner_advice_after_restart(const struct cluster_state *state, struct strv *lines)
+{
+	const struct owner *owner = &state->owner;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		if (state->servers[i].other || !cluster_state_has_old_pod(state, &state->servers[i]))
+			continue;
+		strv_add(lines,
+		         "the partition is back, and holds the update as before: correct the update, and keep the "
+		         "partition until restart has rolled it out");
+		return;
+	}
+	if (owner->kind != OWNER_NONE &&
+	    (!owner->spec || json_int_at(owner->spec, "updateStrategy.rollingUpdate.partition", 0) > 0))
+		add_way(lines, "to finish the update:", state, NO_PARTITION, "partition: 0");
+}
+
+void owner_advice_upgrade(const struct cluster_state *state, const char *image, bool force, struct strv *lines)
+{
+	int64_t replicas = state->set.replicas;
+	_cleanup_free_ char *values = xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, replicas);
+	_cleanup_free_ char *field = xasprintf("the image %s and partition: %" PRId64, image, replicas);
+
+	add_way(lines, "1.", state, values, field);
+	strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart%s {set}",
+	                              force ? " --force" : ""));
+	add_way(lines, "3.", state, NO_PARTITION, "partition: 0");
+	owner_advice_pause(&state->owner, lines);
+}
+
+/* " (1.7.x)"; "" where the number is not known. Source: "Consul on Kubernetes version compatibility". New string. */
+static char *chart_line(int64_t major, int64_t minor)
+{
+	enum { OF_CHART_1_0 = 14, OF_CHART_1_7 = 21 };
+
+	if (major == 1 && minor >= OF_CHART_1_0 && minor <= OF_CHART_1_7)
+		return xasprintf(" (1.%" PRId64 ".x)", minor - OF_CHART_1_0);
+	return xstrdup(major == 2 && minor == 0 ? " (2.0.x)" : "");
+}
+
+void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines)
+{
+	_cleanup_free_ char *line = chart_line(major, minor);
+
+	strv_addf(lines,
+	          "4. change to the chart for Consul %" PRId64 ".%" PRId64
+	          "%s, with global.image=%s and without server.image; then restart the pods of the mesh, if any. How: "
+	          "kubectl consul explain helm",
+	          major, minor, line, image);
+}
+
+char *owner_advice_back(const struct cluster_state *state, const char *image)
+{
+	_cleanup_free_ char *values =
+	    image ? xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, state->set.replicas) : NULL;
+	_cleanup_free_ char *release = owner_takes_helm(state) ? shell_quote(state->owner.release) : NULL;
+	char *command = owner_advice_command(state, values);
+
+	if (command)
+		return command;
+	if (release)
+		return printed_text(cluster_state_target(state), "helm rollback %s {helm}", release);
+	return printed_text(cluster_state_target(state), "kubectl consul explain helm");
+}
+
+/* ------------------------------------------------------------------------------------------ secrets */
+
+static void rotate_gossip_key(const struct cluster_state *state, struct strv *lines)
+{
+	struct command_target target = cluster_state_target(state);
+
+	strv_take(lines, printed_text(target, "1. make a key: kubectl consul exec {set} -- keygen"));
+	strv_take(
+	    lines,
+	    printed_text(target, "2. give it to all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
+	strv_take(lines, printed_text(target, "3. use it: kubectl consul exec {set} -- keyring -use NEW-KEY"));
+	strv_addf(lines, "4. for new pods, put it into the Secret of %s",
+	          state->owner.is_chart ? "the value global.gossipEncryption" : state->owner.title);
+	strv_take(lines,
+	          printed_text(target, "5. remove the old one: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
+}
+
+void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines)
+{
+	_cleanup_free_ char *upgrade = helm_upgrade(state, NULL);
+
+	if (secret == OWNER_GOSSIP_KEY) {
+		rotate_gossip_key(state, lines);
+		return;
+	}
+	if (secret == OWNER_AUTHORITY && state->owner.is_chart) {
+		strv_add(lines,
+		         "the values global.tls.caCert and global.tls.caKey name the Secrets with the CA; all agents "
+		         "must trust both CAs before the first server gets a certificate of the new one");
+		return;
+	}
+	if (state->owner.is_chart)
+		strv_addf(lines,
+		          "1. unless the value server.serverCert names your own Secret, each upgrade of the release "
+		          "makes a new certificate%s%s",
+		          upgrade ? ": " : "", upgrade ? upgrade : "");
+	else
+		strv_addf(lines, "1. replace the certificates in the source of %s", state->owner.title);
+	strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart {set}"));
+}

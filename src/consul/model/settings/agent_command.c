@@ -1,0 +1,400 @@
+#include "consul/model/settings/agent_command.h"
+
+#include "consul/model/settings/shell_parse.h"
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* Most bytes of one variable's value: variables that refer to others could grow without limit. */
+#define PARSE_MAX ((size_t)64 * 1024)
+
+/* The images have their configuration there, and also write settings from the environment. */
+#define OFFICIAL_CONFIG_DIR "/consul/config"
+#define OFFICIAL_DATA_DIR   "/consul/data"
+#define BITNAMI_CONFIG_DIR  "/opt/bitnami/consul/conf"
+
+/* With the entrypoint of Bitnami's image. */
+#define BITNAMI_SCRIPTS "/opt/bitnami/scripts/consul/"
+
+/* Scripts in scripts. */
+enum { DEPTH_MAX = 4 };
+
+void agent_command_release(struct agent_command *command)
+{
+	strv_release(&command->flags);
+	strv_release(&command->names);
+	strv_release(&command->values);
+	strv_release(&command->missing);
+	*command = (struct agent_command)AGENT_COMMAND_INIT;
+}
+
+/* -------------------------------------------------------------------------------------- environment */
+
+bool agent_command_is_open(const char *value)
+{
+	return strpbrk(value, "$`") != NULL;
+}
+
+static const char *find_variable(const struct agent_command *command, const char *name, size_t length)
+{
+	for (size_t i = command->names.count; i > 0; i--) {
+		const char *found = command->names.items[i - 1];
+
+		if (strlen(found) == length && strncmp(found, name, length) == 0)
+			return command->values.items[i - 1];
+	}
+	return NULL;
+}
+
+bool agent_command_has_variable(const struct agent_command *command, const char *name)
+{
+	return find_variable(command, name, strlen(name)) != NULL;
+}
+
+const char *agent_command_variable(const struct agent_command *command, const char *name)
+{
+	const char *value = find_variable(command, name, strlen(name));
+	_cleanup_free_ char *unknown = xasprintf("$(%s)", name);
+
+	return str_equal(value, unknown) ? NULL : value;
+}
+
+/* Kubernetes replaces $(NAME) by its value, and $$ by $; a name that it does not know stays. */
+static char *expand(const struct agent_command *command, const char *text)
+{
+	_cleanup_buf_ struct buf out = BUF_INIT(PARSE_MAX);
+	int status = 0;
+
+	while (*text && status == 0) {
+		const char *end = str_starts_with(text, "$(") ? strchr(text, ')') : NULL;
+		const char *value = end ? find_variable(command, text + 2, (size_t)(end - text - 2)) : NULL;
+		size_t plain = 1 + strcspn(text + 1, "$");
+
+		if (value) {
+			status = buf_add(&out, value, strlen(value));
+			text = end + 1;
+		} else if (str_starts_with(text, "$$")) {
+			status = buf_add(&out, "$", 1);
+			text += 2;
+		} else {
+			status = buf_add(&out, text, plain);
+			text += plain;
+		}
+	}
+	return status < 0 ? xstrdup("$") : xstrdup(buf_text(&out));
+}
+
+static const cJSON *read_config_map(const cJSON *config_maps, const char *name, struct agent_command *command)
+{
+	const cJSON *config_map = kube_find_named(config_maps, name);
+
+	if (!config_map)
+		strv_add_once(&command->missing, name);
+	return config_map;
+}
+
+static void read_env_from(const struct kube_env_from *from, const cJSON *config_maps, struct agent_command *command)
+{
+	if (!from->config_map)
+		return;
+	JSON_FOR_EACH (value, json_get(read_config_map(config_maps, from->config_map, command), "data")) {
+		strv_addf(&command->names, "%s%s", from->prefix ? from->prefix : "", value->string);
+		strv_add(&command->values, cJSON_IsString(value) ? value->valuestring : "");
+	}
+}
+
+/* Kubernetes does not expand values of ConfigMaps. NULL: there is no such key, and so no variable. */
+static char *value_of(const struct kube_env *env, const cJSON *config_maps, struct agent_command *command)
+{
+	const cJSON *config_map = NULL, *value;
+
+	if (env->value)
+		return expand(command, env->value);
+	if (env->config_map && env->key)
+		config_map = read_config_map(config_maps, env->config_map, command);
+	if (!config_map)
+		return xasprintf("$(%s)", env->name);
+	value = json_get(json_get(config_map, "data"), env->key);
+	return cJSON_IsString(value) ? xstrdup(value->valuestring) : NULL;
+}
+
+/* The later value of a variable counts: env after envFrom. */
+static void read_environment(const struct kube_container *container, const cJSON *config_maps,
+                             struct agent_command *command)
+{
+	for (size_t i = 0; i < container->env_from_count; i++)
+		read_env_from(&container->env_from[i], config_maps, command);
+	for (size_t i = 0; i < container->env_count; i++) {
+		char *value = value_of(&container->env[i], config_maps, command);
+
+		if (!value)
+			continue;
+		strv_add(&command->names, container->env[i].name);
+		strv_take(&command->values, value);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- images */
+
+static const char *base_name(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash ? slash + 1 : path;
+}
+
+/* By the "consul" of "docker.io/hashicorp/consul:1.8.7@sha256:…" */
+bool agent_command_is_official(const char *image)
+{
+	_cleanup_free_ char *name = image ? xstrndup(base_name(image), strcspn(base_name(image), ":@")) : NULL;
+
+	return !str_is_empty(name) && !strstr(image, "bitnami") &&
+	       (str_equal(name, "consul") || str_equal(name, "consul-enterprise"));
+}
+
+/* Also a copy in another registry: the volume or the variables of Bitnami's chart show it. */
+static bool is_bitnami(const struct kube_container *container)
+{
+	if (!container->image || !strstr(container->image, "consul"))
+		return false;
+	for (size_t i = 0; i < container->mount_count; i++)
+		if (strstr(container->mounts[i].path, "/bitnami/"))
+			return true;
+	return strstr(container->image, "bitnami") || kube_container_env(container, "BITNAMI_DEBUG");
+}
+
+/* Its name or its image has "consul" in it. */
+static bool is_about_consul(const struct kube_container *container)
+{
+	return str_equal(container->name, "consul") || (container->image && strstr(container->image, "consul"));
+}
+
+/* Flags that the agents of other programs do not have. */
+static bool has_flag_of_consul(char *const *words)
+{
+	static const char *const flags[] = { "-server", "-bootstrap-expect", "-retry-join", "-advertise" };
+
+	for (; *words; words++)
+		for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
+			if (str_starts_with(*words + (**words == '-' && (*words)[1] == '-'), flags[i]))
+				return true;
+	return false;
+}
+
+/* ------------------------------------------------------------------------------------------ commands */
+
+static bool is_assignment(const char *word)
+{
+	size_t name = strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789");
+
+	return name > 0 && word[name] == '=';
+}
+
+/* Skips words before a command that do not change which command runs. */
+static char *const *skip_prefix(char *const *words)
+{
+	static const char *const plain[] = { "exec",  "nohup", "env",  "command", "time",      "if",
+		                             "then",  "else",  "elif", "do",      "while",     "!",
+		                             "until", "{",     "tini", "--",      "dumb-init", NULL };
+	static const char *const with_user[] = { "su-exec", "gosu", NULL };
+
+	for (; *words; words++) {
+		const char *name = base_name(*words);
+
+		if (str_is_one_of(name, with_user) && words[1])
+			words++;
+		else if (!str_is_one_of(name, plain) && !is_assignment(*words))
+			break;
+	}
+	return words;
+}
+
+/* The first agent that is started counts. */
+static void take_flags(char *const *words, struct agent_command *command)
+{
+	command->start = AGENT_START_KNOWN;
+	for (; *words; words++)
+		strv_add(&command->flags, *words);
+}
+
+/* The value of a variable that the entrypoint has a default for. */
+static const char *variable_or(const struct agent_command *command, const char *name, const char *other)
+{
+	const char *value = agent_command_variable(command, name);
+
+	return str_is_empty(value) ? other : value;
+}
+
+/* The official image's entrypoint, which adds its directories if the words begin with "agent". */
+static bool read_entrypoint(char *const *words, struct agent_command *command)
+{
+	bool is_agent = str_equal(*words, "agent");
+
+	if (!*words || !(is_agent || **words == '-'))
+		return false;
+	command->entrypoint = AGENT_ENTRYPOINT_OFFICIAL;
+	command->config_dir = variable_or(command, "CONSUL_CONFIG_DIR", OFFICIAL_CONFIG_DIR);
+	strv_addf(&command->flags, "-data-dir=%s", variable_or(command, "CONSUL_DATA_DIR", OFFICIAL_DATA_DIR));
+	strv_addf(&command->flags, "-config-dir=%s", command->config_dir);
+	if (agent_command_has_variable(command, "CONSUL_CLIENT_INTERFACE"))
+		strv_add(&command->flags, "-client=$CONSUL_CLIENT_ADDRESS");
+	take_flags(words + is_agent, command);
+	return true;
+}
+
+/* Whether the words start an agent, with the entrypoint or without. The first agent counts. */
+static bool read_agent(char *const *words, struct agent_command *command, bool by_entrypoint)
+{
+	if (by_entrypoint && (!*words || !(str_equal(*words, "agent") || **words == '-')))
+		return false;
+	if (command->start == AGENT_START_KNOWN)
+		command->has_others = true;
+	else if (by_entrypoint)
+		read_entrypoint(words, command);
+	else
+		take_flags(words, command);
+	return true;
+}
+
+static void read_bitnami(struct agent_command *command)
+{
+	const char *mode = agent_command_variable(command, "CONSUL_AGENT_MODE");
+
+	command->entrypoint = AGENT_ENTRYPOINT_BITNAMI;
+	command->start = AGENT_START_KNOWN;
+	command->config_dir = BITNAMI_CONFIG_DIR;
+	strv_add(&command->flags, "-config-dir=" BITNAMI_CONFIG_DIR);
+	if (!str_equal(mode, "client"))
+		strv_add(&command->flags, "-server");
+}
+
+static const char *variable_of_script(void *context, const char *name)
+{
+	const struct agent_command *command = context;
+
+	return find_variable(command, name, strlen(name));
+}
+
+static void read_words(char *const *words, int depth, struct agent_command *command);
+
+/* Loops and conditions are not evaluated: if there are several agents, any of them may start. */
+static void read_script(const char *text, int depth, struct agent_command *command)
+{
+	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
+
+	shell_script_read(text, variable_of_script, command, &script);
+	for (size_t i = 0; i < script.count; i++)
+		read_words(script.commands[i].items, depth + 1, command);
+}
+
+/* The script of `sh -ec SCRIPT`, or NULL. */
+static const char *script_of_shell(char *const *words)
+{
+	bool has_script = false;
+
+	for (words++; *words && (**words == '-' || **words == '+'); words++) {
+		has_script |= (*words)[1] != '-' && strchr(*words, 'c');
+		if (str_ends_with(*words, "o") && words[1])
+			words++;
+	}
+	return has_script ? *words : NULL;
+}
+
+static bool has_server_flag(char *const *words)
+{
+	static const char *const flags[] = { "-server", "--server", "-server=true", "--server=true", NULL };
+
+	while (*words && !str_is_one_of(*words, flags))
+		words++;
+	return *words != NULL;
+}
+
+/*
+ * A server's command among the arguments of another: `with-secrets -- consul agent -server`. NULL: there is none.
+ * Without the flag the kind of agent is not known, since the other command may add settings.
+ */
+static char *const *find_wrapped(char *const *words)
+{
+	static const char *const printers[] = { "echo", "printf", NULL };
+	static const char *const starters[] = { "consul", "docker-entrypoint.sh", NULL };
+
+	if (str_is_one_of(base_name(*words), printers))
+		return NULL;
+	for (words++; *words; words++)
+		if (str_is_one_of(base_name(*words), starters) && str_equal(words[1], "agent") &&
+		    has_server_flag(words))
+			return words;
+	return NULL;
+}
+
+/* Changes nothing if these words start no agent, or a second one. */
+static void read_words(char *const *words, int depth, struct agent_command *command)
+{
+	static const char *const shells[] = { "sh", "bash", "ash", "dash", NULL };
+	const char *name, *script;
+
+	words = skip_prefix(words);
+	if (!*words || depth > DEPTH_MAX)
+		return;
+	name = base_name(*words);
+	if (str_is_one_of(name, shells)) {
+		script = script_of_shell(words);
+		if (script)
+			read_script(script, depth, command);
+		else if (words[1] && command->start == AGENT_START_NONE)
+			command->start = AGENT_START_UNKNOWN;
+	} else if (str_equal(name, "consul")) {
+		if (str_equal(words[1], "agent"))
+			read_agent(words + 2, command, false);
+	} else if (str_starts_with(*words, BITNAMI_SCRIPTS)) {
+		if (command->start == AGENT_START_NONE)
+			read_bitnami(command);
+	} else if (str_equal(name, "docker-entrypoint.sh")) {
+		if (!read_agent(words + 1, command, true))
+			read_words(words + 1, depth + 1, command);
+	} else if (str_ends_with(name, ".sh") && command->start == AGENT_START_NONE) {
+		command->start = AGENT_START_UNKNOWN;
+	}
+	words = command->start == AGENT_START_KNOWN ? NULL : find_wrapped(words);
+	if (words)
+		read_words(words, depth + 1, command);
+}
+
+/* The image's entrypoint gets args; without args, the image's defaults. */
+static void read_args(const struct kube_container *container, char *const *args, struct agent_command *command)
+{
+	char dev[] = "-dev", client[] = "-client=0.0.0.0", *const nothing_given[] = { dev, client, NULL };
+	bool is_official = agent_command_is_official(container->image);
+
+	if (is_bitnami(container) && !*args) {
+		read_bitnami(command);
+	} else if (!*args && is_official) {
+		read_entrypoint(nothing_given, command);
+	} else if (!*args) {
+		command->start = is_about_consul(container) ? AGENT_START_UNKNOWN : AGENT_START_NONE;
+	} else if (!(is_about_consul(container) || has_flag_of_consul(args)) || !read_entrypoint(args, command)) {
+		read_words(args, 0, command);
+	}
+}
+
+static void expand_all(const struct strv *words, const struct agent_command *command, struct strv *ret)
+{
+	for (size_t i = 0; i < words->count; i++)
+		strv_take(ret, expand(command, words->items[i]));
+}
+
+void agent_command_read(const struct kube_container *container, const cJSON *config_maps, struct agent_command *ret)
+{
+	static char *const none[] = { NULL };
+	_cleanup_strv_ struct strv words = STRV_INIT;
+
+	read_environment(container, config_maps, ret);
+	expand_all(&container->command, ret, &words);
+	expand_all(&container->args, ret, &words);
+	if (container->command.count > 0)
+		read_words(words.items, 0, ret);
+	else
+		read_args(container, words.count > 0 ? words.items : none, ret);
+	if (ret->start == AGENT_START_UNKNOWN && !is_about_consul(container))
+		ret->start = AGENT_START_NONE;
+}

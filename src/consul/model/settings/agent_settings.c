@@ -1,0 +1,660 @@
+/*
+ * An agent's configuration is read in Consul's order, and a later value wins: files first (-config-dir, -config-file,
+ * CONSUL_LOCAL_CONFIG), then the other flags, then -hcl.
+ *
+ * Sources: Consul's agent configuration reference; agent/config/builder.go and flags.go.
+ */
+#include "consul/model/settings/agent_settings.h"
+
+#include <stdlib.h>
+
+#include "consul/model/settings/agent_command.h"
+#include "consul/model/settings/agent_files.h"
+#include "consul/model/ports.h"
+#include "util/hcl.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* A number that only the container knows: "$(echo $peers | wc -w)". */
+#define AGENT_CONFIG_OPEN INT64_MIN
+
+/* Values that are not set are -1, 0 (ports and expect) or NULL. Owns its strings, which may be open
+ * (agent_command_is_open). */
+struct agent_config {
+	int64_t server;
+	bool dev;
+	int64_t http_port; /* -1: switched off */
+	int64_t https_port;
+	char *client_addr;
+	char *http_addr; /* addresses.http */
+	char *https_addr;
+	int64_t verify_incoming;
+	int64_t verify_incoming_https;
+	char *ca_file;
+	char *cert_file;
+	char *key_file;
+	char *data_dir;
+	int64_t expect;     /* bootstrap is the same as 1 */
+	char *expect_place; /* "-bootstrap-expect=3", "server.json in configmap/registry" */
+	int64_t mesh;
+
+	struct strv missing; /* ConfigMaps that may have more, and were not read */
+	bool hidden;         /* there may be more configuration, in the image, a Secret or a script */
+};
+
+#define AGENT_CONFIG_INIT                                                                                              \
+	{                                                                                                              \
+		.server = -1, .verify_incoming = -1, .verify_incoming_https = -1                                       \
+	}
+
+/* Bitnami's image has its data there; earlier versions in a directory below it. */
+#define BITNAMI_DATA_DIR "/bitnami/consul"
+
+/* It is empty in the official image. */
+#define OFFICIAL_CONFIG_DIR "/consul/config"
+
+enum { PORT_MAX = 65535 };
+
+#define LOCAL_CONFIG "CONSUL_LOCAL_CONFIG"
+
+static void agent_config_release(struct agent_config *config)
+{
+	free(config->client_addr);
+	free(config->http_addr);
+	free(config->https_addr);
+	free(config->ca_file);
+	free(config->cert_file);
+	free(config->key_file);
+	free(config->data_dir);
+	free(config->expect_place);
+	strv_release(&config->missing);
+	*config = (struct agent_config)AGENT_CONFIG_INIT;
+}
+
+/* ------------------------------------------------------------------------------------ one configuration */
+
+/* Consul takes a list of one object for that object: HCL makes such lists. */
+static const cJSON *find(const cJSON *config, const char *path)
+{
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+
+	strv_split(&keys, path, '.');
+	for (size_t i = 0; i < keys.count && config; i++) {
+		if (cJSON_IsArray(config) && cJSON_GetArraySize(config) == 1)
+			config = config->child;
+		config = json_get(config, keys.items[i]);
+	}
+	return config;
+}
+
+static void take_text(const cJSON *config, const char *path, char **target)
+{
+	const cJSON *value = find(config, path);
+
+	if (cJSON_IsString(value))
+		replace_string(target, xstrdup(value->valuestring));
+}
+
+/* Consul takes "true" and 1 for true, too. */
+static void take_bool(const cJSON *config, const char *path, int64_t *target)
+{
+	const cJSON *value = find(config, path);
+
+	if (cJSON_IsBool(value))
+		*target = cJSON_IsTrue(value);
+	else if (cJSON_IsNumber(value))
+		*target = value->valuedouble != 0;
+	else if (cJSON_IsString(value) && !agent_command_is_open(value->valuestring))
+		*target = str_equal_nocase(value->valuestring, "true") || str_equal(value->valuestring, "1") ||
+		          str_equal_nocase(value->valuestring, "t");
+}
+
+static bool take_number(const cJSON *config, const char *path, int64_t *target)
+{
+	const cJSON *value = find(config, path);
+
+	if (cJSON_IsNumber(value)) {
+		*target = (int64_t)value->valuedouble;
+		return true;
+	}
+	if (!cJSON_IsString(value))
+		return false;
+	if (agent_command_is_open(value->valuestring)) {
+		*target = AGENT_CONFIG_OPEN;
+		return true;
+	}
+	return str_to_int64(value->valuestring, target) == 0;
+}
+
+/* bootstrap_expect 0 is the same as none: then "bootstrap" counts. */
+static void take_expect(const cJSON *config, const char *place, struct agent_config *ret)
+{
+	int64_t expect = 0, alone = 0;
+
+	take_number(config, "bootstrap_expect", &expect);
+	take_bool(config, "bootstrap", &alone);
+	if (expect == 0 && alone != 1)
+		return;
+	ret->expect = expect != 0 ? expect : 1;
+	replace_string(&ret->expect_place, xstrdup(place));
+}
+
+static void take_config(const cJSON *config, const char *place, struct agent_config *ret)
+{
+	take_bool(config, "server", &ret->server);
+	take_number(config, "ports.http", &ret->http_port);
+	take_number(config, "ports.https", &ret->https_port);
+	take_text(config, "client_addr", &ret->client_addr);
+	take_text(config, "addresses.http", &ret->http_addr);
+	take_text(config, "addresses.https", &ret->https_addr);
+	take_bool(config, "verify_incoming", &ret->verify_incoming);
+	take_bool(config, "tls.defaults.verify_incoming", &ret->verify_incoming);
+	take_bool(config, "verify_incoming_https", &ret->verify_incoming_https);
+	take_bool(config, "tls.https.verify_incoming", &ret->verify_incoming_https);
+	take_text(config, "data_dir", &ret->data_dir);
+	take_bool(config, "connect.enabled", &ret->mesh);
+	for (size_t i = 0; i < 3; i++) {
+		static const char *const names[] = { "ca_file", "cert_file", "key_file" };
+		static const char *const parents[] = { "", "tls.defaults.", "tls.https." };
+		char **const targets[] = { &ret->ca_file, &ret->cert_file, &ret->key_file };
+
+		for (size_t k = 0; k < ARRAY_SIZE(parents); k++) {
+			_cleanup_free_ char *path = xasprintf("%s%s", parents[k], names[i]);
+
+			take_text(config, path, targets[i]);
+		}
+	}
+	take_expect(config, place, ret);
+}
+
+/* If Consul cannot read the text, the agent does not start. */
+static void take_fragment(const char *text, const char *place, struct agent_config *ret)
+{
+	_cleanup_json_ cJSON *config = NULL;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+
+	if (hcl_parse(text, strlen(text), &config, &unreadable) < 0)
+		ret->hidden = true;
+	else
+		take_config(config, place, ret);
+}
+
+/* -------------------------------------------------------------------------------------------- files */
+
+static char *bitnami_text(const struct agent_volumes *where, const struct agent_command *command)
+{
+	const char *http = agent_command_variable(command, "CONSUL_HTTP_PORT_NUMBER");
+	const char *https = agent_command_variable(command, "CONSUL_HTTPS_PORT_NUMBER");
+	const char *address = agent_command_variable(command, "CONSUL_CLIENT_LAN_ADDRESS");
+	const char *expect = agent_command_variable(command, "CONSUL_BOOTSTRAP_EXPECT");
+	const struct kube_mount *data = kube_container_mount(where->container, BITNAMI_DATA_DIR "/data");
+	_cleanup_json_ cJSON *config = json_object(
+	    "bootstrap_expect", json_string(expect ? expect : "1"), "data_dir",
+	    json_string(data && str_starts_with(data->path, BITNAMI_DATA_DIR "/data") ? BITNAMI_DATA_DIR "/data"
+	                                                                              : BITNAMI_DATA_DIR),
+	    "ports",
+	    json_object("http", json_string(http ? http : "8500"), "https", json_string(https ? https : "-1"), NULL),
+	    "addresses", json_object("http", json_string(address ? address : "0.0.0.0"), NULL), NULL);
+
+	return json_text(config);
+}
+
+static bool has_file(const struct agent_files *files, const char *name)
+{
+	for (size_t i = 0; i < files->count; i++)
+		if (str_equal(files->files[i].name, name))
+			return true;
+	return false;
+}
+
+/* The files of path, and those that the entrypoint writes there. */
+static void take_files(const struct agent_volumes *where, const struct agent_command *command, const char *path,
+                       struct agent_config *ret)
+{
+	bool is_written = str_equal(path, command->config_dir);
+	bool is_bitnami = is_written && command->entrypoint == AGENT_ENTRYPOINT_BITNAMI;
+	const char *local = agent_command_variable(command, LOCAL_CONFIG);
+	_cleanup_agent_files_ struct agent_files files = AGENT_FILES_INIT;
+	_cleanup_free_ char *made = NULL;
+
+	agent_files_find(where, path, &files);
+	if (is_bitnami && !has_file(&files, "consul.json")) {
+		made = bitnami_text(where, command);
+		agent_files_add(&files, "consul.json", "CONSUL_BOOTSTRAP_EXPECT", made);
+	}
+	if (is_written && !str_is_empty(local))
+		agent_files_add(&files, "local.json", LOCAL_CONFIG, local);
+	for (size_t i = 0; i < files.count; i++)
+		take_fragment(files.files[i].text, files.files[i].place, ret);
+	for (size_t i = 0; i < files.missing.count; i++)
+		strv_add_once(&ret->missing, files.missing.items[i]);
+	ret->hidden |= files.hidden || (is_written && !local && agent_command_has_variable(command, LOCAL_CONFIG)) ||
+	               (files.in_image && !is_bitnami &&
+	                !(str_equal(path, OFFICIAL_CONFIG_DIR) && agent_command_is_official(where->container->image)));
+}
+
+/* -------------------------------------------------------------------------------------------- flags */
+
+struct flag {
+	const char *name;
+	const char *key; /* in a configuration file; NULL: none */
+	bool is_switch;  /* without a value it means true */
+};
+
+static const struct flag flags[] = {
+	{ "server", "server", true },
+	{ "dev", NULL, true },
+	{ "bootstrap", "bootstrap", true },
+	{ "bootstrap-expect", "bootstrap_expect", false },
+	{ "data-dir", "data_dir", false },
+	{ "client", "client_addr", false },
+	{ "http-port", "http", false },
+	{ "https-port", "https", false },
+	{ "config-file", NULL, false },
+	{ "config-dir", NULL, false },
+	{ "hcl", NULL, false },
+};
+
+typedef void take_flag_fn(void *context, const struct flag *flag, const char *value, const char *word);
+
+static const struct flag *flag_of(const char *word, const char **ret_value)
+{
+	const char *name = word + (*word == '-') + (*word == '-' && word[1] == '-');
+	size_t length = strcspn(name, "=");
+
+	if (*word != '-')
+		return NULL;
+	*ret_value = name[length] ? name + length + 1 : NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
+		if (strlen(flags[i].name) == length && strncmp(flags[i].name, name, length) == 0)
+			return &flags[i];
+	return NULL;
+}
+
+/* Calls take for each known flag with its value: "-x=VALUE" or "-x VALUE". */
+static void each_flag(const struct agent_command *command, take_flag_fn *take, void *context)
+{
+	for (size_t i = 0; i < command->flags.count; i++) {
+		const char *word = command->flags.items[i], *value = NULL;
+		const struct flag *flag = flag_of(word, &value);
+
+		if (!flag)
+			continue;
+		if (!value && flag->is_switch)
+			value = "true";
+		else if (!value && i + 1 < command->flags.count)
+			value = command->flags.items[++i];
+		if (value)
+			take(context, flag, value, word);
+	}
+}
+
+struct taking {
+	const struct agent_volumes *where;
+	const struct agent_command *command;
+	struct agent_config *config;
+};
+
+static void take_file_flag(void *context, const struct flag *flag, const char *value, const char *word)
+{
+	struct taking *taking = context;
+
+	(void)word;
+	if (!str_starts_with(flag->name, "config-"))
+		return;
+	if (agent_command_is_open(value))
+		taking->config->hidden = true;
+	else
+		take_files(taking->where, taking->command, value, taking->config);
+}
+
+static void take_value_flag(void *context, const struct flag *flag, const char *value, const char *word)
+{
+	struct taking *taking = context;
+	_cleanup_json_ cJSON *config = NULL;
+	bool is_whole = flag->is_switch || strchr(word, '=');
+	_cleanup_free_ char *place = is_whole ? xstrdup(word) : xasprintf("%s %s", word, value);
+
+	if (str_equal(flag->name, "dev"))
+		taking->config->dev = str_equal(value, "true");
+	if (!flag->key)
+		return;
+	config = json_object(flag->key, json_string(value), NULL);
+	if (str_ends_with(flag->name, "-port"))
+		config = json_object("ports", config, NULL);
+	take_config(config, place, taking->config);
+}
+
+static void take_hcl_flag(void *context, const struct flag *flag, const char *value, const char *word)
+{
+	struct taking *taking = context;
+
+	(void)word;
+	if (str_equal(flag->name, "hcl"))
+		take_fragment(value, "-hcl", taking->config);
+}
+
+/* ------------------------------------------------------------------------------------------- all of it */
+
+/* Fills an AGENT_CONFIG_INIT for a command whose start is known. */
+static void agent_config_read(const struct agent_volumes *where, const struct agent_command *command,
+                              struct agent_config *ret)
+{
+	struct taking taking = { .where = where, .command = command, .config = ret };
+
+	each_flag(command, take_file_flag, &taking);
+	each_flag(command, take_value_flag, &taking);
+	each_flag(command, take_hcl_flag, &taking);
+	ret->hidden |= command->has_others;
+	if (command->has_others && ret->expect != 0)
+		ret->expect = AGENT_CONFIG_OPEN;
+}
+
+void agent_settings_release(struct agent_settings *settings)
+{
+	free(settings->ca_file);
+	free(settings->cert_file);
+	free(settings->key_file);
+	free(settings->data_dir);
+	free(settings->expect_place);
+	strv_release(&settings->missing);
+	*settings = (struct agent_settings)AGENT_SETTINGS_INIT;
+}
+
+/* -------------------------------------------------------------------------------------------- where */
+
+/* From CONSUL_HTTP_ADDR of the container, which the consul command in it uses. */
+struct hint {
+	int64_t port; /* of this pod's agent; 0: not known */
+	bool https;
+	bool on_pod_address;
+};
+
+static bool is_loopback(const char *host)
+{
+	static const char *const names[] = { "localhost", "127.0.0.1", "[::1]", "", NULL };
+
+	return str_is_one_of(host, names);
+}
+
+/* "$(POD_IP)", a variable that Kubernetes sets. */
+static bool is_pod_address(const struct kube_container *container, const char *host)
+{
+	ARRAY_FOR_EACH (env, container->env, container->env_count) {
+		_cleanup_free_ char *reference = xasprintf("$(%s)", env->name);
+
+		if (str_equal(env->field, "status.podIP") && str_equal(host, reference))
+			return true;
+	}
+	return false;
+}
+
+/* An address outside the pod belongs to another agent. */
+static struct hint hint_of(const struct kube_container *container, const struct agent_command *command)
+{
+	const char *address = agent_command_variable(command, "CONSUL_HTTP_ADDR");
+	const char *ssl = agent_command_variable(command, "CONSUL_HTTP_SSL"), *scheme, *colon;
+	_cleanup_free_ char *host = NULL;
+	struct hint hint = { 0 };
+
+	if (!address)
+		return hint;
+	hint.https = str_starts_with(address, "https://") || str_equal(ssl, "true");
+	scheme = strstr(address, "://");
+	address = scheme ? scheme + 3 : address;
+	colon = strrchr(address, ':');
+	host = xstrndup(address, colon ? (size_t)(colon - address) : strcspn(address, "/"));
+	hint.on_pod_address = is_pod_address(container, host);
+	if (!hint.on_pod_address && !is_loopback(host))
+		return (struct hint){ 0 };
+	if (!colon || str_to_int64(colon + 1, &hint.port) < 0 || hint.port <= 0 || hint.port > PORT_MAX)
+		hint.port = hint.https ? PORT_HTTPS : PORT_HTTP;
+	return hint;
+}
+
+static int64_t port_named(const struct kube_container *container, const char *name)
+{
+	for (size_t i = 0; i < container->port_count; i++)
+		if (str_equal(container->ports[i].name, name))
+			return container->ports[i].number;
+	return 0;
+}
+
+static bool has_port(const struct kube_container *container, int64_t number)
+{
+	for (size_t i = 0; i < container->port_count; i++)
+		if (container->ports[i].number == number)
+			return true;
+	return false;
+}
+
+/* If the configuration does not have the ports: part of it may be in the image, or in a Secret. */
+static void guess_ports(const struct kube_container *container, const struct hint *hint,
+                        struct agent_settings *settings)
+{
+	bool is_https_said = settings->https_port != 0;
+
+	if (settings->https_port == 0 && hint->https)
+		settings->https_port = hint->port;
+	if (settings->https_port == 0 && has_port(container, PORT_HTTPS))
+		settings->https_port = PORT_HTTPS;
+	if (settings->https_port == 0)
+		settings->https_port = port_named(container, "https");
+	if (settings->http_port != 0)
+		return;
+	if (hint->port > 0 && !hint->https)
+		settings->http_port = hint->port;
+	else if (has_port(container, PORT_HTTP) || settings->https_port == 0 || is_https_said)
+		settings->http_port = PORT_HTTP;
+	if (!has_port(container, PORT_HTTP) && !hint->port && port_named(container, "http"))
+		settings->http_port = port_named(container, "http");
+}
+
+static int64_t valid_port(int64_t port)
+{
+	return port > 0 && port <= PORT_MAX ? port : 0;
+}
+
+static void take_ports(const struct kube_container *container, const struct agent_config *config,
+                       const struct hint *hint, struct agent_settings *settings)
+{
+	settings->http_port = config->http_port;
+	settings->https_port = config->https_port;
+	guess_ports(container, hint, settings);
+	settings->http_port = valid_port(settings->http_port);
+	settings->https_port = valid_port(settings->https_port);
+	settings->prefers_https = hint->https && hint->port == settings->https_port;
+}
+
+/* Consul's default is the loopback address. There may be several addresses, and templates. */
+static bool is_on_loopback(const char *address)
+{
+	static const char *const words[] = { "127.", "localhost", "0.0.0.0", "::", "GetAllInterfaces", NULL };
+
+	return str_is_empty(address) || str_has_any(address, words);
+}
+
+static void take_address(const struct agent_config *config, struct agent_settings *settings)
+{
+	bool is_https = settings->http_port == 0 || settings->prefers_https;
+	const char *address = is_https ? config->https_addr : config->http_addr;
+
+	settings->on_pod_address = !is_on_loopback(address ? address : config->client_addr);
+}
+
+/* If only the container knows the environment, it is assumed to be right. */
+static void take_cli(const struct agent_command *command, const struct agent_config *config, const struct hint *hint,
+                     struct agent_settings *settings)
+{
+	bool has_address = agent_command_has_variable(command, "CONSUL_HTTP_ADDR");
+	int64_t port = settings->prefers_https || settings->http_port == 0 ? settings->https_port : settings->http_port;
+
+	if (!has_address)
+		settings->cli_needs_address = settings->on_pod_address || config->http_port < 0 ||
+		                              (settings->http_port != 0 && settings->http_port != PORT_HTTP);
+	else if (agent_command_variable(command, "CONSUL_HTTP_ADDR"))
+		settings->cli_needs_address = hint->port != port || (settings->on_pod_address && !hint->on_pod_address);
+	settings->cli_has_certificate = agent_command_has_variable(command, "CONSUL_CLIENT_CERT");
+}
+
+/* -------------------------------------------------------------------------------------- one container */
+
+/* Takes the value, unless only the container knows it. */
+static char *take_known(char **value)
+{
+	return *value && !agent_command_is_open(*value) ? TAKE(*value) : NULL;
+}
+
+static enum agent_kind kind_of(const struct agent_config *config, bool is_complete)
+{
+	if (config->server == 1 || (config->dev && config->server != 0))
+		return AGENT_SERVER;
+	return is_complete ? AGENT_CLIENT : AGENT_UNKNOWN;
+}
+
+static void take_settings(struct agent_config *config, struct agent_settings *ret)
+{
+	ret->in_memory = config->dev;
+	ret->has_mesh = config->mesh == 1;
+	ret->wants_certificate =
+	    config->verify_incoming_https >= 0 ? config->verify_incoming_https == 1 : config->verify_incoming == 1;
+	ret->ca_file = take_known(&config->ca_file);
+	ret->cert_file = take_known(&config->cert_file);
+	ret->key_file = take_known(&config->key_file);
+	ret->data_dir = take_known(&config->data_dir);
+	ret->expect = config->expect == AGENT_CONFIG_OPEN ? -1 : config->expect;
+	ret->expect_place = TAKE(config->expect_place);
+	ret->missing = config->missing;
+	config->missing = (struct strv)STRV_INIT;
+}
+
+static void read_container(const struct agent_source *source, const struct kube_container *container,
+                           struct agent_settings *ret)
+{
+	const struct agent_volumes where = { .container = container,
+		                             .volumes = source->volumes,
+		                             .volume_count = source->volume_count,
+		                             .config_maps = source->config_maps };
+	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
+	_cleanup_(agent_config_release) struct agent_config config = AGENT_CONFIG_INIT;
+	struct hint hint;
+	bool is_complete;
+
+	agent_command_read(container, source->config_maps, &command);
+	hint = hint_of(container, &command);
+	if (command.start == AGENT_START_KNOWN)
+		agent_config_read(&where, &command, &config);
+	for (size_t i = 0; i < command.missing.count; i++)
+		strv_add_once(&config.missing, command.missing.items[i]);
+	is_complete = command.start == AGENT_START_KNOWN && !config.hidden && config.missing.count == 0;
+	ret->container = container;
+	ret->kind = command.start == AGENT_START_NONE ? AGENT_NONE : kind_of(&config, is_complete);
+	ret->is_agent = command.start == AGENT_START_KNOWN;
+	take_ports(container, &config, &hint, ret);
+	take_address(&config, ret);
+	take_cli(&command, &config, &hint, ret);
+	take_settings(&config, ret);
+}
+
+/* ------------------------------------------------------------------------------------- all containers */
+
+/* How certain it is that this container runs the server. */
+static int rank_of(const struct agent_source *source, const struct agent_settings *settings)
+{
+	static const int ranks[] = { [AGENT_NONE] = 0, [AGENT_CLIENT] = 1, [AGENT_UNKNOWN] = 2, [AGENT_SERVER] = 3 };
+	int rank = 4 * ranks[settings->kind];
+
+	if (source->default_container && str_equal(settings->container->name, source->default_container))
+		rank += 2;
+	if (str_equal(settings->container->name, "consul"))
+		rank += 1;
+	return rank;
+}
+
+/* The container with the highest rank. If two have it, it is not known which one runs the agent. */
+void agent_settings_read(const struct agent_source *source, struct agent_settings *ret)
+{
+	int highest = -1;
+	bool is_alone = false;
+
+	for (size_t i = 0; i < source->container_count; i++) {
+		_cleanup_agent_settings_ struct agent_settings settings = AGENT_SETTINGS_INIT;
+		int rank;
+
+		read_container(source, &source->containers[i], &settings);
+		rank = rank_of(source, &settings);
+		is_alone = rank > highest || (is_alone && rank < highest);
+		if (rank <= highest)
+			continue;
+		highest = rank;
+		agent_settings_release(ret);
+		*ret = settings;
+		settings = (struct agent_settings)AGENT_SETTINGS_INIT;
+	}
+	if (!is_alone)
+		ret->container = NULL;
+}
+
+void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *config_maps, struct agent_settings *ret)
+{
+	const struct agent_source source = { .containers = set->containers,
+		                             .container_count = set->container_count,
+		                             .volumes = set->volumes,
+		                             .volume_count = set->volume_count,
+		                             .config_maps = config_maps };
+
+	agent_settings_read(&source, ret);
+}
+
+void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret)
+{
+	const struct agent_source source = { .containers = pod->containers,
+		                             .container_count = pod->container_count,
+		                             .volumes = pod->volumes,
+		                             .volume_count = pod->volume_count,
+		                             .default_container = pod->default_container,
+		                             .config_maps = config_maps };
+
+	agent_settings_read(&source, ret);
+}
+
+struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent)
+{
+	bool https = agent->https_port > 0 && (agent->http_port == 0 || agent->prefers_https);
+	int64_t port = https ? agent->https_port : agent->http_port;
+
+	return (struct agent_endpoint){ .port = (uint16_t)(port > 0 ? port : PORT_HTTP), .https = https };
+}
+
+struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings *agent)
+{
+	if (agent->https_port > 0)
+		return (struct agent_endpoint){ .port = (uint16_t)agent->https_port, .https = true };
+	return agent_endpoint_of(agent);
+}
+
+/* TLS is not verified: both ends are in the pod. */
+static void add_address(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
+{
+	struct agent_endpoint endpoint = agent_endpoint_of(agent);
+	const char *host = agent->on_pod_address && pod_ip ? pod_ip : "127.0.0.1";
+	bool has_colons = strchr(host, ':') != NULL;
+
+	strv_addf(ret, "CONSUL_HTTP_ADDR=%s%s%s:%u", has_colons ? "[" : "", host, has_colons ? "]" : "",
+	          (unsigned int)endpoint.port);
+	strv_addf(ret, "CONSUL_HTTP_SSL=%s", endpoint.https ? "true" : "false");
+	if (endpoint.https)
+		strv_add(ret, "CONSUL_HTTP_SSL_VERIFY=false");
+}
+
+void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
+{
+	if (agent->cli_needs_address)
+		add_address(agent, pod_ip, ret);
+	if (!agent_endpoint_of(agent).https || !agent->wants_certificate || agent->cli_has_certificate ||
+	    !agent->cert_file || !agent->key_file)
+		return;
+	strv_addf(ret, "CONSUL_CLIENT_CERT=%s", agent->cert_file);
+	strv_addf(ret, "CONSUL_CLIENT_KEY=%s", agent->key_file);
+}

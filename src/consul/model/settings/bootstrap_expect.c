@@ -1,0 +1,126 @@
+#include "consul/model/settings/bootstrap_expect.h"
+
+#include <string.h>
+
+#include "consul/model/labels.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define KEY_EXPECT "bootstrap_expect"
+#define KEY_ALONE  "bootstrap"
+
+/* ----------------------------------------------------------------------------------- configuration */
+
+/* 0: it has none. */
+static int64_t number_in(const cJSON *config)
+{
+	int64_t number = json_int_at(config, KEY_EXPECT, 0);
+
+	if (number > 0)
+		return number;
+	return json_bool_at(config, KEY_ALONE, false) ? 1 : 0;
+}
+
+int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err)
+{
+	const cJSON *text = json_get(json_get(config_map, "data"), MANIFEST_SERVER_FILE);
+
+	if (!cJSON_IsString(text))
+		return 0;
+	return json_parse(text->valuestring, strlen(text->valuestring), ret_config, err);
+}
+
+/* False: it has no number. err is set if it cannot be read. */
+static bool read_config_map(const cJSON *config_map, struct expect_state *expect)
+{
+	_cleanup_json_ cJSON *config = NULL;
+
+	if (expect_config(config_map, &config, &expect->err) < 0)
+		return false;
+	expect->expect = number_in(config);
+	if (expect->expect == 0)
+		return false;
+	expect->resource_version = xstrdup_null(json_string_at(config_map, "metadata.resourceVersion"));
+	expect->can_change = expect->resource_version && manifest_is_ours(config_map);
+	expect->config = TAKE(config);
+	return true;
+}
+
+char *expect_apply(const struct cluster_state *seen, int64_t expect)
+{
+	const struct expect_state *current = &seen->expect;
+	cJSON *metadata = manifest_metadata_of(seen->namespace_name, seen->set.name, "-server");
+	_cleanup_json_ cJSON *config = cJSON_Duplicate(current->config, true), *object = NULL;
+	_cleanup_free_ char *text = NULL;
+
+	/* Replaced in its place, so that the text is the same that deploy renders. */
+	if (json_get(config, KEY_EXPECT))
+		cJSON_ReplaceItemInObjectCaseSensitive(config, KEY_EXPECT, json_int(expect));
+	else
+		json_set(config, KEY_EXPECT, json_int(expect));
+	json_set(config, KEY_ALONE, NULL);
+	json_set(metadata, "resourceVersion", json_string(current->resource_version));
+	text = json_text_pretty(config);
+	object = json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata", metadata,
+	                     "data", json_object(MANIFEST_SERVER_FILE, json_string(text), NULL), NULL);
+	return json_text(object);
+}
+
+/* --------------------------------------------------------------------------------------- pod template */
+
+/* "-bootstrap-expect=1 of container consul in statefulset/registry", "server.json in configmap/registry" */
+static char *place_of(const struct cluster_state *state)
+{
+	const struct agent_settings *agent = &state->agent;
+
+	if (!agent->expect_place || strstr(agent->expect_place, " in configmap/") || !agent->container)
+		return xstrdup_null(agent->expect_place);
+	return xasprintf("%s of container %s in statefulset/%s", agent->expect_place, agent->container->name,
+	                 state->set.name);
+}
+
+/* From the configuration of a new pod. */
+static bool read_template(const struct cluster_state *state, struct expect_state *expect)
+{
+	replace_string(&expect->place, place_of(state));
+	if (state->agent.expect <= 0)
+		return false;
+	expect->expect = state->agent.expect;
+	return true;
+}
+
+/* ------------------------------------------------------------------------------------ running servers */
+
+static bool read_tags(const struct server *leader, struct expect_state *expect)
+{
+	if (!leader)
+		return false;
+	ARRAY_FOR_EACH (member, leader->view.members, leader->view.member_count)
+		if (member->is_server && member->status == MEMBER_ALIVE && member->expect == 1) {
+			expect->expect = 1;
+			return true;
+		}
+	return false;
+}
+
+/* For a cluster that deploy made. True: look no further, whether the number is known or not. */
+static bool read_ours(const struct kube_call *config_map, struct expect_state *expect)
+{
+	if (err_is_set(&config_map->err)) {
+		if (config_map->err.kind == ERR_NOT_FOUND)
+			return false;
+		err_copy(&expect->err, &config_map->err);
+		return config_map->err.kind != ERR_FORBIDDEN;
+	}
+	expect->known = read_config_map(config_map->json, expect);
+	return expect->known || err_is_set(&expect->err);
+}
+
+void expect_read(const struct cluster_state *state, const struct kube_call *config_map, const struct server *leader,
+                 struct expect_state *ret_state)
+{
+	if (str_equal(state->set.managed_by, MANIFEST_MANAGED_BY) && read_ours(config_map, ret_state))
+		return;
+	ret_state->known = read_template(state, ret_state) || read_tags(leader, ret_state);
+}
