@@ -5,7 +5,6 @@
 #include "consul/observe/observe.h"
 #include "reap/catalog.h"
 #include "util/cidr.h"
-#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -79,39 +78,13 @@ static int check_options(const struct cmd_context *context, struct err *err)
 	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
 }
 
-static void add_each(struct buf *words, const char *option, const struct strv *values)
-{
-	for (size_t i = 0; i < values->count; i++)
-		connect_add_option(words, option, values->items[i]);
-}
-
-/* The command that continues. */
-static char *words_of(const struct cmd_context *context)
-{
-	const struct reap_options *options = context->options;
-	_cleanup_free_ char *names = shell_quote_all(&context->words->operands);
-	struct buf words = BUF_TEXT;
-
-	buf_addf(&words, "reap%s%s%s%s%s%s", options->prune ? " --prune" : "", names,
-	         options->services ? " --services" : "", options->agents ? " --agents" : "",
-	         options->tokens ? " --tokens" : "", options->word.is_only_cluster ? " --only-cluster" : "");
-	add_each(&words, "pod-cidr", &options->word.ranges);
-	add_each(&words, "auth-method", &options->word.methods);
-	add_each(&words, "dead", &options->word.names);
-	if (is_for_catalog(options) && options->yes)
-		buf_adds(&words, " --yes");
-	return buf_detach(&words);
-}
-
 static int run_reap(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct reap_options *options = context->options;
 	const struct strv *servers = &context->words->operands;
-	_cleanup_free_ char *again = words_of(context);
 	struct change change = {
 		.goal = { .kind = GOAL_REAP, .prune = options->prune, .servers = servers->count > 0 ? servers : NULL },
 		.label = "reap",
-		.again = again,
 		.snapshot_path = options->snapshot_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,

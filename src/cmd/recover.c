@@ -2,6 +2,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
+#include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
 #include "cmd/screen/recover.h"
@@ -63,12 +64,14 @@ struct recover_run {
 /* "recover --force --save DIR --yes": the options that still have to be carried out. New string. */
 static char *command_words(const struct recover_run *run)
 {
-	_cleanup_free_ char *directory = run->options->directory ? shell_quote(run->options->directory) : NULL;
-	_cleanup_free_ char *file = run->options->snapshot_path ? shell_quote(run->options->snapshot_path) : NULL;
-	bool saves = directory && !run->saved, backs_up = file && !run->has_snapshot;
+	const char *omitted[4] = { "yes" };
+	size_t count = 1;
 
-	return xasprintf("recover%s%s%s%s%s --yes", run->options->force ? " --force" : "", saves ? " --save " : "",
-	                 saves ? directory : "", backs_up ? " --snapshot " : "", backs_up ? file : "");
+	if (run->saved)
+		omitted[count++] = "save";
+	if (run->has_snapshot)
+		omitted[count] = "snapshot";
+	return resume_arguments_with(run->base.context, omitted, "--yes");
 }
 
 static struct recovery_apply_options options_of(struct recover_run *run)

@@ -5,8 +5,6 @@
 #include "cmd/common/snapshot_first.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/startcheck/storage.h"
-#include "util/clock.h"
-#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -138,7 +136,6 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 {
 	const struct replace_options *options = context->options;
 	const struct strv *pods = &context->words->operands;
-	_cleanup_free_ char *time = NULL, *names = shell_quote_all(pods), *again = NULL;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(choice_release) struct choice choice = { 0 };
 	struct change change = {
@@ -156,20 +153,16 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
 	};
 	struct consul_cluster *cluster = NULL;
-	int64_t before_s = 0;
 
 	(void)ret_exit_code;
 	if (check_operands(context, err) < 0 || connect_open(context, &cluster, err) < 0 ||
 	    cluster_observe(cluster, OBSERVE_FOR_CHANGE, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
-	    change_read_older_than(options->older_than, state.taken_at, &before_s, err) < 0)
+	    change_read_older_than(options->older_than, state.taken_at, &change.older_than_s, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
-	if (choose(context, &state, before_s, &choice, err) < 0 ||
+	if (choose(context, &state, change.older_than_s, &choice, err) < 0 ||
 	    (!options->skip_preflight && startcheck_new_volumes(cluster, &state, &choice.names, NULL, err) < 0))
 		return -1;
-	time = clock_format_rfc3339(before_s);
-	again = xasprintf("replace%s%s --older-than %s", names, options->all ? " --all" : "", time);
-	change.again = again;
 	choice.cluster = cluster;
 	return change_run(context, &change, err);
 }

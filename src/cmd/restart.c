@@ -8,7 +8,6 @@
 #include "consul/observe/helm_release.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
-#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -107,7 +106,6 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	const struct restart_options *options = context->options;
 	const struct strv *pods = &context->words->operands;
 	struct consul_cluster *cluster = NULL;
-	_cleanup_free_ char *time = NULL, *names = shell_quote_all(pods), *again = NULL;
 	struct change change = {
 		.goal = { .kind = GOAL_ROLLOUT,
 		          .unchecked = options->skip_preflight,
@@ -126,15 +124,12 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	connect_notify_found(context, &state);
 	if (pods->count > 0 || options->older_than ||
 	    !(cluster_state_has_held_update(&state) || state.owner.is_rolling)) {
-		time = clock_format_rfc3339(change.goal.created_before);
-		again = xasprintf("restart%s --older-than %s", names, time);
-		change.again = again;
+		change.older_than_s = change.goal.created_before;
 		return change_run(context, &change, err);
 	}
 	/* By template alone, so that a second run leaves out the servers that have the update. */
 	change.goal.created_before = 0;
 	change.goal.held_revision = state.set.update_revision;
-	change.again = options->force ? "restart --force" : "restart";
 	return check_version(context, cluster, &state, err) < 0 ? -1 : change_run(context, &change, err);
 }
 

@@ -3,6 +3,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
+#include "cmd/common/resume.h"
 #include "cmd/deploy/wait.h"
 #include "cmd/rotate.h"
 #include "consul/manifest/manifest.h"
@@ -22,6 +23,8 @@
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 #define MARK_MS    ((int64_t)10 * 1000)
+
+extern const struct command cmd_rotate;
 
 static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL };
 
@@ -187,25 +190,24 @@ static int run_gossip_key(struct rotate_run *run, const struct cluster_state *st
 	return rotate_gossip_key(cluster->client, state, &cluster->access, &run->progress, run->deadline_ms, err);
 }
 
-/* The same command, with its files. */
-static char *words_to_go_on(const struct rotation *rotation, bool pauses)
+/* The `rotate` command for a rotation, even if the user ran an older spelling such as `deploy --rotate-ca`. */
+static char *words_to_go_on(const struct rotate_run *run, const struct rotation *rotation, const char *const *omitted)
 {
-	struct buf words = BUF_TEXT;
+	struct option_words words = { .given = run->context->words->given };
+	const struct cmd_context context = { .command = &cmd_rotate, .options = rotation, .words = &words };
+	const bool chosen[] = { rotation->certificates, rotation->authority, rotation->gossip_key };
+	_cleanup_strv_ struct strv operands = STRV_INIT;
 
-	buf_addf(&words, "rotate%s%s%s%s", rotation->certificates ? " certs" : "", rotation->authority ? " ca" : "",
-	         rotation->gossip_key ? " gossip-key" : "", pauses ? " --pause" : "");
-	if (rotation->force)
-		buf_adds(&words, " --force");
-	connect_add_option(&words, "tls-ca-cert", rotation->files.certificate);
-	connect_add_option(&words, "tls-ca-key", rotation->files.key);
-	connect_add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
-	connect_add_option(&words, "cluster-domain", rotation->cluster_domain);
-	return buf_detach(&words);
+	for (size_t i = 0; i < ARRAY_SIZE(chosen); i++)
+		if (chosen[i])
+			strv_add(&operands, rotate_choices[i]);
+	words.operands = operands;
+	return resume_arguments(&context, omitted);
 }
 
 static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 {
-	_cleanup_free_ char *words = words_to_go_on(run->rotation, run->rotation->pauses);
+	_cleanup_free_ char *words = words_to_go_on(run, run->rotation, NULL);
 
 	if (err->hint)
 		return -1;
@@ -235,7 +237,7 @@ static void print_pause(const struct rotate_run *run)
 	_cleanup_free_ char *words = NULL, *command = NULL;
 
 	rest.gossip_key = false;
-	words = words_to_go_on(&rest, false);
+	words = words_to_go_on(run, &rest, (const char *const[]){ "pause", NULL });
 	if (run->cannot_mark)
 		replace_string(&words, xasprintf("%s --pause=false", words));
 	command = printed_command(cluster_target(run->cluster), words);

@@ -61,7 +61,7 @@ static int read_number(const struct cmd_context *context, int64_t *ret_number, s
 static int run_scale(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct scale_options *options = context->options;
-	_cleanup_free_ char *label = NULL, *again = NULL;
+	_cleanup_free_ char *label = NULL;
 	struct change change = {
 		.goal = { .kind = GOAL_SCALE,
 		          .unchecked = options->skip_preflight,
@@ -79,10 +79,7 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	label = xasprintf("scale %" PRId64, change.goal.replicas);
-	again = xasprintf("%s%s%s", label, options->force ? " --force" : "",
-	                  options->delete_claims ? " --delete-claims" : "");
 	change.label = label;
-	change.again = again;
 	return change_run(context, &change, err);
 }
 

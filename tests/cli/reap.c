@@ -159,7 +159,7 @@ Test(reap, the_command_to_continue_is_quoted_for_a_shell)
 	cr_assert(strstr(result.error_output, "leases"), "%s", result.error_output);
 	cr_assert(strstr(result.error_output, "nothing was changed"), "%s", result.error_output);
 	cr_assert(strstr(result.error_output,
-	                 "to go on from here: kubectl consul reap --prune consul-3 'it'\\''s gone' -n consul --yes\n"),
+	                 "to go on from here: kubectl consul reap consul-3 'it'\\''s gone' --prune --yes -n consul\n"),
 	          "%s", result.error_output);
 	run_result_release(&result);
 	cluster_stop(cluster);

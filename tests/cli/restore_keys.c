@@ -233,7 +233,7 @@ Test(restore_keys, stops_at_an_error_that_is_not_about_a_key)
 	restore(rejecting((char[]){ "KV" }, 500), "--yes", 1);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/*"), 1);
 	cli_assert_says(&result, "Consul has confirmed 0 of 3 keys");
-	cli_assert_says(&result, "run this command again");
+	cli_assert_says(&result, "to continue: kubectl consul snapshot restore ");
 }
 
 Test(restore_keys, lists_the_parent_of_a_prefix_that_consul_rejects)

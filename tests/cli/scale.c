@@ -431,7 +431,7 @@ Test(scale, a_timeout_prints_the_started_step_and_the_command_to_continue)
 			break;
 		scene_end(&scene);
 	}
-	assert_says_how_to_go_on(&scene.result, "to go on from here: kubectl consul scale 5 -n consul --yes\n");
+	assert_says_how_to_go_on(&scene.result, "to go on from here: kubectl consul scale 5 --yes -n consul\n");
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
 	scene_end(&scene);
 }
@@ -447,7 +447,7 @@ Test(scale, ctrl_c_ends_in_order_and_gives_the_lease_back)
 	run_finish(scene.running, &scene.result);
 	cr_assert_eq(scene.result.exit_code, 130, "%d: %s", scene.result.exit_code, scene.result.output);
 	cr_assert(strstr(scene.result.output, "started: replicas 3 -> 4"), "%s", scene.result.output);
-	cr_assert(strstr(scene.result.output, "kubectl consul scale 5 --force -n consul --yes"), "%s",
+	cr_assert(strstr(scene.result.output, "kubectl consul scale 5 --yes --force -n consul"), "%s",
 	          scene.result.output);
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
 	scene_end(&scene);

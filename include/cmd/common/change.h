@@ -31,7 +31,8 @@
 struct change {
 	struct goal goal;
 	const char *label;         /* "scale 5": other users see it as the reason for the Lease */
-	const char *again;         /* "scale 5 --force": the command and its own options, to continue after a failure */
+	const char *again;         /* all words of the command that resumes; NULL: use cmd/common/resume.h */
+	int64_t older_than_s;      /* the --older-than of that command, so that it skips finished servers; 0: none */
 	const char *snapshot_path; /* for the snapshot; NULL: none */
 	bool yes;                  /* do not ask */
 	bool dry_run;

@@ -56,7 +56,10 @@ char *printed_vtext(struct command_target target, const char *format, va_list ar
 		text_;                                                                             \
 	})
 
-/* "kubectl consul WORDS {set}". words are quoted already: "scale 5 --force". A new string. */
+/*
+ * Returns "kubectl consul WORDS {set}" as a new string. words are already quoted: "scale 5 --force". If words contain the
+ * separator "--", the options for {set} are inserted before the separator.
+ */
 char *printed_command(struct command_target target, const char *words) __attribute__((warn_unused_result));
 
 /* err_hint with marks. Returns -1. */

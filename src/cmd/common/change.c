@@ -6,6 +6,7 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
+#include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
 #include "cmd/common/examine.h"
@@ -505,15 +506,14 @@ static int note_other(const struct change_run *run, struct strv *notes, struct e
 
 static int hint_to_go_on(const struct change_run *run, struct err *err)
 {
-	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), run->change->again);
-	_cleanup_free_ char *path =
-	    run->change->snapshot_path && !run->saved ? shell_quote(run->change->snapshot_path) : NULL;
-	_cleanup_free_ char *whole =
-	    xasprintf("%s%s%s%s%s", command, path ? " --snapshot " : "", path ? path : "",
-	              option_was_given(run->context->words, "skip-preflight") ? " --skip-preflight" : "",
-	              option_was_given(run->context->words, "yes") ? " --yes" : "");
+	const struct change *change = run->change;
+	const char *const omitted[] = { "older-than", run->saved ? "snapshot" : NULL, NULL };
+	_cleanup_free_ char *time = clock_format_rfc3339(change->older_than_s);
+	_cleanup_free_ char *pinned = change->older_than_s ? xasprintf("--older-than %s", time) : NULL;
+	_cleanup_free_ char *words = resume_arguments_with(run->context, omitted, pinned);
 
-	return err_add_hint(err, "to go on from here", whole);
+	return printed_hint_command(err, cluster_target(run->cluster), "to go on from here",
+	                            change->again ? change->again : words);
 }
 
 /* ------------------------------------------------------------------------------------------- the run */

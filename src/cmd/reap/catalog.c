@@ -5,6 +5,7 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
+#include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/catalog.h"
 #include "cmd/screen/change.h"
@@ -309,6 +310,7 @@ static int carry_out(struct reap_run *run, struct err *err)
 	struct change_run *base = &run->base;
 	const struct cmd_context *context = base->context;
 	const char *path = base->change->snapshot_path;
+	_cleanup_free_ char *words = resume_arguments(context, (const char *const[]){ "snapshot", NULL });
 	int status;
 
 	change_begin_clock(base);
@@ -331,7 +333,7 @@ static int carry_out(struct reap_run *run, struct err *err)
 		return 0;
 	if (status == 0)
 		return err_wrap(err, "not all dead entries were removed");
-	return printed_hint_command(err, cluster_target(base->cluster), "to go on from here", base->change->again);
+	return printed_hint_command(err, cluster_target(base->cluster), "to go on from here", words);
 }
 
 static int run_steps(struct reap_run *run, struct err *err)

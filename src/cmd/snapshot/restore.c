@@ -8,6 +8,7 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
+#include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
@@ -258,9 +259,7 @@ static int print_plan(struct restore_run *run, struct err *err)
 /* The same command does all that is left, since a restore can be repeated. */
 static int hint_to_go_on(const struct restore_run *run, struct err *err)
 {
-	const struct restore_options *options = run->options;
-	_cleanup_free_ char *file = shell_quote(run->context->words->operands.items[0]);
-	_cleanup_free_ char *words = xasprintf("snapshot restore %s%s", file, options->yes ? " --yes" : "");
+	_cleanup_free_ char *words = resume_arguments(run->context, (const char *const[]){ "snapshot", NULL });
 
 	return printed_hint_command(err, cluster_target(run->cluster), "to finish it", words);
 }

@@ -3,6 +3,7 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
+#include "cmd/common/resume.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/snapshot/keys.h"
 #include "file.h"
@@ -216,8 +217,10 @@ static int write_keys(struct keys_run *run, struct err *err)
 	print_keys(run, KEY_CHANGED, "Changed since the comparison, and skipped", SIZE_MAX);
 	print_rejected(run);
 	if (status < 0) {
+		_cleanup_free_ char *words = resume_arguments(run->context, (const char *const[]){ "snapshot", NULL });
+
 		err_wrap(err, "Consul has confirmed %zu of %zu keys", written, wanted);
-		return err_add_hint(err, "to continue", "run this command again");
+		return printed_hint_command(err, cluster_target(run->cluster), "to continue", words);
 	}
 	fprintf(run->context->output, "\n%zu key%s restored\n", written, PLURAL(written));
 	return check_rejected(keys, err);

@@ -432,8 +432,10 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 	struct schedule_options options = *(const struct schedule_options *)context->options;
 
 	(void)ret_exit_code;
-	if (options.release && context->words->typed.count > 0)
-		return err_set(err, ERR_USAGE, "--release changes no setting of the schedule: run two commands");
+	for (const struct option *option = context->command->options; options.release && option->name; option++)
+		if (option->key && option_was_given(context->words, option->name))
+			return err_set(err, ERR_USAGE,
+			               "--release changes no setting of the schedule: run two commands");
 	schedule_note_given(&options.request, context->words);
 	return schedule_run(context, &options, err);
 }

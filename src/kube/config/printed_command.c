@@ -94,9 +94,23 @@ char *printed_text(struct command_target target, const char *format, ...)
 	return PRINTED_ARGUMENTS(target, format);
 }
 
+/* Returns the " -- " that ends the options, or the end of words. */
+static const char *end_of_options(const char *words)
+{
+	for (bool quoted = false; *words && (quoted || !str_starts_with(words, " -- ")); words++) {
+		if (*words == '\'')
+			quoted = !quoted;
+		else if (*words == '\\' && !quoted && words[1])
+			words++;
+	}
+	return words;
+}
+
 char *printed_command(struct command_target target, const char *words)
 {
-	return printed_text(target, "kubectl consul %s {set}", words);
+	const char *end = end_of_options(words);
+
+	return printed_text(target, "kubectl consul %.*s {set}%s", (int)(end - words), words, end);
 }
 
 int printed_hint(struct err *err, struct command_target target, const char *format, ...)

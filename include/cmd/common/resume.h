@@ -1,0 +1,24 @@
+/*
+ * cmd/common/resume.h - the command that resumes a run, built from the run's parsed command line. Pure.
+ *
+ * The options come from the command's own table, so a new option needs no code here. A command's own options must therefore
+ * name a file or a Secret instead of taking a secret value. Global options, which include --token and --password, are never
+ * returned: printed_command (kube/config/printed_command.h) adds the global options that select the cluster.
+ */
+#ifndef CMD_COMMON_RESUME_H
+#define CMD_COMMON_RESUME_H
+
+#include "cmd/cmd.h"
+
+/*
+ * Returns the words for printed_command as a new string, quoted for a shell: the command's name, its operands, and its options
+ * in the order of the command line. For example: "scale 5 --force --yes". omitted is NULL, or a NULL-terminated list of the
+ * names of options to leave out. If an operand begins with a dash, the operands come last, after "--".
+ */
+char *resume_arguments(const struct cmd_context *context, const char *const *omitted) __attribute__((warn_unused_result));
+
+/* Like resume_arguments, with further options at the end. added is already quoted for a shell, or is NULL. */
+char *resume_arguments_with(const struct cmd_context *context, const char *const *omitted, const char *added)
+	__attribute__((warn_unused_result));
+
+#endif
