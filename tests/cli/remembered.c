@@ -167,7 +167,7 @@ static bool has(const struct kept *kept, const char *options, const char *mark)
 
 /* ----------------------------------------------------------------------------------------- all options */
 
-static const struct setting {
+static const struct remembered_setting {
 	const char *option;
 	const char *words;
 	const char *mark;    /* what a cluster with this setting has */
@@ -234,7 +234,7 @@ Test(remembered, every_option_is_a_setting_or_of_one_run)
 
 Test(remembered, no_later_run_forgets_a_setting)
 {
-	for (const struct setting *row = settings; row < settings + ARRAY_SIZE(settings); row++) {
+	for (const struct remembered_setting *row = settings; row < settings + ARRAY_SIZE(settings); row++) {
 		struct kept kept;
 
 		begin(&kept, row->words);
@@ -250,7 +250,7 @@ Test(remembered, no_later_run_forgets_a_setting)
 /* The number of servers is changed by the steps of scale, which need servers: tests/e2e has that. */
 Test(remembered, a_setting_for_an_existing_cluster_is_applied_or_refused)
 {
-	for (const struct setting *row = settings + 1; row < settings + ARRAY_SIZE(settings); row++) {
+	for (const struct remembered_setting *row = settings + 1; row < settings + ARRAY_SIZE(settings); row++) {
 		struct kept kept;
 
 		begin(&kept, row->without);

@@ -14,7 +14,10 @@
 /* The field manager of moved edits. If they were this program's, its next apply would remove them. */
 #define HAND_EDITS_MANAGER "kubectl-consul-hand-edits"
 
-/* Gives the CronJob wanted the placement, and the resources if asked, that users have set in live, which may be NULL. */
+/*
+ * Changes the wanted CronJob so that applying it keeps what users have set in live, which may be NULL: the fields of the pod
+ * spec that a values file can also set, such as nodeSelector, and optionally the resources.
+ */
 void hand_edits_keep(cJSON *wanted, const cJSON *live, bool with_resources);
 
 /* What HAND_EDITS_MANAGER applies after wanted: the edits of the container that moves. New; NULL: there are none. */

@@ -1,19 +1,14 @@
 /*
  * consul/manifest/values.h - the values file of `deploy --values`: what people set for the objects of a cluster. Pure.
  *
- * One table has all keys, with the names of the Kubernetes API: src/consul/manifest/values_fields.c. The checks, the JSON
- * schema and the nearest right key of an error come from it. Beside them stand the options of commands that have a key. Those
- * are no values, and are not stored: the cluster itself says what they are.
+ * The table in consul/manifest/settings.h defines the values, and where each value applies. The file can also contain keys
+ * that correspond to command-line options. Option keys are not stored, because the plugin reads them from the cluster's objects.
  *
  * Where the values are: in the annotation MANIFEST_ANNOTATION_VALUES of the StatefulSet, as JSON.
  *  - They are applied in one step with the pod template that is made with them, and a change there restarts no server.
  *  - Kubernetes copies the annotations into each ControllerRevision: --rollback finds the values of the earlier template.
  *  - They are deleted with the StatefulSet.
  * Consul's settings ("config") take effect where those of --set-config do: in an annotation of the pod template.
- *
- * What a value does: it replaces the whole default of that key, or is added where deploy has entries itself (labels,
- * annotations, env, volumes, volumeMounts). Entries that deploy needs cannot be replaced. The security contexts are
- * changed key by key.
  */
 #ifndef CONSUL_VALUES_H
 #define CONSUL_VALUES_H
@@ -22,6 +17,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/manifest/settings.h"
 #include "util/err.h"
 #include "util/option.h"
 #include "util/str.h"
@@ -61,8 +57,11 @@ int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err)
 /* Those of a StatefulSet, which may be NULL. New; NULL: it has none that can be read. */
 cJSON *values_of(const cJSON *set) __attribute__((warn_unused_result));
 
-/* Adds to the pod template of a job the labels, annotations and nodes that values (NULL: none) give the servers' pods. */
-void values_add_to_job(const cJSON *values, cJSON *template);
+/*
+ * Applies the settings of the servers' workload, which may be NULL, to another pod or pod template. The target is
+ * SETTING_AGENTS, SETTING_SNAPSHOT_JOBS or SETTING_IMAGE_CHECK.
+ */
+void values_add_to_pod(const cJSON *set, enum setting_target target, cJSON *pod);
 
 /* Adds what values (NULL: none) say of one rendered object of the cluster NAME. */
 void values_add(const cJSON *values, const char *name, cJSON *object);

@@ -1,9 +1,11 @@
 #include "consul/backup/hand_edits.h"
 
 #include "consul/manifest/merge.h"
+#include "consul/manifest/settings.h"
 #include "consul/manifest/snapshot_pod.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
+#include "util/mem.h"
 #include "util/str.h"
 
 static const cJSON *container_of(const cJSON *cron_job, const char *name)
@@ -27,15 +29,25 @@ static void keep_resources(cJSON *containers, const cJSON *live, const cJSON *ed
 	}
 }
 
+/* Returns whether this field of the job's pod spec comes entirely from the values file. */
+static bool is_set_by_values(const char *field)
+{
+	_cleanup_free_ char *path = xasprintf("spec.%s", field);
+
+	FOR_EACH_SETTING (setting)
+		if ((setting->targets & SETTING_SNAPSHOT_JOBS) && str_equal(setting->path, path))
+			return !setting->is_inherited && setting->merge != SETTING_ADD_ITEMS;
+	return false;
+}
+
 void hand_edits_keep(cJSON *wanted, const cJSON *live, bool with_resources)
 {
-	static const char *const placement[] = { "nodeSelector", "tolerations", "affinity", "priorityClassName", NULL };
 	_cleanup_json_ cJSON *edits = merge_part_of_others(live);
 	cJSON *job = json_member(json_member(json_member(wanted, "spec"), "jobTemplate"), "spec");
 	cJSON *spec = json_member(json_member(job, "template"), "spec");
 
 	JSON_FOR_EACH (field, json_at(edits, SCHEDULE_TEMPLATE ".spec"))
-		if (str_is_one_of(field->string, placement))
+		if (is_set_by_values(field->string))
 			json_set(spec, field->string, NULL);
 	if (!with_resources)
 		return;

@@ -7,6 +7,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
+#include "consul/manifest/values.h"
 #include "consul/model/owners/injector.h"
 #include "consul/model/labels.h"
 #include "consul/observe/not_ready_reason.h"
@@ -184,8 +185,6 @@ static cJSON *container(const cJSON *set, bool has_config)
 			   "image", copy(of_server, "image"),
 			   "imagePullPolicy", copy(of_server, "imagePullPolicy"),
 			   "command", command(set, has_config),
-			   "resources", copy(of_server, "resources"),
-			   "securityContext", copy(of_server, "securityContext"),
 			   "terminationMessagePolicy", json_string("FallbackToLogsOnError"),
 			   "volumeMounts", json_array(has_config ? pod_mount("check", CHECK_DIRECTORY, false) : NULL, pod_mount("tmp", "/tmp", false)),
 			   NULL);
@@ -213,21 +212,15 @@ static cJSON *metadata(const struct validate_pod_options *options, const char *n
 /* Without what only servers need: their data, keys, other containers, and their distance from each other. */
 static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
 {
-	static const char *const kept[] = { "nodeSelector",      "tolerations",
-		                            "imagePullSecrets",  "securityContext",
-		                            "runtimeClassName",  "priorityClassName",
-		                            "schedulerName",     "os",
-		                            "enableServiceLinks" };
+	/* The table of settings has no rows for these fields, but other tools can set them. */
+	static const char *const kept[] = { "runtimeClassName", "schedulerName", "os", "enableServiceLinks" };
 	const cJSON *of_servers = json_at(options->set, "spec.template.spec");
-	const cJSON *node_affinity = json_at(of_servers, "affinity.nodeAffinity");
 	cJSON *spec = json_object("restartPolicy", json_string("Never"), "activeDeadlineSeconds",
 	                          json_int(LIFE_SECONDS), "terminationGracePeriodSeconds", json_int(1),
 	                          "automountServiceAccountToken", json_bool(false), NULL);
 
 	for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
 		json_set(spec, kept[i], copy(of_servers, kept[i]));
-	if (node_affinity)
-		json_set(spec, "affinity", json_object("nodeAffinity", cJSON_Duplicate(node_affinity, true), NULL));
 	if (options->has_account)
 		json_set(spec, "serviceAccountName", copy(of_servers, "serviceAccountName"));
 	json_set(spec, "containers", json_array(container(options->set, files != NULL)));
@@ -242,11 +235,13 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 	_cleanup_(validate_files_release) struct validate_files files = { 0 };
 	const struct validate_files *found = validate_files(options->set, &files) == 0 ? &files : NULL;
 	cJSON *own = kube_without_sidecars(metadata(options, name, found));
+	cJSON *pod = json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata", own, "spec",
+	                         pod_spec(options, found), NULL);
 
 	if (injector_shares_label(options->set))
 		injector_add_label(own);
-	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata", own, "spec",
-	                   pod_spec(options, found), NULL);
+	values_add_to_pod(options->set, SETTING_IMAGE_CHECK, pod);
+	return pod;
 }
 
 /* ------------------------------------------------------------------------------------------- result */

@@ -1,6 +1,7 @@
 #include "consul/manifest/clients.h"
 
 #include "consul/manifest/pod.h"
+#include "consul/manifest/values.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
@@ -135,7 +136,7 @@ static cJSON *field_env(const char *name, const char *field)
 			   NULL);
 }
 
-static cJSON *agent_container(const struct manifest_settings *settings, const cJSON *set)
+static cJSON *agent_container(const struct manifest_settings *settings)
 {
 	return json_object(
 		"name", json_string("consul"),
@@ -157,7 +158,6 @@ static cJSON *agent_container(const struct manifest_settings *settings, const cJ
 		"resources", json_object(
 			"requests", json_object("cpu", json_string("50m"), "memory", json_string("64Mi"), NULL),
 			NULL),
-		"securityContext", cJSON_Duplicate(json_at(manifest_consul_container(set), "securityContext"), true),
 		"volumeMounts", json_array(pod_mount("data", "/consul/data", false),
 					   pod_mount("config", "/consul/config", false),
 					   settings->tls == MANIFEST_TLS_OFF ? NULL : pod_mount("tls", "/consul/tls", false),
@@ -203,22 +203,24 @@ static cJSON *agent_volumes(const struct manifest_settings *settings)
 
 static cJSON *agent_daemon_set(const struct manifest_settings *settings, const cJSON *set)
 {
+	cJSON *template = json_object(
+		"metadata", json_object("labels", agent_labels(settings), NULL),
+		"spec", json_object(
+			"automountServiceAccountToken", json_bool(false),
+			"enableServiceLinks", json_bool(false),
+			"containers", json_array(agent_container(settings)),
+			"volumes", agent_volumes(settings),
+			NULL),
+		NULL);
+
+	values_add_to_pod(set, SETTING_AGENTS, template);
 	return json_object(
 		"apiVersion", json_string("apps/v1"),
 		"kind", json_string("DaemonSet"),
 		"metadata", agent_metadata(settings),
 		"spec", json_object(
 			"selector", json_object("matchLabels", agent_labels(settings), NULL),
-			"template", json_object(
-				"metadata", json_object("labels", agent_labels(settings), NULL),
-				"spec", json_object(
-					"automountServiceAccountToken", json_bool(false),
-					"enableServiceLinks", json_bool(false),
-					"securityContext", cJSON_Duplicate(json_at(set, "spec.template.spec.securityContext"), true),
-					"containers", json_array(agent_container(settings, set)),
-					"volumes", agent_volumes(settings),
-					NULL),
-				NULL),
+			"template", template,
 			NULL),
 		NULL);
 }

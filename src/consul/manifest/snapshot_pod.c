@@ -128,8 +128,7 @@ static cJSON *container(const struct schedule_settings *settings, const char *na
 		"image", json_string(image),
 		"command", shell_command(script),
 		"env", add_missing(add_missing(of_job, environment), common_environment(settings->has_claim)),
-		"securityContext", settings->set ? copy_at(manifest_consul_container(settings->set), "securityContext")
-						 : pod_container_security(),
+		"securityContext", settings->set ? NULL : pod_container_security(),
 		"resources", cJSON_Duplicate(settings->resources, true),
 		"terminationMessagePolicy", json_string("FallbackToLogsOnError"),
 		"volumeMounts", add_missing(json_array(settings->has_claim ? pod_mount("snapshots", CLAIM_DIRECTORY, false) : NULL,
@@ -230,8 +229,7 @@ static cJSON *plain_template(const struct schedule_settings *settings)
 			"automountServiceAccountToken", json_bool(false),
 			"enableServiceLinks", json_bool(false),
 			"serviceAccountName", account ? json_string(account) : copy_at(of_servers, "serviceAccountName"),
-			"imagePullSecrets", copy_at(of_servers, "imagePullSecrets"),
-			"securityContext", of_servers ? copy_at(of_servers, "securityContext") : pod_security(!settings->assigns_ids),
+			"securityContext", of_servers ? NULL : pod_security(!settings->assigns_ids),
 			"initContainers", uploads ? json_array(save_container(settings, false)) : NULL,
 			"containers", json_array(uploads ? upload_container(settings) : save_container(settings, true)),
 			"volumes", volumes(settings, uploads ? unless_empty(settings->remote.secret) : NULL),
@@ -243,12 +241,11 @@ static cJSON *plain_template(const struct schedule_settings *settings)
 
 cJSON *snapshot_pod_template(const struct schedule_settings *settings)
 {
-	_cleanup_json_ cJSON *values = values_of(settings->set);
 	cJSON *template = plain_template(settings);
 
 	if (injector_shares_label(settings->set))
 		injector_add_label(json_member(template, "metadata"));
-	values_add_to_job(values, template);
+	values_add_to_pod(settings->set, SETTING_SNAPSHOT_JOBS, template);
 	return template;
 }
 

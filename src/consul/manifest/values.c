@@ -13,7 +13,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
-#include "values_fields.h"
 
 /* Most problems in one error. */
 #define PROBLEMS_SHOWN ((size_t)8)
@@ -361,19 +360,19 @@ static void check_own(const cJSON *values, struct strv *problems)
 		.tls = MANIFEST_TLS_ON,
 		.acls = true,
 	};
-	_cleanup_json_ cJSON *set = manifest_statefulset(&everything), *volumes = NULL;
-	const cJSON *container = manifest_consul_container(set);
+	_cleanup_json_ cJSON *set = manifest_statefulset(&everything);
+	cJSON *pod_spec = json_member(json_member(json_member(set, "spec"), "template"), "spec");
 
-	volumes = cJSON_Duplicate(json_at(set, "spec.template.spec.volumes"), true);
-	cJSON_AddItemToArray(volumes, json_object("name", json_string("data"), NULL));
-	check_items(values, "volumes", "name", volumes, problems);
-	check_items(values, "volumeMounts", "mountPath", json_get(container, "volumeMounts"), problems);
-	check_items(values, "env", "name", json_get(container, "env"), problems);
-	check_labels(json_get(values, "labels"), "labels", problems);
-	check_labels(json_get(values, "annotations"), "annotations", problems);
-	check_labels(json_get(values, "serviceAccountAnnotations"), "serviceAccountAnnotations", problems);
-	check_labels(json_get(values, "podLabels"), "podLabels", problems);
-	check_labels(json_get(values, "podAnnotations"), "podAnnotations", problems);
+	/* Kubernetes adds this volume to each pod, from the StatefulSet's volumeClaimTemplates. */
+	cJSON_AddItemToArray(json_member(pod_spec, "volumes"), json_object("name", json_string("data"), NULL));
+	FOR_EACH_SETTING (setting) {
+		const char *key = setting->field.name;
+
+		if (setting->item_key)
+			check_items(values, key, setting->item_key, settings_server_field(setting, set), problems);
+		if (setting->path && str_starts_with(setting->path, "metadata."))
+			check_labels(json_get(values, key), key, problems);
+	}
 	check_labels(json_at(values, "service.labels"), "service.labels", problems);
 	check_labels(json_at(values, "service.annotations"), "service.annotations", problems);
 	if (json_string_at(values, "service.clusterIP") && !parse_is_ip(json_string_at(values, "service.clusterIP")))
@@ -449,7 +448,7 @@ static cJSON *take_keys(cJSON *file)
 
 	for (cJSON *item = file->child; item; item = next) {
 		next = item->next;
-		if (values_find_field(values_fields, item->string))
+		if (settings_find(item->string))
 			continue;
 		if (!keys)
 			keys = cJSON_CreateObject();

@@ -6,7 +6,6 @@
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "values_fields.h"
 
 /* The object or list under key, which is made if there is none. */
 static cJSON *part(cJSON *object, const char *key, cJSON *empty)
@@ -44,7 +43,30 @@ static void replace(cJSON *object, const char *key, const cJSON *value)
 		json_set(object, key, cJSON_Duplicate(value, true));
 }
 
+/* Sets the field at a dotted path in target. Does nothing if value is NULL. */
+static void merge_at(cJSON *target, const char *path, enum setting_merge merge, const cJSON *value)
+{
+	const char *dot = value ? strchr(path, '.') : NULL;
+
+	if (dot) {
+		_cleanup_free_ char *parent = xstrndup(path, (size_t)(dot - path));
+
+		merge_at(part(target, parent, cJSON_CreateObject()), dot + 1, merge, value);
+	} else if (merge == SETTING_ADD_ENTRIES) {
+		add_entries(target, path, value);
+	} else if (merge == SETTING_ADD_ITEMS) {
+		add_items(target, path, value);
+	} else {
+		replace(target, path, value);
+	}
+}
+
 /* ----------------------------------------------------------------------------------------- objects */
+
+static bool applies_to(const struct setting *setting, enum setting_target target)
+{
+	return (setting->targets & target) && setting->merge != SETTING_CUSTOM;
+}
 
 /* A constraint without a selector would count no pods. */
 static void select_servers(cJSON *constraints, const cJSON *selector)
@@ -56,49 +78,66 @@ static void select_servers(cJSON *constraints, const cJSON *selector)
 			json_set(constraint, "labelSelector", cJSON_Duplicate(selector, true));
 }
 
-static void add_to_pods(const cJSON *values, cJSON *set)
+static void add_to_servers(const cJSON *values, cJSON *set)
 {
 	cJSON *template = json_member(json_member(set, "spec"), "template"), *spec = json_member(template, "spec");
-	cJSON *metadata = json_member(template, "metadata"), *container = json_member(spec, "containers")->child;
+	cJSON *container = json_member(spec, "containers")->child;
 
-	add_entries(metadata, "labels", json_get(values, "podLabels"));
-	add_entries(metadata, "annotations", json_get(values, "podAnnotations"));
-	add_entries(spec, "affinity", json_get(values, "affinity"));
-	add_entries(spec, "securityContext", json_get(values, "securityContext"));
-	add_entries(container, "securityContext", json_get(values, "containerSecurityContext"));
-	replace(spec, "nodeSelector", json_get(values, "nodeSelector"));
-	replace(spec, "tolerations", json_get(values, "tolerations"));
-	replace(spec, "topologySpreadConstraints", json_get(values, "topologySpreadConstraints"));
+	FOR_EACH_SETTING (setting)
+		if (applies_to(setting, SETTING_SERVERS))
+			merge_at(setting->targets & SETTING_CONTAINER ? container : template, setting->path,
+			         setting->merge, json_get(values, setting->field.name));
 	select_servers(json_member(spec, "topologySpreadConstraints"), json_at(set, "spec.selector"));
-	replace(spec, "imagePullSecrets", json_get(values, "imagePullSecrets"));
-	replace(spec, "priorityClassName", json_get(values, "priorityClassName"));
-	add_items(spec, "volumes", json_get(values, "volumes"));
-	replace(container, "resources", json_get(values, "resources"));
-	replace(container, "envFrom", json_get(values, "envFrom"));
-	add_items(container, "env", json_get(values, "env"));
-	add_items(container, "volumeMounts", json_get(values, "volumeMounts"));
 }
 
-/* The job's own entries win. An injected sidecar would keep the job from completing. */
-static void add_job_entries(cJSON *metadata, const char *key, const cJSON *entries)
+/* The pod's own entries take precedence. An injected sidecar would prevent a job from completing. */
+static cJSON *entries_to_add(const cJSON *entries, const cJSON *own)
 {
+	_cleanup_json_ cJSON *added = cJSON_CreateObject();
+
 	JSON_FOR_EACH (entry, entries)
-		if (!json_get(json_get(metadata, key), entry->string) && !strstr(entry->string, "inject"))
-			replace(part(metadata, key, cJSON_CreateObject()), entry->string, entry);
+		if (!json_get(own, entry->string) && !strstr(entry->string, "inject"))
+			replace(added, entry->string, entry);
+	return added->child ? TAKE(added) : NULL;
 }
 
-void values_add_to_job(const cJSON *values, cJSON *template)
+/* Applies one setting to a pod, or to a container of a pod, that is not a server. */
+static void share(const struct setting *setting, bool is_inherited, const cJSON *value, cJSON *target)
 {
-	cJSON *metadata = json_member(template, "metadata"), *spec = json_member(template, "spec");
-	const cJSON *nodes = json_at(values, "affinity.nodeAffinity");
+	const enum setting_merge merge = is_inherited ? SETTING_REPLACE : setting->merge;
+	_cleanup_json_ cJSON *shared = NULL, *added = NULL;
 
-	add_job_entries(metadata, "labels", json_get(values, "podLabels"));
-	add_job_entries(metadata, "annotations", json_get(values, "podAnnotations"));
-	replace(spec, "nodeSelector", json_get(values, "nodeSelector"));
-	replace(spec, "tolerations", json_get(values, "tolerations"));
-	replace(spec, "priorityClassName", json_get(values, "priorityClassName"));
-	if (nodes)
-		replace(part(spec, "affinity", cJSON_CreateObject()), "nodeAffinity", nodes);
+	if (setting->shared_entry) {
+		const cJSON *entry = json_get(value, setting->shared_entry);
+
+		value = shared = entry ? json_object(setting->shared_entry, cJSON_Duplicate(entry, true), NULL) : NULL;
+	}
+	if (merge == SETTING_ADD_ENTRIES)
+		value = added = entries_to_add(value, json_at(target, setting->path));
+	merge_at(target, setting->path, merge, value);
+}
+
+void values_add_to_pod(const cJSON *set, enum setting_target target, cJSON *pod)
+{
+	_cleanup_json_ cJSON *values = values_of(set);
+	cJSON *spec = json_member(pod, "spec"), *container;
+
+	FOR_EACH_SETTING (setting) {
+		const bool is_inherited = setting->is_inherited || target == SETTING_IMAGE_CHECK;
+		const cJSON *value;
+
+		if (!applies_to(setting, target))
+			continue;
+		value = is_inherited ? settings_server_field(setting, set) : json_get(values, setting->field.name);
+		if (!(setting->targets & SETTING_CONTAINER)) {
+			share(setting, is_inherited, value, pod);
+			continue;
+		}
+		cJSON_ArrayForEach (container, json_get(spec, "initContainers"))
+			share(setting, is_inherited, value, container);
+		cJSON_ArrayForEach (container, json_get(spec, "containers"))
+			share(setting, is_inherited, value, container);
+	}
 }
 
 static void add_to_service(const cJSON *service, cJSON *object)
@@ -121,16 +160,16 @@ void values_add(const cJSON *values, const char *name, cJSON *object)
 
 	if (!values)
 		return;
-	add_entries(metadata, "labels", json_get(values, "labels"));
-	add_entries(metadata, "annotations", json_get(values, "annotations"));
-	if (str_equal(kind, "ServiceAccount"))
-		add_entries(metadata, "annotations", json_get(values, "serviceAccountAnnotations"));
+	FOR_EACH_SETTING (setting)
+		if (applies_to(setting, SETTING_METADATA) &&
+		    (!setting->object_kind || str_equal(setting->object_kind, kind)))
+			merge_at(object, setting->path, setting->merge, json_get(values, setting->field.name));
 	if (str_equal(kind, "Service") && str_equal(json_string_at(metadata, "name"), client))
 		add_to_service(json_get(values, "service"), object);
 	if (str_equal(kind, "StatefulSet")) {
 		_cleanup_free_ char *text = json_text(values);
 
-		add_to_pods(values, object);
+		add_to_servers(values, object);
 		if (values->child)
 			json_set(part(metadata, "annotations", cJSON_CreateObject()), MANIFEST_ANNOTATION_VALUES,
 			         json_string(text));
@@ -245,7 +284,10 @@ cJSON *values_going_back(const cJSON *earlier, const cJSON *live)
 {
 	cJSON *values = cJSON_CreateObject();
 
-	for (const struct values_field *field = values_fields; field->name; field++)
-		replace(values, field->name, json_get(field->is_of_pods ? earlier : live, field->name));
+	FOR_EACH_SETTING (setting) {
+		const cJSON *source = setting->targets & SETTING_SERVERS ? earlier : live;
+
+		replace(values, setting->field.name, json_get(source, setting->field.name));
+	}
 	return values;
 }

@@ -1,14 +1,9 @@
-/*
- * All keys of a values file. Source: Kubernetes API reference, core/v1 (1.20 to 1.34).
- */
-#include "values_fields.h"
+/* The nested types of the values file. Source: Kubernetes API reference, core/v1 (1.20 to 1.34). */
+#include "consul/manifest/values_fields.h"
 
 #include <stddef.h>
 
-#include "consul/manifest/network_policy.h"
-#include "consul/manifest/snapshot_resources.h"
-#include "consul/manifest/values.h"
-#include "util/mem.h"
+#include "util/str.h"
 
 #define TEXT(name_)                                                                                                    \
 	{                                                                                                              \
@@ -124,7 +119,7 @@ static const struct values_field pod_affinity[] = {
 	{ 0 },
 };
 
-static const struct values_field affinity[] = {
+const struct values_field values_affinity[] = {
 	OBJECT("nodeAffinity", node_affinity),
 	OBJECT("podAffinity", pod_affinity),
 	OBJECT("podAntiAffinity", pod_affinity),
@@ -134,7 +129,7 @@ static const struct values_field affinity[] = {
 static const char *const toleration_operators[] = { "Exists", "Equal", "Lt", "Gt", NULL };
 static const char *const taint_effects[] = { "NoSchedule", "PreferNoSchedule", "NoExecute", NULL };
 
-static const struct values_field toleration[] = {
+const struct values_field values_toleration[] = {
 	TEXT("key"),
 	CHOICE("operator", toleration_operators),
 	TEXT("value"),
@@ -146,7 +141,7 @@ static const struct values_field toleration[] = {
 static const char *const unsatisfiable[] = { "DoNotSchedule", "ScheduleAnyway", NULL };
 static const char *const honor[] = { "Honor", "Ignore", NULL };
 
-static const struct values_field spread_constraint[] = {
+const struct values_field values_spread_constraint[] = {
 	NUMBER("maxSkew"),
 	NEEDED("topologyKey"),
 	{ .name = "whenUnsatisfiable", .kind = VALUES_TEXT, .choices = unsatisfiable, .is_required = true },
@@ -184,7 +179,7 @@ static const struct values_field value_from[] = {
 	{ 0 },
 };
 
-static const struct values_field variable[] = {
+const struct values_field values_variable[] = {
 	NEEDED("name"),
 	TEXT("value"),
 	OBJECT("valueFrom", value_from),
@@ -193,7 +188,7 @@ static const struct values_field variable[] = {
 
 static const struct values_field whole_object[] = { NEEDED("name"), FLAG("optional"), { 0 } };
 
-static const struct values_field variables_from[] = {
+const struct values_field values_variables_from[] = {
 	TEXT("prefix"),
 	OBJECT("secretRef", whole_object),
 	OBJECT("configMapRef", whole_object),
@@ -271,7 +266,7 @@ static const struct values_field projected_volume[] = {
 	{ 0 },
 };
 
-static const struct values_field volume[] = {
+const struct values_field values_volume[] = {
 	NEEDED("name"),
 	OBJECT("configMap", config_map_volume),
 	OBJECT("secret", secret_volume),
@@ -292,7 +287,7 @@ static const struct values_field volume[] = {
 	{ 0 },
 };
 
-static const struct values_field volume_mount[] = {
+const struct values_field values_volume_mount[] = {
 	NEEDED("name"),      NEEDED("mountPath"),      FLAG("readOnly"),          TEXT("subPath"),
 	TEXT("subPathExpr"), TEXT("mountPropagation"), TEXT("recursiveReadOnly"), { 0 },
 };
@@ -307,7 +302,7 @@ static const struct values_field selinux[] = { TEXT("user"), TEXT("role"), TEXT(
 static const struct values_field sysctl[] = { NEEDED("name"), NEEDED("value"), { 0 } };
 static const struct values_field capabilities[] = { TEXT_LIST("add"), TEXT_LIST("drop"), { 0 } };
 
-static const struct values_field pod_security[] = {
+const struct values_field values_pod_security[] = {
 	NUMBER("runAsUser"),
 	NUMBER("runAsGroup"),
 	FLAG("runAsNonRoot"),
@@ -323,7 +318,7 @@ static const struct values_field pod_security[] = {
 	{ 0 },
 };
 
-static const struct values_field container_security[] = {
+const struct values_field values_container_security[] = {
 	NUMBER("runAsUser"),
 	NUMBER("runAsGroup"),
 	FLAG("runAsNonRoot"),
@@ -342,19 +337,19 @@ static const struct values_field container_security[] = {
 
 static const struct values_field resource_claim[] = { NEEDED("name"), TEXT("request"), { 0 } };
 
-static const struct values_field resources[] = {
+const struct values_field values_resources[] = {
 	{ .name = "requests", .kind = VALUES_QUANTITIES },
 	{ .name = "limits", .kind = VALUES_QUANTITIES },
 	LIST("claims", resource_claim),
 	{ 0 },
 };
 
-static const struct values_field pull_secret[] = { NEEDED("name"), { 0 } };
+const struct values_field values_pull_secret[] = { NEEDED("name"), { 0 } };
 
 static const char *const service_types[] = { "ClusterIP", "NodePort", "LoadBalancer", NULL };
 static const char *const traffic_policies[] = { "Cluster", "Local", NULL };
 
-static const struct values_field service[] = {
+const struct values_field values_service[] = {
 	CHOICE("type", service_types),
 	TEXT("clusterIP"),
 	TEXTS("annotations"),
@@ -366,9 +361,9 @@ static const struct values_field service[] = {
 	{ 0 },
 };
 
-/* ---------------------------------------------------------------------------------------- the file */
+const struct values_field values_issuer[] = { NEEDED("name"), TEXT("kind"), TEXT("group"), { 0 } };
 
-static const struct values_field issuer[] = { NEEDED("name"), TEXT("kind"), TEXT("group"), { 0 } };
+/* -------------------------------------------------------------------------------- network policies */
 
 static const struct values_field ip_block[] = { NEEDED("cidr"), TEXT_LIST("except"), { 0 } };
 
@@ -389,131 +384,12 @@ static const struct values_field policy_port[] = {
 static const struct values_field ingress_rule[] = { LIST("from", peer), LIST("ports", policy_port), { 0 } };
 static const struct values_field egress_rule[] = { LIST("to", peer), LIST("ports", policy_port), { 0 } };
 
-static const struct values_field network_policy[] = {
+const struct values_field values_network_policy[] = {
 	LIST("clients", peer),
 	LIST("ingress", ingress_rule),
 	LIST("egress", egress_rule),
 	LIST("healthCheckEgress", egress_rule),
 	LIST("snapshotEgress", egress_rule),
-	{ 0 },
-};
-
-const struct values_field values_fields[] = {
-	{ .name = "resources",
-	  .kind = VALUES_OBJECT,
-	  .fields = resources,
-	  .is_of_pods = true,
-	  .help = "CPU and memory of each server." },
-	{ .name = VALUES_SNAPSHOT_RESOURCES,
-	  .kind = VALUES_OBJECT,
-	  .fields = resources,
-	  .help = "CPU and memory of snapshot jobs and temporary pods. Defaults to the servers' limits." },
-	{ .name = "nodeSelector",
-	  .kind = VALUES_TEXTS,
-	  .is_of_pods = true,
-	  .help = "Labels of the nodes that may run servers." },
-	{ .name = "tolerations",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = toleration,
-	  .is_of_pods = true,
-	  .help = "Taints of nodes that servers tolerate." },
-	{ .name = "affinity",
-	  .kind = VALUES_OBJECT,
-	  .fields = affinity,
-	  .is_of_pods = true,
-	  .help = "Affinity rules of the server pods. podAntiAffinity replaces the default rule, which prefers "
-	          "different nodes and zones." },
-	{ .name = "topologySpreadConstraints",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = spread_constraint,
-	  .is_of_pods = true,
-	  .help = "How servers are spread over nodes and zones. A constraint without a labelSelector applies to the "
-	          "servers." },
-	{ .name = "priorityClassName", .kind = VALUES_TEXT, .is_of_pods = true, .help = "PriorityClass of the pods." },
-	{ .name = "imagePullSecrets",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = pull_secret,
-	  .is_of_pods = true,
-	  .help = "Secrets with the credentials for the image registry." },
-	{ .name = "securityContext",
-	  .kind = VALUES_OBJECT,
-	  .fields = pod_security,
-	  .is_of_pods = true,
-	  .keeps_null = true,
-	  .help = "Security context of the pods: user, groups and profiles. Each key overrides its default, and null "
-	          "removes the default." },
-	{ .name = "containerSecurityContext",
-	  .kind = VALUES_OBJECT,
-	  .fields = container_security,
-	  .is_of_pods = true,
-	  .keeps_null = true,
-	  .help = "Security context of the Consul container. Each key overrides its default, and null removes the "
-	          "default." },
-	{ .name = "env",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = variable,
-	  .is_of_pods = true,
-	  .help = "Additional environment variables for the Consul container." },
-	{ .name = "envFrom",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = variables_from,
-	  .is_of_pods = true,
-	  .help = "Secrets and ConfigMaps whose keys become environment variables." },
-	{ .name = "volumes",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = volume,
-	  .is_of_pods = true,
-	  .help = "Additional volumes for the pods." },
-	{ .name = "volumeMounts",
-	  .kind = VALUES_OBJECT,
-	  .is_list = true,
-	  .fields = volume_mount,
-	  .is_of_pods = true,
-	  .help = "Where to mount the additional volumes in the Consul container." },
-	{ .name = "podAnnotations",
-	  .kind = VALUES_TEXTS,
-	  .is_of_pods = true,
-	  .help = "Additional annotations for the pods." },
-	{ .name = "podLabels", .kind = VALUES_TEXTS, .is_of_pods = true, .help = "Additional labels for the pods." },
-	{ .name = "annotations", .kind = VALUES_TEXTS, .help = "Additional annotations for all objects except pods." },
-	{ .name = "labels", .kind = VALUES_TEXTS, .help = "Additional labels for all objects except pods." },
-	{ .name = "serviceAccountAnnotations",
-	  .kind = VALUES_TEXTS,
-	  .help = "Additional annotations for the servers' ServiceAccount, for example to assign a cloud role." },
-	{ .name = "service",
-	  .kind = VALUES_OBJECT,
-	  .fields = service,
-	  .help = "Type, annotations and load balancer settings of NAME-client, the Service for clients." },
-	{ .name = VALUES_NAMES,
-	  .kind = VALUES_TEXT,
-	  .is_list = true,
-	  .help =
-	      "Additional DNS names and IP addresses for the server certificate, for example for a load balancer." },
-	{ .name = VALUES_ISSUER,
-	  .kind = VALUES_OBJECT,
-	  .fields = issuer,
-	  .is_of_pods = true,
-	  .help = "The cert-manager Issuer or ClusterIssuer that issues and renews the server certificate." },
-	{ .name = VALUES_TLS_SECRET,
-	  .kind = VALUES_TEXT,
-	  .is_of_pods = true,
-	  .help = "A Secret with tls.crt, tls.key and ca.crt for the servers, which another tool renews." },
-	{ .name = VALUES_NETWORK_POLICY,
-	  .kind = VALUES_OBJECT,
-	  .fields = network_policy,
-	  .help = "Creates NetworkPolicies for servers, client agents and jobs. The key clients lists the peers that "
-	          "may connect." },
-	{ .name = "config",
-	  .kind = VALUES_SETTINGS,
-	  .is_of_pods = true,
-	  .help = "Additional Consul settings, as with --set-config: either a map of keys and values, or a string in "
-	          "HCL." },
 	{ 0 },
 };
 
@@ -523,43 +399,4 @@ const struct values_field *values_find_field(const struct values_field *fields, 
 		if (str_equal(field->name, name))
 			return field;
 	return NULL;
-}
-
-static size_t add_options(const struct option *table, struct values_field *fields)
-{
-	size_t count = 0;
-
-	for (const struct option *option = table; option->name; option++)
-		if (option->key)
-			fields[count++] = (struct values_field){
-				.name = option->key, .kind = VALUES_OPTION, .option = option, .help = option->help
-			};
-	return count;
-}
-
-struct values_field *values_all_fields(const struct values_options *options)
-{
-	size_t most = 1, count = 0;
-	struct values_field *fields, *group;
-
-	for (const struct values_field *field = values_fields; field->name; field++)
-		most++;
-	for (const struct values_options *set = options; set && set->table; set++, most++)
-		for (const struct option *option = set->table; option->name; option++)
-			most++;
-	fields = xcalloc(2 * most, sizeof(*fields));
-	group = fields + most;
-	for (const struct values_options *set = options; set && set->table; set++) {
-		if (!set->group) {
-			count += add_options(set->table, fields + count);
-			continue;
-		}
-		fields[count++] = (struct values_field){
-			.name = set->group, .kind = VALUES_OBJECT, .fields = group, .help = set->help
-		};
-		group += add_options(set->table, group) + 1;
-	}
-	for (const struct values_field *field = values_fields; field->name; field++)
-		fields[count++] = *field;
-	return fields;
 }

@@ -3,7 +3,6 @@
 
 #include "util/json.h"
 #include "util/mem.h"
-#include "values_fields.h"
 
 static cJSON *schema_of_fields(const struct values_field *fields, bool with_null);
 

@@ -1,12 +1,11 @@
 /*
- * The table of all keys of a values file (consul/manifest/values.h). Used by src/consul/manifest/values*.c only.
+ * consul/manifest/values_fields.h - the types of the fields in a values file. consul/manifest/settings.h has the top-level keys.
  */
 #ifndef CONSUL_VALUES_FIELDS_H
 #define CONSUL_VALUES_FIELDS_H
 
 #include <stdbool.h>
 
-#include "consul/manifest/values.h"
 #include "util/option.h"
 
 enum values_kind {
@@ -28,7 +27,6 @@ struct values_field {
 	enum values_kind kind;
 	bool is_list; /* of that kind */
 	bool is_required;
-	bool is_of_pods;                   /* a key of the file that changes the pod template */
 	bool keeps_null;                   /* VALUES_OBJECT: a key with null removes the default of deploy */
 	const struct values_field *fields; /* VALUES_OBJECT */
 	const char *const *choices;        /* VALUES_TEXT; NULL: any text */
@@ -36,13 +34,12 @@ struct values_field {
 	const char *help;                  /* NULL: Kubernetes' documentation has it */
 };
 
-/* The keys of the file. */
-extern const struct values_field values_fields[];
+/* The fields of the objects that settings accept. */
+extern const struct values_field values_resources[], values_toleration[], values_affinity[], values_spread_constraint[],
+    values_pull_secret[], values_pod_security[], values_container_security[], values_variable[], values_variables_from[],
+    values_volume[], values_volume_mount[], values_service[], values_issuer[], values_network_policy[];
 
-/* NULL: the table has no such key. */
+/* Returns the field with this name, or NULL if there is none. */
 const struct values_field *values_find_field(const struct values_field *fields, const char *name);
-
-/* All keys of the file: those of options, then values_fields. The tables of groups follow it, in the same new block. */
-struct values_field *values_all_fields(const struct values_options *options) __attribute__((warn_unused_result));
 
 #endif

@@ -1,0 +1,79 @@
+/*
+ * consul/manifest/settings.h - the table of settings: one row for each value in a values file. Pure.
+ *
+ * The validation of the file, its JSON schema, the rendered objects and --rollback are all derived from the table. To add a
+ * setting that sets a Kubernetes field, add a row. tests/unit/consul/manifest/settings.c checks every row against the
+ * rendered objects.
+ */
+#ifndef CONSUL_MANIFEST_SETTINGS_H
+#define CONSUL_MANIFEST_SETTINGS_H
+
+#include <stdbool.h>
+
+#include <cjson/cJSON.h>
+
+#include "consul/manifest/values_fields.h"
+
+/* Where a setting applies. */
+enum setting_target {
+	SETTING_SERVER_POD = 1 << 0,
+	SETTING_CONTAINER = 1 << 1,     /* the servers' Consul container, and each container of the row's other targets */
+	SETTING_AGENTS = 1 << 2,        /* the pods of the client agents that `client agent` prints */
+	SETTING_SNAPSHOT_JOBS = 1 << 3, /* including temporary pods and test restores, which use the jobs' template */
+	SETTING_IMAGE_CHECK = 1 << 4,   /* the pod that checks an image; it inherits every field (see is_inherited) */
+	SETTING_METADATA = 1 << 5,      /* the metadata of objects other than pods */
+
+	SETTING_JOBS = SETTING_SNAPSHOT_JOBS | SETTING_IMAGE_CHECK,
+	/* A change of these settings restarts the servers, and --rollback reverts it. */
+	SETTING_SERVERS = SETTING_SERVER_POD | SETTING_CONTAINER,
+};
+
+/* How a value is combined with the default in the target. */
+enum setting_merge {
+	SETTING_REPLACE,
+	/*
+	 * Sets each entry of an object; null removes an entry. Jobs and agents keep their own entries, and do not get
+	 * entries that request sidecar injection.
+	 */
+	SETTING_ADD_ENTRIES,
+	SETTING_ADD_ITEMS, /* appends to a list */
+	SETTING_CUSTOM,    /* dedicated code applies the value; the row has no path, and lists the pods that are affected */
+};
+
+struct setting {
+	struct values_field field; /* the key, its type and its help */
+	unsigned targets;          /* a set of enum setting_target */
+	/* The field to set, relative to the pod, to the container (SETTING_CONTAINER) or to the object (SETTING_METADATA). */
+	const char *path;
+	enum setting_merge merge;
+	/*
+	 * Jobs and agents copy the whole field from the servers' pod template instead of using the stored value. They then
+	 * also get the defaults, and the settings of servers that another tool manages. Labels, annotations and lists with
+	 * SETTING_ADD_ITEMS cannot be inherited, because the servers have entries there that other pods must not have.
+	 */
+	bool is_inherited;
+	const char *shared_entry; /* the only entry of the value that jobs and agents get; NULL: they get all entries */
+	const char *item_key;     /* SETTING_ADD_ITEMS: the field that must be unique among the items */
+	const char *object_kind;  /* SETTING_METADATA: the only kind of object that gets the value; NULL: all kinds */
+};
+
+/* A row without a name ends the table. */
+extern const struct setting settings_table[];
+
+#define FOR_EACH_SETTING(setting_) for (const struct setting *setting_ = settings_table; setting_->field.name; setting_++)
+
+/* Returns the row for a key of the values file, or NULL if there is none. */
+const struct setting *settings_find(const char *key);
+
+/* Returns the field at the setting's path in the servers' workload, or NULL if the field or the workload is missing. */
+const cJSON *settings_server_field(const struct setting *setting, const cJSON *set);
+
+struct values_options;
+
+/*
+ * Returns all keys of the file: first the keys of the options, then the keys of the table. The result is one allocation,
+ * which also contains the fields of the option groups. The caller frees it.
+ */
+struct values_field *values_all_fields(const struct values_options *options) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,253 @@
+/* consul/manifest/settings.h: every row of the table takes effect in its targets, and nowhere else. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "consul/backup/hand_edits.h"
+#include "consul/deploy/validate.h"
+#include "consul/manifest/clients.h"
+#include "consul/manifest/cronjob.h"
+#include "consul/manifest/manifest.h"
+#include "consul/manifest/settings.h"
+#include "consul/manifest/snapshot_resources.h"
+#include "consul/manifest/values.h"
+#include "consul/model/labels.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* Each sample value contains this text. It is also the suffix of the Secret that certificateIssuer selects. */
+#define MARKER "issued-tls"
+
+static cJSON *custom_sample(const char *key)
+{
+	_cleanup_json_ cJSON *samples = cJSON_Parse("{\"snapshotResources\": {\"limits\": {\"" MARKER "\": \"1\"}},"
+	                                            "\"service\": {\"loadBalancerClass\": \"" MARKER "\"},"
+	                                            "\"certificateNames\": [\"" MARKER "\"],"
+	                                            "\"certificateIssuer\": {\"name\": \"" MARKER "\"},"
+	                                            "\"certificateSecret\": \"" MARKER "\","
+	                                            "\"networkPolicy\": {\"clients\": [{\"" MARKER "\": {}}]},"
+	                                            "\"config\": {\"log_file\": \"" MARKER "\"}}");
+
+	cr_assert(json_get(samples, key), "add a sample for the custom setting %s", key);
+	return cJSON_Duplicate(json_get(samples, key), true);
+}
+
+/* Returns values that contain only this setting. */
+static cJSON *sample_values(const struct setting *setting)
+{
+	cJSON *value;
+
+	if (setting->merge == SETTING_CUSTOM)
+		value = custom_sample(setting->field.name);
+	else if (setting->merge == SETTING_ADD_ITEMS)
+		value = json_array(json_object("name", json_string(MARKER), NULL));
+	else if (setting->merge == SETTING_ADD_ENTRIES)
+		value = json_object(setting->shared_entry ? setting->shared_entry : "key", json_string(MARKER), NULL);
+	else
+		value = json_string(MARKER);
+	return json_object(setting->field.name, value, NULL);
+}
+
+static bool has_marker(const cJSON *json)
+{
+	_cleanup_free_ char *text = json ? json_text(json) : xstrdup("");
+
+	return strstr(text, MARKER);
+}
+
+static const cJSON *object_of(const cJSON *objects, const char *kind)
+{
+	JSON_FOR_EACH (object, objects)
+		if (str_equal(json_string_at(object, "kind"), kind))
+			return object;
+	cr_assert_fail("no %s was rendered", kind);
+	return NULL;
+}
+
+/* Everything that the plugin renders for a cluster. All members are owned. */
+struct rendered {
+	cJSON *cluster, *agents, *schedule, *image_check;
+};
+
+static void rendered_release(struct rendered *rendered)
+{
+	cJSON_Delete(rendered->cluster);
+	cJSON_Delete(rendered->agents);
+	cJSON_Delete(rendered->schedule);
+	cJSON_Delete(rendered->image_check);
+}
+
+/* The schedule has a remote, so that its pod has both an init container and a container. */
+static struct rendered render(const cJSON *values)
+{
+	_cleanup_json_ cJSON *config = values_config(NULL, values, NULL);
+	const struct manifest_settings settings = { .namespace_name = "ns",
+		                                    .name = "consul",
+		                                    .image = MANIFEST_IMAGE,
+		                                    .datacenter = "dc1",
+		                                    .storage_size = "1Gi",
+		                                    .replicas = 3,
+		                                    .tls = MANIFEST_TLS_ON,
+		                                    .values = values,
+		                                    .extra = config };
+	cJSON *cluster = manifest_render(&settings);
+	const cJSON *set = object_of(cluster, "StatefulSet");
+	_cleanup_json_ cJSON *resources = snapshot_resources(set, NULL, NULL);
+	const struct schedule_settings schedule = { .namespace_name = "ns",
+		                                    .name = "consul",
+		                                    .image = MANIFEST_IMAGE,
+		                                    .set = set,
+		                                    .cron = "0 3 * * *",
+		                                    .resources = resources,
+		                                    .https = true,
+		                                    .series = "1a2b3c4d",
+		                                    .remote = { .path = "s3:bucket" } };
+	const struct validate_pod_options check = { .namespace_name = "ns", .set_name = "consul", .set = set };
+
+	return (struct rendered){ cluster, clients_agent(&settings, set), schedule_render(&schedule),
+		                  validate_pod(&check, "consul-check") };
+}
+
+static void expect_in_pod(const struct setting *setting, enum setting_target target, const cJSON *pod, const char *name)
+{
+	const char *key = setting->field.name;
+
+	cr_assert(json_at(pod, "spec.containers"), "%s", name);
+	if (!(setting->targets & target)) {
+		cr_expect_not(has_marker(pod), "%s must not apply to %s", key, name);
+	} else if (setting->merge == SETTING_CUSTOM) {
+		cr_expect(has_marker(pod), "%s is missing in %s", key, name);
+	} else if (setting->targets & SETTING_CONTAINER) {
+		JSON_FOR_EACH (container, json_at(pod, "spec.initContainers"))
+			cr_expect(has_marker(json_at(container, setting->path)), "%s is missing in %s", key, name);
+		JSON_FOR_EACH (container, json_at(pod, "spec.containers"))
+			cr_expect(has_marker(json_at(container, setting->path)), "%s is missing in %s", key, name);
+	} else {
+		cr_expect(has_marker(json_at(pod, setting->path)), "%s is missing in %s", key, name);
+	}
+}
+
+Test(settings, every_row_is_consistent)
+{
+	FOR_EACH_SETTING (setting) {
+		const char *key = setting->field.name;
+
+		cr_expect_eq(settings_find(key), setting, "%s has two rows", key);
+		cr_expect(setting->field.help, "%s has no help", key);
+		if (setting->merge == SETTING_CUSTOM)
+			continue;
+		cr_assert(setting->path && setting->targets, "%s needs a path and a target", key);
+		if (!setting->is_inherited && !(setting->targets & SETTING_IMAGE_CHECK))
+			continue;
+		cr_expect(setting->targets & SETTING_SERVERS, "%s is inherited, but the servers do not have it", key);
+		cr_expect(setting->merge != SETTING_ADD_ITEMS && !str_starts_with(setting->path, "metadata."),
+		          "%s cannot be inherited from the servers", key);
+	}
+}
+
+Test(settings, every_setting_reaches_exactly_the_pods_that_its_row_lists)
+{
+	FOR_EACH_SETTING (setting) {
+		_cleanup_json_ cJSON *values = sample_values(setting);
+		_cleanup_(rendered_release) struct rendered all = render(values);
+		const cJSON *job = json_at(object_of(all.schedule, "CronJob"), SCHEDULE_TEMPLATE);
+		_cleanup_json_ cJSON *temporary = snapshot_pod_temporary(job, SNAPSHOT_POD_SERVERS);
+
+		expect_in_pod(setting, SETTING_SERVERS, json_at(object_of(all.cluster, "StatefulSet"), "spec.template"),
+		              "the servers");
+		expect_in_pod(setting, SETTING_AGENTS, json_at(object_of(all.agents, "DaemonSet"), "spec.template"),
+		              "the agents");
+		expect_in_pod(setting, SETTING_SNAPSHOT_JOBS, job, "the snapshot job");
+		expect_in_pod(setting, SETTING_SNAPSHOT_JOBS, temporary, "a temporary pod");
+		expect_in_pod(setting, SETTING_IMAGE_CHECK, all.image_check, "the image check");
+	}
+}
+
+static void expect_in_metadata(const struct setting *setting, const cJSON *objects)
+{
+	JSON_FOR_EACH (object, objects) {
+		const char *kind = json_string_at(object, "kind");
+		_cleanup_json_ cJSON *field = cJSON_Duplicate(json_at(object, setting->path), true);
+
+		json_set(field, MANIFEST_ANNOTATION_VALUES, NULL);
+		cr_expect_eq(has_marker(field), !setting->object_kind || str_equal(kind, setting->object_kind),
+		             "%s in %s", setting->field.name, kind);
+	}
+}
+
+Test(settings, metadata_settings_reach_the_objects_that_their_row_lists)
+{
+	FOR_EACH_SETTING (setting) {
+		_cleanup_json_ cJSON *values = sample_values(setting);
+		_cleanup_(rendered_release) struct rendered all = render(values);
+
+		if (setting->targets & SETTING_METADATA) {
+			expect_in_metadata(setting, all.cluster);
+			expect_in_metadata(setting, all.schedule);
+		}
+	}
+}
+
+Test(settings, a_rollback_reverts_exactly_the_settings_that_change_the_server_pods)
+{
+	FOR_EACH_SETTING (setting) {
+		_cleanup_json_ cJSON *values = sample_values(setting);
+		_cleanup_json_ cJSON *restored = values_going_back(values, NULL),
+		                     *kept = values_going_back(NULL, values);
+		_cleanup_(rendered_release) struct rendered all = render(values);
+		const bool changes_pods = has_marker(json_at(object_of(all.cluster, "StatefulSet"), "spec.template"));
+
+		cr_expect_eq(has_marker(restored), changes_pods, "%s", setting->field.name);
+		cr_expect_eq(has_marker(kept), !changes_pods, "%s", setting->field.name);
+	}
+}
+
+/* Returns a copy of the CronJob in which this manager owns one field of the pod spec. */
+static cJSON *owned_by(const cJSON *cron_job, const char *manager, const char *operation, const char *field)
+{
+	_cleanup_free_ char *text =
+	    xasprintf("[{\"manager\": \"%s\", \"operation\": \"%s\", \"fieldsV1\": {\"f:spec\": {\"f:jobTemplate\": "
+	              "{\"f:spec\": {\"f:template\": {\"f:spec\": {\"f:%s\": {}}}}}}}}]",
+	              manager, operation, field);
+	cJSON *live = cJSON_Duplicate(cron_job, true);
+
+	json_set(json_member(live, "metadata"), "managedFields", cJSON_Parse(text));
+	return live;
+}
+
+/* Server-side apply leaves a field to its owner if the applied object omits the field. */
+Test(settings, a_job_field_that_a_user_has_edited_is_not_applied)
+{
+	size_t checked = 0;
+
+	FOR_EACH_SETTING (setting) {
+		_cleanup_json_ cJSON *values = sample_values(setting), *wanted = NULL, *ours = NULL, *edited = NULL;
+		_cleanup_(rendered_release) struct rendered all = render(values);
+
+		if (!(setting->targets & SETTING_SNAPSHOT_JOBS) || setting->is_inherited || !setting->path ||
+		    !str_starts_with(setting->path, "spec.") || setting->merge == SETTING_ADD_ITEMS)
+			continue;
+		wanted = cJSON_Duplicate(object_of(all.schedule, "CronJob"), true);
+		ours = owned_by(wanted, MANIFEST_MANAGED_BY, "Apply", setting->path + strlen("spec."));
+		edited = owned_by(wanted, "kubectl-edit", "Update", setting->path + strlen("spec."));
+		cJSON_AddItemToArray(json_member(json_member(edited, "metadata"), "managedFields"),
+		                     json_object("manager", json_string(MANIFEST_MANAGED_BY), "operation",
+		                                 json_string("Apply"), "fieldsV1", cJSON_CreateObject(), NULL));
+		hand_edits_keep(wanted, ours, false);
+		cr_expect(has_marker(wanted), "%s", setting->field.name);
+		hand_edits_keep(wanted, edited, false);
+		cr_expect_not(has_marker(wanted), "%s", setting->field.name);
+		checked++;
+	}
+	cr_expect_gt(checked, 0);
+}
+
+Test(settings, jobs_do_not_get_the_anti_affinity_or_the_injection_annotations_of_the_servers)
+{
+	_cleanup_json_ cJSON *values = cJSON_Parse("{\"affinity\": {\"podAntiAffinity\": \"" MARKER "\"},"
+	                                           "\"podAnnotations\": {\"example.com/inject\": \"" MARKER "\"}}");
+	_cleanup_(rendered_release) struct rendered all = render(values);
+
+	cr_expect(has_marker(json_at(object_of(all.cluster, "StatefulSet"), "spec.template")));
+	cr_expect_not(has_marker(all.schedule));
+	cr_expect_null(json_at(all.image_check, "spec.affinity"));
+}
