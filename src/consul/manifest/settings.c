@@ -35,6 +35,8 @@ const struct setting settings_table[] = {
 	{ .field = { .name = "priorityClassName", .kind = VALUES_TEXT,
 	             .help = "PriorityClass of the pods." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.priorityClassName" },
+	{ .field = { .name = "runtimeClassName", .kind = VALUES_TEXT, .help = "RuntimeClass of the pods." },
+	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.runtimeClassName" },
 	{ .field = { .name = "imagePullSecrets", .kind = VALUES_OBJECT, .is_list = true, .fields = values_pull_secret,
 	             .help = "Secrets with the credentials for the image registry." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.imagePullSecrets", .is_inherited = true },
