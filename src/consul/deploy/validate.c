@@ -213,7 +213,7 @@ static cJSON *metadata(const struct validate_pod_options *options, const char *n
 static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
 {
 	/* The table of settings has no rows for these fields, but other tools can set them. */
-	static const char *const kept[] = { "runtimeClassName", "schedulerName", "os", "enableServiceLinks" };
+	static const char *const kept[] = { "schedulerName", "os", "enableServiceLinks" };
 	const cJSON *of_servers = json_at(options->set, "spec.template.spec");
 	cJSON *spec = json_object("restartPolicy", json_string("Never"), "activeDeadlineSeconds",
 	                          json_int(LIFE_SECONDS), "terminationGracePeriodSeconds", json_int(1),
