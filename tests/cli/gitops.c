@@ -286,3 +286,49 @@ Test(gitops, a_refused_deploy_does_not_bring_a_cluster_back)
 	                 "needs 3 or more servers");
 	kept_expect(kept.kubeconfig, APPLY, "storageSize: 2Gi", 0, "statefulset.apps/consul created");
 }
+
+/* Expects the RuntimeClass, or none if name is NULL, in the pods of the servers and of the snapshot jobs. */
+static void expect_runtime_class(const cJSON *objects, const char *name)
+{
+	size_t found = 0;
+
+	JSON_FOR_EACH (object, objects) {
+		const char *kind = json_string_at(object, "kind");
+		const cJSON *pod =
+		    json_at(object, str_equal(kind, "CronJob") ? "spec.jobTemplate.spec.template" : "spec.template");
+
+		if (!pod)
+			continue;
+		found++;
+		if (name)
+			cr_expect(str_equal(json_string_at(pod, "spec.runtimeClassName"), name), "%s", kind);
+		else
+			cr_expect_null(json_at(pod, "spec.runtimeClassName"), "%s", kind);
+	}
+	cr_expect_eq(found, 2);
+}
+
+Test(gitops, runtime_class_name_is_rendered_for_the_servers_and_the_snapshot_jobs)
+{
+	_cleanup_free_ char *text =
+	    kept_output(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--dry-run=client", "-o", "json"),
+	                VALUES "runtimeClassName: gvisor\n", 0, "\"CronJob\"");
+	_cleanup_json_ cJSON *list = cJSON_Parse(text);
+
+	expect_runtime_class(json_get(list, "items"), "gvisor");
+}
+
+Test(gitops, runtime_class_name_is_removed_from_the_servers_and_the_snapshot_jobs)
+{
+	_cleanup_free_ char *with = kept_output(kept.kubeconfig, RENDER, VALUES "runtimeClassName: gvisor\n", 0, "");
+	_cleanup_free_ char *text = NULL;
+	_cleanup_json_ cJSON *list = NULL;
+
+	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "");
+	kept_expect(kept.kubeconfig, SYNC, with, 0, "created");
+	expect_runtime_class(kept.objects, "gvisor");
+	text = kept_output(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--dry-run=client", "-o", "json"),
+	                   VALUES, 0, "\"CronJob\"");
+	list = cJSON_Parse(text);
+	expect_runtime_class(json_get(list, "items"), NULL);
+}
