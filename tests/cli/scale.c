@@ -464,7 +464,7 @@ Test(scale, what_may_not_be_written_is_named)
 	cr_assert(strstr(scene.result.error_output, "nothing was changed"), "%s", scene.result.error_output);
 	cr_assert(strstr(scene.result.error_output, "\"patch\" on \"statefulsets/scale\""), "%s",
 	          scene.result.error_output);
-	assert_says_how_to_go_on(&scene.result, "kubectl consul scale 5 -n consul --context test --yes\n");
+	assert_says_how_to_go_on(&scene.result, "kubectl consul scale 5 --yes -n consul --context test\n");
 	scene_end(&scene);
 }
 
@@ -550,7 +550,7 @@ Test(scale, a_snapshot_that_cannot_be_saved_stops_everything)
 	cr_assert(strstr(scene.result.error_output, "error: cannot save a snapshot: "), "%s",
 	          scene.result.error_output);
 	cr_assert(strstr(scene.result.error_output, "nothing was changed"), "%s", scene.result.error_output);
-	assert_says_how_to_go_on(&scene.result, "-n consul --snapshot /nonexistent/x.snap --yes\n");
+	assert_says_how_to_go_on(&scene.result, "--yes --snapshot /nonexistent/x.snap -n consul\n");
 	cr_assert_eq(patches(&scene), 0);
 	scene_end(&scene);
 }
