@@ -4,7 +4,6 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
-#include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
@@ -308,13 +307,14 @@ static int save(struct failover *failover, const struct cluster_state *first, st
 	                        err);
 }
 
-/* After the user has confirmed. */
+/* The confirmation, and everything after it. Each round observes the cluster again. */
 static int carry_out(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
-	int status;
+	int status = change_approve(&failover->base, NULL, NULL, err);
 
-	failover_begin_clock(failover);
-	status = change_take_lease(&failover->base, err);
+	if (!failover->base.is_confirmed)
+		return -1;
+	failover->drill.deadline_ms = failover->base.deadline_ms;
 	if (status == 0)
 		status = save(failover, first, err);
 	/* The results of the rounds stay, also after a failure. */
@@ -376,11 +376,8 @@ static int decide(struct failover *failover, struct cluster_state *state, const 
 		                                              : failover->base.context->output);
 		return 0;
 	}
-	if (!options->yes) {
+	if (!options->yes)
 		failover->agreed = xstrdup(pod);
-		if (confirm(failover->base.context, clock_monotonic_ms() + failover->base.change->timeout_ms, err) < 0)
-			return -1;
-	}
 	return carry_out(failover, state, err);
 }
 
@@ -405,6 +402,7 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 {
 	const struct failover_options *options = context->options;
 	const struct change change = { .label = "failover",
+		                       .yes = options->yes,
 		                       .timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS) };
 	struct failover failover = { .base = CHANGE_RUN_INIT(context, &change),
 		                     .drill = { .pod = options->pod,

@@ -3,7 +3,6 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
-#include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/backup/schedule.h"
@@ -671,27 +670,15 @@ static int make_plan(struct uninstall *uninstall, struct err *err)
 	return read_volumes(uninstall, err);
 }
 
-/* Returns with the Lease held, and with the objects as they are then: the user has agreed to that plan. */
-static int agree(struct uninstall *uninstall, struct err *err)
+static int read_again(struct change_run *base, void *context, struct err *err)
 {
-	struct change_run *base = &uninstall->base;
+	_cleanup_free_ char *shown = plan_key(context), *now = NULL;
 
-	for (;;) {
-		_cleanup_free_ char *shown = plan_key(uninstall), *now = NULL;
-
-		if (!uninstall->options->yes &&
-		    confirm(base->context, clock_monotonic_ms() + base->change->timeout_ms, err) < 0)
-			return -1;
-		change_begin_clock(base);
-		if (change_take_lease(base, err) < 0 || make_plan(uninstall, err) < 0)
-			return -1;
-		now = plan_key(uninstall);
-		if (str_equal(shown, now))
-			return 0;
-		change_give_lease_back(base);
-		confirm_notify_change(base->context);
-		print_plan(uninstall);
-	}
+	if (make_plan(context, err) < 0)
+		return -1;
+	now = plan_key(context);
+	base->has_changed = !str_equal(shown, now);
+	return 0;
 }
 
 static int run(struct uninstall *uninstall, struct err *err)
@@ -708,17 +695,23 @@ static int run(struct uninstall *uninstall, struct err *err)
 	change_begin_clock(base);
 	if (make_plan(uninstall, err) < 0)
 		return -1;
-	print_plan(uninstall);
-	if (options->dry_run != CHANGE_DRY_RUN_NONE)
-		return 0;
-	return agree(uninstall, err) < 0 ? -1 : delete_with_lease(uninstall, err);
+	do {
+		print_plan(uninstall);
+		if (options->dry_run != CHANGE_DRY_RUN_NONE)
+			return 0;
+		if (change_approve(base, read_again, uninstall, err) < 0)
+			return -1;
+	} while (base->has_changed);
+	return delete_with_lease(uninstall, err);
 }
 
 static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
+	const struct uninstall_options *options = context->options;
 	const struct change change = { .label = "uninstall",
+		                       .yes = options->yes,
 		                       .timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS) };
-	struct uninstall uninstall = { .base = CHANGE_RUN_INIT(context, &change), .options = context->options };
+	struct uninstall uninstall = { .base = CHANGE_RUN_INIT(context, &change), .options = options };
 	int status;
 
 	(void)ret_exit_code;

@@ -61,6 +61,7 @@ struct change_run {
 	const struct cmd_context *context;
 	const struct change *change;
 	struct consul_cluster *cluster;
+	bool is_confirmed;      /* the user agreed to the current plan, or gave --yes */
 	bool has_locked;        /* this run took the Lease, not its caller */
 	struct cluster_ops ops;
 	struct term_live live;  /* on context->messages */
@@ -92,6 +93,18 @@ void change_renew_clock(struct change_run *run, int64_t more_ms);
 /* Both do nothing if the caller holds the Lease. */
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);
+
+/* Reads the cluster again with the Lease held, and sets run->has_changed if the plan that was shown is out of date. */
+typedef int change_read_again(struct change_run *run, void *context, struct err *err);
+
+/*
+ * Call this function after showing a plan. It asks for confirmation unless change->yes is set, restarts the time limit, takes the
+ * Lease, and calls read_again, which is NULL if the command checks each step itself. If run->has_changed is set afterwards, the
+ * Lease was given back, and the caller shows the new plan and calls this function again. Otherwise the caller gives the Lease
+ * back, even after a failure. run->is_confirmed distinguishes a failure of the confirmation from a later failure.
+ */
+int change_approve(struct change_run *run, change_read_again *read_again, void *context, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* If the time was up before anything could begin, the hint is to look at the cluster's health. Returns -1. */
 int change_hint_health(const struct change_run *run, struct err *err);

@@ -20,7 +20,4 @@ bool confirm_is_possible(const struct cmd_context *context);
  */
 int confirm(const struct cmd_context *context, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Before a plan is shown again: with the Lease held, the cluster was not as it had been at the question. */
-void confirm_notify_change(const struct cmd_context *context);
-
 #endif

@@ -127,6 +127,22 @@ void change_give_lease_back(struct change_run *run)
 		cluster_unlock(run->cluster);
 }
 
+int change_approve(struct change_run *run, change_read_again *read_again, void *context, struct err *err)
+{
+	run->is_confirmed = run->has_changed = false;
+	if (!run->change->yes && confirm(run->context, clock_monotonic_ms() + run->change->timeout_ms, err) < 0)
+		return -1;
+	run->is_confirmed = true;
+	change_begin_clock(run);
+	if (change_take_lease(run, err) < 0 || (read_again && read_again(run, context, err) < 0))
+		return -1;
+	if (run->has_changed) {
+		change_give_lease_back(run);
+		cmd_notify(run->context, "The cluster has changed since the plan was shown. This is the new plan:");
+	}
+	return 0;
+}
+
 int change_hint_health(const struct change_run *run, struct err *err)
 {
 	if (err->kind != ERR_TIMEOUT)
@@ -464,8 +480,9 @@ static bool was_noted(const struct preview *agreed, const char *note)
 }
 
 /* The user agreed to the steps and the notes of that plan, and to no others. Sets run->has_changed. */
-static int check_agreed(struct change_run *run, const struct preview *agreed, struct err *err)
+static int check_agreed(struct change_run *run, void *context, struct err *err)
 {
+	const struct preview *agreed = context;
 	_cleanup_(preview_release) struct preview now = PREVIEW_INIT;
 	const size_t copied = run->copied.count;
 
@@ -519,15 +536,11 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 /* ------------------------------------------------------------------------------------------- the run */
 
 /* What must be ready before the first change. */
-static int prepare(struct change_run *run, const struct preview *agreed, struct err *err)
+static int prepare(struct change_run *run, struct err *err)
 {
 	const struct change *change = run->change;
 	const char *revision = change->goal.held_revision;
 
-	if (change_take_lease(run, err) < 0 || (!change->yes && check_agreed(run, agreed, err) < 0))
-		return -1;
-	if (run->has_changed)
-		return 0;
 	if ((change->check && change->check(change->check_context, err) < 0) ||
 	    (change->snapshot_path && save_snapshot(run, err) < 0))
 		return -1;
@@ -553,20 +566,17 @@ static int finish(struct change_run *run, const struct preview *agreed, int stat
 	return owner_finish(run->cluster, goal, notes, status < 0 ? &second : err) < 0 ? -1 : status;
 }
 
-/* Everything after the question. */
-static int carry_out(struct change_run *run, const struct preview *agreed, struct err *err)
+/* The confirmation, and everything after it. */
+static int carry_out(struct change_run *run, struct preview *agreed, struct err *err)
 {
 	const struct cmd_context *context = run->context;
 	_cleanup_strv_ struct strv notes = STRV_INIT;
-	int status;
+	int status = change_approve(run, run->change->yes ? NULL : check_agreed, agreed, err);
 
-	change_begin_clock(run);
-	status = prepare(run, agreed, err);
-	if (status == 0 && run->has_changed) {
-		change_give_lease_back(run);
-		confirm_notify_change(context);
-		return 0;
-	}
+	if (!run->is_confirmed || (status == 0 && run->has_changed))
+		return status;
+	if (status == 0)
+		status = prepare(run, err);
 	if (status < 0)
 		notify_left(run, NULL, err);
 	else
@@ -591,7 +601,7 @@ static int finish_only(struct change_run *run, const struct preview *preview, st
 	return status;
 }
 
-static int decide(struct change_run *run, const struct preview *preview, const char *head, struct err *err)
+static int decide(struct change_run *run, struct preview *preview, const char *head, struct err *err)
 {
 	const struct change *change = run->change;
 
@@ -606,8 +616,6 @@ static int decide(struct change_run *run, const struct preview *preview, const c
 		return 0;
 	if (!has_work(preview))
 		return finish_only(run, preview, err);
-	if (!change->yes && confirm(run->context, clock_monotonic_ms() + change->timeout_ms, err) < 0)
-		return -1;
 	return carry_out(run, preview, err);
 }
 

@@ -104,8 +104,3 @@ int confirm(const struct cmd_context *context, int64_t deadline_ms, struct err *
 	err_set(err, ERR_FAILED, NOT_CHANGED);
 	return err_label(err, "%s", "");
 }
-
-void confirm_notify_change(const struct cmd_context *context)
-{
-	cmd_notify(context, "The cluster has changed since the plan was shown. This is the new plan:");
-}

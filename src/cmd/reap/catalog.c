@@ -313,12 +313,10 @@ static int carry_out(struct reap_run *run, struct err *err)
 	_cleanup_free_ char *words = resume_arguments(context, (const char *const[]){ "snapshot", NULL });
 	int status;
 
-	change_begin_clock(base);
 	run->told_ms = base->started_ms;
-	if (change_take_lease(base, err) < 0 ||
-	    (path &&
-	     save_snapshot_of(cluster_state_claimed_leader(&run->plan.state), base->cluster, path, base->deadline_ms,
-	                      run->options->output == REAP_OUTPUT_JSON ? context->messages : context->output, err) < 0))
+	if (path &&
+	    save_snapshot_of(cluster_state_claimed_leader(&run->plan.state), base->cluster, path, base->deadline_ms,
+	                     run->options->output == REAP_OUTPUT_JSON ? context->messages : context->output, err) < 0)
 		return -1;
 	do
 		status = remove_round(run, err);
@@ -350,9 +348,9 @@ static int run_steps(struct reap_run *run, struct err *err)
 	make_plan(run, &notes);
 	print_plan(run, &notes);
 	if (run->planned > 0 && !change->dry_run) {
-		if (!change->yes && confirm(run->base.context, clock_monotonic_ms() + change->timeout_ms, err) < 0)
+		status = change_approve(&run->base, NULL, NULL, err) < 0 ? -1 : carry_out(run, err);
+		if (!run->base.is_confirmed)
 			return -1;
-		status = carry_out(run, err);
 		change_give_lease_back(&run->base);
 	}
 	if (run->options->output == REAP_OUTPUT_JSON)

@@ -5,7 +5,6 @@
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/choose_server.h"
-#include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/resume.h"
@@ -340,41 +339,37 @@ static int restore(struct restore_run *run, struct err *err)
 	return hint_to_go_on(run, err);
 }
 
-/* The leader may be another one by now, and so may the cluster. *ret_is_same: the plan that was shown still holds. */
-static int read_again(struct restore_run *run, bool *ret_is_same, struct err *err)
+/* The leader may have changed since the plan was shown, and the cluster may have been replaced. */
+static int read_again(struct change_run *base, void *context, struct err *err)
 {
+	struct restore_run *run = context;
 	_cleanup_free_ char *uid = xstrdup_null(run->state.set.uid);
 	const bool lacked_token = run->lacks_token;
 
+	run->deadline_ms = base->deadline_ms;
 	run->lacks_token = false;
 	if (read_present(run, err) < 0)
 		return -1;
-	*ret_is_same = str_equal(uid, run->state.set.uid) && lacked_token == run->lacks_token;
+	base->has_changed = !str_equal(uid, run->state.set.uid) || lacked_token != run->lacks_token;
 	return 0;
 }
 
-/* Asks, and restores while no other run may change the cluster. */
-static int agree_and_restore(struct restore_run *run, int64_t timeout_ms, struct err *err)
+static int approve(struct restore_run *run, int64_t timeout_ms, struct err *err)
 {
-	bool is_same = false;
-	int status = 0;
+	const struct change change = { .label = "snapshot restore",
+		                       .yes = run->options->yes,
+		                       .timeout_ms = timeout_ms };
+	_cleanup_(change_end) struct change_run base = CHANGE_RUN_INIT(run->context, &change);
 
-	while (status == 0 && !is_same) {
-		if (!run->options->yes && confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0)
-			return -1;
-		run->deadline_ms = clock_monotonic_ms() + timeout_ms;
-		status = connect_lock(run->context, run->cluster, "snapshot restore", NULL, run->deadline_ms, err);
-		if (status == 0)
-			status = read_again(run, &is_same, err);
-		if (status == 0 && is_same)
-			status = restore(run, err);
-		cluster_unlock(run->cluster);
-		if (status == 0 && !is_same) {
-			confirm_notify_change(run->context);
-			status = print_plan(run, err);
-		}
+	if (change_begin(&base, err) < 0)
+		return -1;
+	while (change_approve(&base, read_again, run, err) == 0) {
+		if (!base.has_changed)
+			return 0;
+		if (print_plan(run, err) < 0)
+			break;
 	}
-	return status;
+	return -1;
 }
 
 /* Until the cluster is healthy, or has had its time: then the findings say what is wrong. */
@@ -407,6 +402,7 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 	const struct cmd_context *context = run->context;
 	const struct restore_options *options = run->options;
 	int64_t timeout_ms = global_timeout_ms(context->global, RESTORE_TIMEOUT_MS);
+	int status;
 
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
@@ -420,7 +416,9 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 		return -1;
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
 		return 0;
-	if (agree_and_restore(run, timeout_ms, err) < 0 || show_health(run, ret_exit_code, err) < 0)
+	status = approve(run, timeout_ms, err) < 0 ? -1 : restore(run, err);
+	cluster_unlock(run->cluster);
+	if (status < 0 || show_health(run, ret_exit_code, err) < 0)
 		return -1;
 	schedule_warn_if_off(context, run->cluster);
 	return 0;
