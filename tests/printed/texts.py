@@ -49,6 +49,7 @@ ARGUMENTS = {
     '--type=merge -p \'{"spec":{"updateStrategy":%s}}\'': [(NAME, '{"type":"RollingUpdate"}')],
     "kubectl consul health %s {set}": [("--wait",), ("--deep",), ("--via exec",)],
     "kubectl consul %s {set}": [("recover",), ("health --wait",), ("rotate certs",), ("upgrade --rollback",)],
+    "kubectl consul %.*s {set}%s": [("health --wait", ""), ("exec", " -- members")],
     "kubectl consul %s%s {set}": [("upgrade 2.1.0", " --via-versions")],
     "kubectl consul deploy %s {set}": [("--acls",), ("--acl-default-policy deny",), ("--no-tls",)],
     "kubectl consul reap%s%s {set}": [("", ""), (" ", "consul-1 consul-2")],
@@ -112,7 +113,7 @@ def filled(text):
         if part in text:
             for way in ways:
                 values = list(way)
-                yield re.sub(r"%[sd]", lambda _: values.pop(0) if values else NAME, text)
+                yield re.sub(r"%(?:\.\*)?[sd]", lambda _: values.pop(0) if values else NAME, text)
             return
     text = re.sub(r"(?<=%s)%s|(?<=[\w])%s", "", text)
     yield re.sub(r"%[du]", "3", text.replace("%s", NAME)).replace("%%", "%")
