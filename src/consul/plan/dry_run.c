@@ -307,7 +307,8 @@ static void predict_deleted_claim(struct cluster_state *state, const char *name)
 static void leaves_raft(struct future *future, const struct server_info *info)
 {
 	_cleanup_free_ char *address = xstrdup(info->peer->address);
-	bool led = str_equal(future->leader, address);
+	/* The only server keeps its former address in the peer set, and leads with its new one. */
+	bool led = str_equal(future->leader, address) || server_has_address(info->server, future->leader);
 
 	future_drop_peer(&future->view, address);
 	if (led)
