@@ -73,9 +73,12 @@ static void release_owners(struct owners *owners)
 
 static const cJSON *owner_of_key(const cJSON *owner, const char *key)
 {
-	_cleanup_free_ char *name = xasprintf("f:%s", key);
-
-	return !owner || !owner->child ? owner : json_get(owner, name);
+	if (!owner || !owner->child)
+		return owner;
+	JSON_FOR_EACH (node, owner)
+		if (str_starts_with(node->string, "f:") && str_equal(node->string + 2, key))
+			return node;
+	return NULL;
 }
 
 static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
@@ -207,9 +210,19 @@ static bool is_map(const struct field *field)
 	       (!field->before || cJSON_IsObject(field->before));
 }
 
+/* cJSON_Compare compares each level of objects in both directions, so its time doubles with each level. */
 static bool is_equal(const cJSON *a, const cJSON *b)
 {
-	return a && b ? cJSON_Compare(a, b, true) : a == b;
+	const cJSON *next = json_first(b);
+
+	if (!json_first(a) || !next || cJSON_IsObject(a) != cJSON_IsObject(b))
+		return a && b ? cJSON_Compare(a, b, true) : a == b;
+	JSON_FOR_EACH (item, a) {
+		if (!next || !is_equal(item, cJSON_IsObject(a) ? json_get(b, item->string) : next))
+			return false;
+		next = next->next;
+	}
+	return !next;
 }
 
 /* Whether live has a single value as it is in wanted: "0.5" CPU is "500m", and Kubernetes adds default values. */
