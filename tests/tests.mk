@@ -37,6 +37,7 @@ $(eval $(call suite,unit-kube,tests/unit/kube,$(SUPPORT) $(KUBE)))
 $(eval $(call suite,unit-consul,tests/unit/consul,$(SUPPORT) $(CONSUL)))
 $(eval $(call suite,unit-cmd,tests/unit/cmd,$(SUPPORT) $(CMD)))
 $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the states that screens are tried with
+$(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/deploy/keeping_server.o # provides the objects that -o prints
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
 unit: $(UNIT)

@@ -11,7 +11,7 @@
 #include "cmd/cmd.h"
 #include "cmd/common/key_files.h"
 #include "cmd/schedule.h"
-#include "consul/deploy/deploy.h"
+#include "consul/manifest/settings.h"
 #include "consul/deploy/upgrade.h"
 #include "consul/manifest/values.h"
 #include "util/err.h"
@@ -36,12 +36,7 @@ enum deploy_mode {
 };
 
 struct deploy_options {
-	int64_t replicas;
-	const char *image;
-	const char *storage_size;
-	const char *storage_class;
-	const char *datacenter;
-	const char *cluster_domain;
+	struct cluster_settings given;
 	const char *config_path;
 	const char *values_path;
 	enum deploy_show show_values;
@@ -49,15 +44,9 @@ struct deploy_options {
 	bool values_schema;
 	bool yes;
 	const char *license_path;
-	const char *license_secret;
-	bool tls;
 	bool no_tls;
 	struct authority_files authority;
 	const char *key_in_use_path;
-	bool acls;
-	int acl_default_policy; /* the index into its choices */
-	bool mesh;
-	bool metrics;
 	int print_client; /* enum clients_kind, if the option was given */
 	int keep_registrations; /* enum clients_keep */
 	bool reset_acls;
@@ -82,18 +71,16 @@ struct deploy_options {
 	enum deploy_mode mode;
 	bool is_upgrade; /* the verb: no cluster is created */
 	bool is_diff;    /* the verb: it refuses what deploy would, and its exit code says whether anything differs */
-	enum tristate wants_tls;
-	enum tristate wants_mesh;
-	enum tristate wants_metrics;
-	enum deploy_acls wants_acls;
 	struct values_file file;          /* owned; other members borrow from it */
 	struct schedule_options schedule; /* counts if is_of_file is set */
 };
 
-extern const struct option deploy_option_table[];
+/* Both tables begin with the options in the table of settings. They are filled before main starts, and never change. */
+#define DEPLOY_OPTIONS_MAX 64
+extern struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];
 extern const char *const deploy_client_choices[]; /* by enum clients_kind */
 
-/* The options that have a key in the values file. */
+/* The groups of other commands' options in the values file. */
 extern const struct values_options deploy_file_options[];
 
 /*
@@ -102,6 +89,9 @@ extern const struct values_options deploy_file_options[];
  */
 int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
     __attribute__((warn_unused_result));
+
+/* Returns whether the options print objects in a way that works without a cluster. */
+bool deploy_prints_on_client(const struct deploy_options *options);
 
 /* Does what options say, to the StatefulSet of this name. Not for DEPLOY_SCHEMA and DEPLOY_ROTATE. */
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,

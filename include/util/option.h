@@ -26,13 +26,21 @@
 #include "util/err.h"
 #include "util/str.h"
 
+/* The member of a flag whose omission differs from false. */
+enum tristate { TRISTATE_UNSET, TRISTATE_YES, TRISTATE_NO };
+
+static inline enum tristate tristate_of(bool value)
+{
+	return value ? TRISTATE_YES : TRISTATE_NO;
+}
+
 /* The kinds, and the types of the members. */
 enum option_kind {
-	OPTION_FLAG,     /* bool: --flag, --flag=true, --flag=false */
+	OPTION_FLAG,     /* bool or enum tristate: --flag, --flag=true, --flag=false */
 	OPTION_STRING,   /* const char *, borrowed from argv; NULL: not given, and no default */
 	OPTION_INT,      /* int64_t, from min to max */
 	OPTION_DURATION, /* int64_t, milliseconds, as clock_parse_timeout reads them */
-	OPTION_CHOICE,   /* an enum (or int): the index into choices */
+	OPTION_CHOICE,   /* an enum (or int): first_choice plus the index into choices */
 	OPTION_LIST,     /* struct strv: each use adds one value */
 };
 
@@ -46,6 +54,7 @@ struct option {
 	const char *default_text;  /* NULL: the member is not changed */
 	const char *bare_text;     /* the value of --name without one; NULL: a value is required (flags: "true") */
 	const char *const *choices; /* of OPTION_CHOICE, ended by NULL; of OPTION_STRING: suggestions, or NULL */
+	int first_choice;          /* of OPTION_CHOICE: 1 if 0 means that the option was omitted */
 	const char *wrong_choice;  /* error for another value, which replaces '$'; NULL: a general one */
 	int64_t min, max;          /* of OPTION_INT; both 0: no limits */
 	int complete;              /* for completion: what a value is, in the enum of the table's owner; 0: unknown */
@@ -73,7 +82,6 @@ struct option_words {
 	struct strv operands; /* in order */
 	struct strv given;    /* names of the options */
 	struct strv repeated; /* names of the options whose value was replaced by a later one */
-	struct strv typed;    /* those that have a key, as words for a shell: "--name=value" */
 };
 
 #define OPTION_WORDS_INIT { 0 }
@@ -85,6 +93,9 @@ struct option_words {
  */
 int option_parse(const struct option_set *sets, size_t set_count, char *const *words, struct option_words *ret_words,
 		 struct err *err) __attribute__((warn_unused_result));
+
+/* Stores the value in the option's member of target. value is borrowed. */
+int option_store(const struct option *option, void *target, const char *value, struct err *err);
 
 /* As if the option had been on the command line. value is borrowed. */
 int option_give(const struct option *option, void *target, const char *value, struct option_words *words, struct err *err)

@@ -14,7 +14,7 @@ static int rotate(const struct cmd_context *context, const struct deploy_options
 		.gossip_key = options->rotate_gossip_key,
 		.files = options->authority,
 		.key_in_use_path = options->key_in_use_path,
-		.cluster_domain = options->cluster_domain,
+		.cluster_domain = options->given.cluster_domain,
 	};
 
 	return rotate_run(context, &rotation, ret_exit_code, err);

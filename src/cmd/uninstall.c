@@ -401,7 +401,7 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 		return 0;
 	uninstall->is_recorded = record_is_current(uninstall->record, uninstall->set) ||
 	                         record_save(base->cluster->client, base->cluster->namespace_name, base->cluster->name,
-	                                     base->deadline_ms, &failure) == 0;
+	                                     base->deadline_ms, NULL, &failure) == 0;
 	if (uninstall->is_recorded)
 		return 0;
 	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_REFUSED && failure.kind != ERR_INVALID)

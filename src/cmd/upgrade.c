@@ -5,6 +5,7 @@
 #include "consul/deploy/upgrade.h"
 #include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/image_reference.h"
+#include "consul/manifest/manifest.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/owners/owner_advice.h"
 #include "util/mem.h"
@@ -109,7 +110,7 @@ static int refuse_owned(const struct cmd_context *context, const struct cluster_
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_strv_ struct strv way = STRV_INIT;
 	const char *present = image_of(state);
-	_cleanup_free_ char *image = upgrade_image_for(options->image, present ? present : MANIFEST_IMAGE);
+	_cleanup_free_ char *image = upgrade_image_for(options->given.image, present ? present : MANIFEST_IMAGE);
 
 	if (!image) {
 		owner_advice_upgrade(state, "PREVIOUS-IMAGE", options->force, &way);
@@ -185,7 +186,7 @@ static int read_options(const struct cmd_context *context, struct deploy_options
 	if (deploy_options_read(context, ret_options, err) < 0)
 		return -1;
 	ret_options->is_upgrade = true;
-	ret_options->image = operands->count > 0 ? operands->items[0] : NULL;
+	ret_options->given.image = operands->count > 0 ? operands->items[0] : NULL;
 	return 0;
 }
 
@@ -199,7 +200,7 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 	    cluster_observe(cluster, OBSERVE_RELEASE | OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
-	if (!options.image && !options.rollback)
+	if (!options.given.image && !options.rollback)
 		return show(context, &state, err);
 	if (owner_is_other(&state))
 		return refuse_owned(context, &state, &options, err);

@@ -75,14 +75,17 @@ static int invalid(const struct option *option, const char *value, const char *w
 }
 
 /* The boolean values of Go. */
-static int store_flag(const struct option *option, const char *value, bool *member, struct err *err)
+static int store_flag(const struct option *option, const char *value, void *member, struct err *err)
 {
 	static const char *const yes[] = { "true", "True", "TRUE", "t", "T", "1", NULL };
 	static const char *const no[] = { "false", "False", "FALSE", "f", "F", "0", NULL };
 
 	if (!str_is_one_of(value, yes) && !str_is_one_of(value, no))
 		return invalid(option, value, "must be true or false", err);
-	*member = str_is_one_of(value, yes);
+	if (option->size == sizeof(enum tristate))
+		*(enum tristate *)member = tristate_of(str_is_one_of(value, yes));
+	else
+		*(bool *)member = str_is_one_of(value, yes);
 	return 0;
 }
 
@@ -120,7 +123,7 @@ static int store_choice(const struct option *option, const char *value, int *mem
 
 	for (int i = 0; option->choices[i]; i++) {
 		if (str_equal(option->choices[i], value)) {
-			*member = i;
+			*member = option->first_choice + i;
 			return 0;
 		}
 		strv_add(&names, option->choices[i]);
@@ -132,11 +135,12 @@ static int store_choice(const struct option *option, const char *value, int *mem
 	return invalid(option, value, why, err);
 }
 
-static int store(const struct option *option, void *target, const char *value, struct err *err)
+int option_store(const struct option *option, void *target, const char *value, struct err *err)
 {
 	void *member = (char *)target + option->offset;
 
-	assert(option->size == kinds[option->kind].size);
+	assert(option->size == kinds[option->kind].size ||
+	       (option->kind == OPTION_FLAG && option->size == sizeof(enum tristate)));
 	switch (option->kind) {
 	case OPTION_FLAG:
 		return store_flag(option, value, member, err);
@@ -162,23 +166,9 @@ static void store_defaults(const struct option_set *set)
 		_cleanup_err_ struct err bad_default = ERR_INIT;
 
 		if (option->default_text)
-			(void)store(option, set->target, option->default_text, &bad_default);
+			(void)option_store(option, set->target, option->default_text, &bad_default);
 		assert(!err_is_set(&bad_default));
 	}
-}
-
-/* Keeps one word for each option, with its last value. */
-static void note_typed(const struct option *option, const char *value, struct strv *typed)
-{
-	_cleanup_free_ char *start = xasprintf("--%s=", option->name), *quoted = shell_quote(value);
-
-	for (size_t i = 0; option->kind != OPTION_LIST && i < typed->count; i++) {
-		if (!str_starts_with(typed->items[i], start))
-			continue;
-		replace_string(&typed->items[i], xasprintf("%s%s", start, quoted));
-		return;
-	}
-	strv_addf(typed, "%s%s", start, quoted);
 }
 
 int option_give(const struct option *option, void *target, const char *value, struct option_words *words,
@@ -187,9 +177,7 @@ int option_give(const struct option *option, void *target, const char *value, st
 	if (option->kind != OPTION_LIST && option_was_given(words, option->name))
 		strv_add_once(&words->repeated, option->name);
 	strv_add_once(&words->given, option->name);
-	if (option->key)
-		note_typed(option, value, &words->typed);
-	return store(option, target, value, err);
+	return option_store(option, target, value, err);
 }
 
 /* --------------------------------------------------------------------------------------- parsing */
@@ -337,7 +325,6 @@ void option_words_release(struct option_words *words)
 	strv_release(&words->operands);
 	strv_release(&words->given);
 	strv_release(&words->repeated);
-	strv_release(&words->typed);
 }
 
 void option_sets_release(const struct option_set *sets, size_t set_count)

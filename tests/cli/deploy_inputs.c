@@ -442,20 +442,25 @@ Test(deploy_inputs, options_do_what_they_say)
 Test(deploy_inputs, servers_are_not_removed_without_a_question)
 {
 	struct kept kept = { 0 };
+	struct cluster *cluster;
 	struct run_result result;
-	size_t before;
+	_cleanup_free_ char *before = NULL, *after = NULL;
 
 	kept_start(&kept);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--replicas=7", "--wait=false"), &result);
 	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
 	run_result_release(&result);
-	before = kept_patches(&kept);
-	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--replicas=3"), &result);
+	before = kept_text(&kept);
+	cluster = cluster_start(&(struct cluster_options){ .count = 7, .deployed = true, .api.routes = kept.routes });
+	cli_run_on(cluster, RUN_ARGV("deploy", "--replicas=3"), &result);
 	cr_assert_eq(result.exit_code, 1, "%s%s", result.output, result.error_output);
-	cli_assert_says(&result, "4 of the 7 servers of statefulset.apps/consul will be removed");
+	cli_assert_says(
+	    &result, "remove servers, one at a time: consul-6, consul-5, consul-4 and consul-3; their PVCs are kept");
 	cli_assert_says(&result, "add --yes to skip the question");
-	cr_assert_eq(kept_patches(&kept), before);
+	after = kept_text(&kept);
+	cr_assert_str_eq(after, before);
 	run_result_release(&result);
+	cluster_stop(cluster);
 	kept_end(&kept);
 }
 

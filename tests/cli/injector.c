@@ -280,8 +280,11 @@ Test(injector, the_preflight_tests_the_pod_with_a_label_that_kubectl_has_added)
 	         parse_yaml("[{manager: kubectl-patch, operation: Update, fieldsV1: "
 	                    "{'f:spec': {'f:template': {'f:metadata': {'f:labels': {'f:app': {}}}}}}}]"));
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--preflight"), NULL, 0, "no problems found");
-	request = apiserver_find(kept.server, "POST", "*/pods", earlier);
-	cr_assert(request && strstr(request->body, "kubectl-consul-preflight"));
+	/* The check of whether new pods can start also sends a pod. */
+	do
+		request = apiserver_find(kept.server, "POST", "*/pods", earlier++);
+	while (request && !strstr(request->body, "kubectl-consul-preflight"));
+	cr_assert_not_null(request);
 	pod = cJSON_Parse(request->body);
 	cr_expect(str_equal(json_string_at(pod, "metadata.labels.app"), "consul"), "%s", request->body);
 }

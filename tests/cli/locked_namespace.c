@@ -201,11 +201,9 @@ Test(locked_namespace, the_role_covers_the_whole_file_and_later_runs)
 		{ "create", "cronjobs" },       { "delete", "cronjobs" },
 		{ "create", "jobs" },           { "create", "persistentvolumeclaims" },
 		{ "patch", "networkpolicies" }, { "delete", "networkpolicies" },
-		{ "delete", "secrets" },        { "delete", "configmaps" }
+		{ "delete", "configmaps" }
 	};
-	static const char *const never[][2] = { { "list", "secrets" },
-		                                { "delete", "statefulsets" },
-		                                { "delete", "persistentvolumeclaims" } };
+	static const char *const never[][2] = { { "list", "secrets" }, { "delete", "services" } };
 	_cleanup_json_ cJSON *plain = printed_role("{}"), *full = printed_role(VALUES SCHEDULE);
 
 	for (size_t i = 0; i < ARRAY_SIZE(always); i++)
@@ -216,6 +214,22 @@ Test(locked_namespace, the_role_covers_the_whole_file_and_later_runs)
 		          "%s %s", by_file[i][0], by_file[i][1]);
 	for (size_t i = 0; i < ARRAY_SIZE(never); i++)
 		cr_expect_not(allows(full, never[i][0], never[i][1]), "%s %s", never[i][0], never[i][1]);
+}
+
+Test(locked_namespace, the_role_covers_a_later_volume_change)
+{
+	/* The Secrets hold the copied registrations of a server whose volume is replaced. */
+	static const char *const rights[][2] = { { "patch", "persistentvolumeclaims" },
+		                                 { "delete", "persistentvolumeclaims" },
+		                                 { "delete", "statefulsets" },
+		                                 { "create", "statefulsets" },
+		                                 { "delete", "pods" },
+		                                 { "create", "secrets" },
+		                                 { "delete", "secrets" } };
+	_cleanup_json_ cJSON *role = printed_role("{}");
+
+	for (size_t i = 0; i < ARRAY_SIZE(rights); i++)
+		cr_expect(allows(role, rights[i][0], rights[i][1]), "%s %s", rights[i][0], rights[i][1]);
 }
 
 Test(locked_namespace, the_role_of_a_file_that_ends_the_schedule_may_delete_it)

@@ -177,7 +177,8 @@ Test(values_file, diff_tells_by_its_exit_code_and_changes_nothing)
 	expect_run(&kept, diff, "replicas: 5", 1, "replicas: 3 -> 5");
 	expect_run(&kept, RUN_ARGV("deploy", "--replicas", "5", "--diff"), "", 0,
 	           "one at a time: consul-3 and consul-4");
-	expect_run(&kept, diff, "tls: false", 1, "tls: true -> false, in 3 stages");
+	expect_run(&kept, diff, "tls: false", 1, "tls: true -> false");
+	expect_run(&kept, diff, "tls: false", 1, "3. restart the servers to disable TLS (step 3 of 3)");
 	expect_run(&kept, diff, "labels: {a: b}", 1, "labels: added");
 	expect_run(&kept, diff, "replicas: 4", 4, "use an odd number");
 	expect_run(&kept, diff, "replica: 3", 2, "did you mean \"replicas\"?");

@@ -137,7 +137,7 @@ Test(versions, showing_a_refused_change_is_a_warning)
 		  { "--image", REPOSITORY "1.14.11", "--diff" },
 		  0,
 		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step: deploy refuses this",
-		    "image: " REPOSITORY "1.14.11", "to be replaced, one at a time" } },
+		    "image: " REPOSITORY "1.14.11", "restarts consul-2, consul-1, then consul-0" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "-o", "yaml" },
 		  0,
@@ -145,8 +145,9 @@ Test(versions, showing_a_refused_change_is_a_warning)
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--diff", "--via-versions" },
 		  0,
-		  { "upgrade: Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11", "image: " REPOSITORY "1.10.12",
-		    "the servers are replaced again after that" } },
+		  { "upgrade: Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11", "image: " REPOSITORY "1.14.11",
+		    "2. restart the servers to run " REPOSITORY "1.10.12",
+		    "4. restart the servers to run " REPOSITORY "1.14.11" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--via-versions", "--dry-run" },
 		  0,
@@ -211,7 +212,7 @@ Test(versions, files_with_another_version_are_judged_too)
 
 #define SET_PATH  "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define ALL_STEPS "deploy", "--image", REPOSITORY "1.14.11", "--via-versions"
-#define TO_GO_ON  "to go on from here: kubectl consul upgrade " REPOSITORY "1.14.11 --via-versions -n consul"
+#define TO_GO_ON  "to go on from here: kubectl consul deploy --image " REPOSITORY "1.14.11 --via-versions -n consul"
 #define SERVERS   3
 
 struct walk {
@@ -464,7 +465,7 @@ Test(versions, the_command_to_go_on_has_the_file_and_the_options_beside_it)
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
 	cli_assert_says(&result,
-	                "from here: kubectl consul deploy --via-versions --values '-' --image=1.14.11 -n consul");
+	                "from here: kubectl consul deploy --values '-' --image 1.14.11 --via-versions -n consul");
 	run_result_release(&result);
 	walk_end(&walk);
 }
@@ -497,12 +498,14 @@ Test(versions, acls_are_turned_on_only_where_servers_with_and_without_them_work_
 		{ "1.14.11",
 		  { "--acls", "--dry-run" },
 		  0,
-		  { "ACLs are turned on in three steps. To continue",
+		  { "1. restart the servers to enable ACLs with the policy allow",
+		    "2. wait until all servers vote, and create the ACL tokens",
 		    "kubectl consul deploy --acl-default-policy deny -n consul" } },
 		{ "1.14.11",
 		  { "--acl-default-policy", "deny", "--dry-run" },
 		  0,
-		  { "3. All servers restart again, and refuse requests without a token." } },
+		  { "2. create the ACL tokens", "3. restart the servers to set the default ACL policy to deny",
+		    "requests without a token are refused" } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/deploy/deploy.h"
+#include "consul/deploy/request.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
 #include "kube/rest/client.h"

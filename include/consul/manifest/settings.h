@@ -1,8 +1,8 @@
 /*
- * consul/manifest/settings.h - the table of settings: one row for each value in a values file. Pure.
+ * consul/manifest/settings.h - the table of settings: one row for each key of a values file. Pure.
  *
- * The validation of the file, its JSON schema, the rendered objects and --rollback are all derived from the table. To add a
- * setting that sets a Kubernetes field, add a row. tests/unit/consul/manifest/settings.c checks every row against the
+ * The options of `deploy`, the validation of the file, its JSON schema, the rendered objects and --rollback are all derived
+ * from the table. To add a setting that sets a Kubernetes field, add a row. tests/unit/consul/manifest/settings.c checks every row against the
  * rendered objects.
  */
 #ifndef CONSUL_MANIFEST_SETTINGS_H
@@ -13,6 +13,19 @@
 #include <cjson/cJSON.h>
 
 #include "consul/manifest/values_fields.h"
+
+enum acl_policy { ACL_POLICY_UNSET, ACL_POLICY_ALLOW, ACL_POLICY_DENY };
+
+/*
+ * The settings that also have an option. They are not stored with the values, because the objects show them. Strings are
+ * borrowed, and a member is zero if the setting was omitted.
+ */
+struct cluster_settings {
+	int64_t replicas;
+	const char *image, *datacenter, *storage_size, *storage_class, *cluster_domain, *license_secret;
+	enum tristate tls, acls, mesh, metrics;
+	enum acl_policy acl_policy;
+};
 
 /* Where a setting applies. */
 enum setting_target {
@@ -55,12 +68,27 @@ struct setting {
 	const char *shared_entry; /* the only entry of the value that jobs and agents get; NULL: they get all entries */
 	const char *item_key;     /* SETTING_ADD_ITEMS: the field that must be unique among the items */
 	const char *object_kind;  /* SETTING_METADATA: the only kind of object that gets the value; NULL: all kinds */
+
+	/* Only for rows with an option. */
+	const char *default_text;            /* the value for a new cluster; NULL: none */
+	const char *strong_text, *weakening; /* a file that changes this value needs a confirmation, with this reason */
 };
 
-/* A row without a name ends the table. */
+/* The rows with an option come first. A row without a name ends the table. */
 extern const struct setting settings_table[];
 
 #define FOR_EACH_SETTING(setting_) for (const struct setting *setting_ = settings_table; setting_->field.name; setting_++)
+
+#define FOR_EACH_OPTION_SETTING(setting_)                                                                              \
+	for (const struct setting *setting_ = settings_table; setting_->field.option; setting_++)
+
+struct cluster_settings settings_defaults(void);
+
+/* Copies each setting that settings omits from other. */
+void settings_complete(struct cluster_settings *settings, const struct cluster_settings *other);
+
+/* Returns the value of a row with an option as new JSON, or NULL if settings omits it. */
+cJSON *setting_value(const struct setting *setting, const struct cluster_settings *settings) __attribute__((warn_unused_result));
 
 /* Returns the row for a key of the values file, or NULL if there is none. */
 const struct setting *settings_find(const char *key);
@@ -71,7 +99,7 @@ const cJSON *settings_server_field(const struct setting *setting, const cJSON *s
 struct values_options;
 
 /*
- * Returns all keys of the file: first the keys of the options, then the keys of the table. The result is one allocation,
+ * Returns all keys of the file: the keys of the table, then the groups of options. The result is one allocation,
  * which also contains the fields of the option groups. The caller frees it.
  */
 struct values_field *values_all_fields(const struct values_options *options) __attribute__((warn_unused_result));

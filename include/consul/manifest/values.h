@@ -32,7 +32,7 @@
 /* Options whose keys may stand in the file. One without a table ends a list. */
 struct values_options {
 	const struct option *table;
-	const char *group; /* the key of the object that has them; NULL: the file itself */
+	const char *group; /* the key of the object that has them */
 	const char *help;  /* of the group */
 };
 

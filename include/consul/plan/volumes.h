@@ -38,14 +38,13 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 /* Moves the claim at this index from expanded to replaced. */
 void volumes_plan_replace(struct volumes_plan *plan, size_t index);
 
+/* Adds the UIDs of the replaced PVCs, for goal.old_claims. */
+void volumes_plan_uids(const struct volumes_plan *plan, const struct cluster_state *state, struct strv *uids);
+
 /* The first claim that is not as wanted; NULL: all are. */
 const char *volumes_plan_claim(const struct volumes_plan *plan);
 
 bool volumes_plan_is_empty(const struct volumes_plan *plan);
-
-/* What will be done, one line each. */
-void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
-                        struct strv *lines);
 
 /* Whether the claim template has to change. */
 bool volumes_differ(const struct volume_spec *template, const struct volume_spec *wanted);

@@ -49,17 +49,27 @@ struct preflight {
 
 #define PREFLIGHT_INIT { 0 }
 
+/* What a stage of a deploy does beyond applying objects. Each item needs further permissions. */
+enum preflight_need {
+	NEED_RESTART = 1 << 0,
+	NEED_SCALE = 1 << 1,
+	NEED_EXPAND = 1 << 2,
+	NEED_RECREATE = 1 << 3, /* deletes the StatefulSet, and creates it again */
+	NEED_NEW_VOLUMES = 1 << 4,
+	NEED_CERTIFICATE = 1 << 5, /* changes the Secret NAME-tls */
+	NEED_UNSCHEDULE = 1 << 6,
+	NEED_LAST = NEED_UNSCHEDULE,
+};
+
 struct preflight_request {
 	const char *namespace_name;
 	const char *name;                 /* of the StatefulSet */
 	const struct apply_list *objects; /* to be applied; located and read (kube/apply/apply.h) */
 	const struct apply_list *removed; /* to be deleted; may be NULL */
 	bool is_repeated;                 /* the built-in objects: the printed Role also covers their later deploys */
-	bool ends_schedule;               /* the CronJob for snapshots and its Secret will be deleted */
 	bool acls;                        /* ACLs will be set up: needs the tunnel and the Secrets */
 	bool exists;                      /* the cluster exists: needs the Lease */
-	bool restarts;                    /* pods will be replaced one by one: needs delete on pods */
-	bool scales;                      /* the number of servers will change: needs statefulsets/scale */
+	unsigned needs;                   /* of all stages: a set of enum preflight_need */
 	bool needs_ready_issuer;          /* an issuer that is missing or not ready is a problem, not a warning */
 	const char *refusal;              /* why the servers cannot be upgraded to the image; NULL: they can */
 	const char *refusal_paste;        /* the commands to get there, one on each line */

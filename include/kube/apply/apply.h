@@ -18,6 +18,7 @@
 
 #include "kube/rest/client.h"
 #include "util/err.h"
+#include "util/json.h"
 
 enum apply_change { APPLY_NOT_DONE, APPLY_CREATED, APPLY_CONFIGURED, APPLY_UNCHANGED };
 
@@ -57,6 +58,20 @@ struct apply_list {
 /* Appends an object, taking json over. The result is valid until the next one. */
 struct apply_object *apply_list_add(struct apply_list *list, cJSON *json);
 
+/* Appends an object with the location and the live version of like, and takes json over. */
+struct apply_object *apply_list_add_like(struct apply_list *list, cJSON *json, const struct apply_object *like);
+
+/* Appends a copy of each object of from, with the results of its tests. */
+void apply_list_copy(struct apply_list *to, const struct apply_list *from);
+
+/* Returns the first object of this kind and name, or NULL. If name is NULL, any name matches. */
+struct apply_object *apply_list_find(const struct apply_list *list, const char *kind, const char *name);
+
+static inline bool apply_is_kind(const struct apply_object *object, const char *kind)
+{
+	return str_equal(json_string_at(object->json, "kind"), kind);
+}
+
 /* Appends all objects of from, and empties it. */
 void apply_list_move(struct apply_list *to, struct apply_list *from);
 
@@ -76,10 +91,6 @@ int apply_check(const cJSON *json, const char *namespace_name, struct err *err) 
 
 /* Reads the live versions of all objects at once. */
 int apply_read(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
-
-/* The same; objects that cannot be read count as missing. */
-int apply_read_what_may_be(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
 enum apply_mode {

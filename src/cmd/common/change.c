@@ -667,7 +667,7 @@ static void record_size(const struct consul_cluster *cluster)
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
 	if (record_save(cluster->client, cluster->namespace_name, cluster->name,
-	                cluster_deadline(cluster, CLUSTER_OBSERVE_MS), &ignored) < 0)
+	                cluster_deadline(cluster, CLUSTER_OBSERVE_MS), NULL, &ignored) < 0)
 		err_release(&ignored);
 }
 

@@ -15,10 +15,12 @@ static void add_option(struct buf *out, const struct option *option, const void 
 	const void *member = (const char *)options + option->offset;
 	const struct strv *list = member;
 	_cleanup_free_ char *number = NULL;
+	bool is_on;
 
 	switch (option->kind) {
 	case OPTION_FLAG:
-		buf_addf(out, " --%s%s", option->name, *(const bool *)member ? "" : "=false");
+		is_on = option->size == sizeof(bool) ? *(const bool *)member : *(const int *)member == TRISTATE_YES;
+		buf_addf(out, " --%s%s", option->name, is_on ? "" : "=false");
 		break;
 	case OPTION_STRING:
 		add_value(out, option, *(const char *const *)member);
@@ -30,7 +32,7 @@ static void add_option(struct buf *out, const struct option *option, const void 
 		add_value(out, option, number);
 		break;
 	case OPTION_CHOICE:
-		add_value(out, option, option->choices[*(const int *)member]);
+		add_value(out, option, option->choices[*(const int *)member - option->first_choice]);
 		break;
 	case OPTION_LIST:
 		for (size_t i = 0; i < list->count; i++)

@@ -1,102 +1,113 @@
-/* Sending a plan's objects, and waiting for their effect. */
+#include "apply.h"
 
-#include "cmd/deploy/wait.h"
 #include "consul/deploy/record_configmap.h"
+#include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
+#include "consul/model/errors/permission_error.h"
 #include "consul/model/labels.h"
+#include "consul/model/owners/owner_advice.h"
 #include "kube/objects/delete.h"
-#include "run.h"
-#include "util/clock.h"
+#include "kube/rest/resource.h"
 #include "util/format.h"
-#include "util/mem.h"
-#include "util/str.h"
 
-/* Waiting, when --timeout does not say. */
-#define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
+/* Without --timeout, each object gets at least this much time. */
+#define OBJECT_MS ((int64_t)60 * 1000)
 
-/* Reading or trying all objects; and more for each object of the user's files. */
-#define STEP_MS   ((int64_t)60 * 1000)
-#define OBJECT_MS ((int64_t)250)
-
-int64_t deploy_step_ms(const struct deploy_run *run)
-{
-	return global_timeout_ms(run->context->global, STEP_MS + OBJECT_MS * (int64_t)run->inputs.objects.count);
-}
-
-int64_t deploy_deadline_ms(const struct deploy_run *run)
-{
-	return clock_monotonic_ms() + deploy_step_ms(run);
-}
-
-struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_plan *plan,
+struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects,
                                           enum apply_mode mode)
 {
 	return (struct apply_options){
 		.mode = mode,
 		/* --rollback restores the template, whatever was changed since. */
-		.force_conflicts = run->options->force_conflicts || run->options->rollback || plan->takes_over,
+		.force_conflicts = run->options->force_conflicts || run->options->rollback || objects->takes_over,
 		.deadline_ms = deploy_deadline_ms(run),
 	};
 }
 
-/* What a terminal shows as a number only. Programs get a line for each object. */
-struct folded {
-	size_t created;
-	size_t unchanged;
-};
+int deploy_test_object(struct deploy_run *run, const struct deploy_objects *objects, struct apply_object *object,
+                       struct err *err)
+{
+	const struct apply_options options = deploy_apply_options(run, objects, APPLY_ON_SERVER);
+	_cleanup_free_ char *user = NULL;
 
-static void print_change(const struct deploy_run *run, const struct apply_object *object, struct folded *folded)
+	if (apply_send(run->cluster->client, object, &options, err) == 0)
+		return 0;
+	user = err->kind == ERR_FORBIDDEN ? permission_error_user(err) : NULL;
+	if (!user || run->options->mode != DEPLOY_DIFF)
+		return -1;
+	err_release(err);
+	run->is_predicted = true;
+	object->result = merge_predict(object->json, object->live);
+	object->change = APPLY_NOT_DONE;
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------------------- printing */
+
+/* Programs get a line for each object. A terminal gets only the numbers of the created and the unchanged ones. */
+static void print_change(struct deploy_run *run, const char *resource, enum apply_change change)
 {
 	static const char *const words[] = {
 		[CMD_DRY_RUN_NONE] = "", [CMD_DRY_RUN_CLIENT] = " (dry run)", [CMD_DRY_RUN_SERVER] = " (server dry run)"
 	};
 	const struct cmd_context *context = run->context;
-	enum cmd_dry_run dry_run = run->options->dry_run;
-	_cleanup_free_ char *shown = str_visible(object->resource, 0);
+	const enum cmd_dry_run dry_run = run->options->dry_run;
+	_cleanup_free_ char *shown = str_visible(resource, 0);
 
-	if (run->applied && object->change == APPLY_UNCHANGED)
+	if (run->options->mode == DEPLOY_PRINT ||
+	    (change == APPLY_UNCHANGED && (run->has_applied || strv_contains(&run->written, resource))))
 		return;
-	if (context->output_term.is_tty && dry_run == CMD_DRY_RUN_NONE && object->change != APPLY_CONFIGURED)
-		++*(object->change == APPLY_CREATED ? &folded->created : &folded->unchanged);
+	if (context->output_term.is_tty && dry_run == CMD_DRY_RUN_NONE && change != APPLY_CONFIGURED)
+		++*(change == APPLY_CREATED ? &run->created : &run->unchanged);
 	else
-		fprintf(context->output, "%s %s%s\n", shown, apply_change_name(object->change), words[dry_run]);
+		fprintf(context->output, "%s %s%s\n", shown, apply_change_name(change), words[dry_run]);
 }
 
-static void print_folded(const struct deploy_run *run, const struct folded *folded)
+static void print_numbers(struct deploy_run *run)
 {
 	FILE *output = run->context->output;
 
-	if (folded->created > 0)
-		fprintf(output, "%zu object%s created\n", folded->created, PLURAL(folded->created));
-	if (folded->unchanged > 0)
-		fprintf(output, "%zu object%s unchanged\n", folded->unchanged, PLURAL(folded->unchanged));
+	if (run->created > 0)
+		fprintf(output, "%zu object%s created\n", run->created, PLURAL(run->created));
+	if (run->unchanged > 0)
+		fprintf(output, "%zu object%s unchanged\n", run->unchanged, PLURAL(run->unchanged));
 	fflush(output);
+	run->created = run->unchanged = 0;
 }
 
-static int check_locks(const struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+/* ------------------------------------------------------------------------------------------------ writing */
+
+static int check_locks(const struct deploy_run *run, struct err *err)
 {
-	for (size_t i = 0; i < plan->sets.count; i++)
-		if (cluster_check_lease(deploy_cluster(run, plan->sets.items[i]), err) < 0)
+	for (size_t i = 0; i < run->sets.count; i++)
+		if (cluster_check_lease(deploy_cluster(run, run->sets.items[i]), err) < 0)
 			return -1;
 	return 0;
 }
 
-int deploy_record(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 {
-	for (size_t i = 0; i < plan->sets.count; i++) {
-		_cleanup_err_ struct err failure = ERR_INIT;
+	for (size_t i = 0; i < run->sets.count; i++) {
+		const char *name = run->sets.items[i];
+		_cleanup_free_ char *resource = xasprintf("configmap/%s" RECORD_SUFFIX, name);
+		enum apply_change change = APPLY_NOT_DONE;
 
-		if (record_save(run->cluster->client, run->cluster->namespace_name, plan->sets.items[i],
-		                deploy_deadline_ms(run), &failure) == 0)
+		if (record_save(run->cluster->client, run->cluster->namespace_name, name, deploy_deadline_ms(run),
+		                &change, err) == 0) {
+			if (change != APPLY_NOT_DONE && deploy_is_news(run, resource))
+				print_change(run, resource, change);
 			continue;
-		if (failure.kind == ERR_INTERRUPTED)
-			return err_move(err, &failure);
+		}
+		if (is_required || err->kind == ERR_INTERRUPTED)
+			break;
 		if (deploy_is_news(run, "record"))
 			cmd_notify(run->context,
-			           "Warning: this change is not remembered if statefulset.apps/%s is deleted: %s",
-			           plan->sets.items[i], failure.message);
+			           "Warning: this change is not remembered if statefulset.apps/%s is deleted: %s", name,
+			           err->message);
+		err_release(err);
 	}
-	return 0;
+	print_numbers(run);
+	return err_is_set(err) ? -1 : 0;
 }
 
 /* Without the API server, apply_send only sees what is added or changed. */
@@ -119,62 +130,54 @@ static int delete_object(const struct deploy_run *run, const struct apply_object
 	const char *uid = json_string_at(object->live, "metadata.uid");
 	bool deleted;
 
-	if (str_equal(json_string_at(object->json, "kind"), "Certificate"))
+	if (apply_is_kind(object, "Certificate"))
 		return kube_delete_alone(run->cluster->client, object->path, uid, deploy_deadline_ms(run), err);
 	return kube_delete_as_seen(run->cluster->client, object->path, uid, NULL, deploy_deadline_ms(run), &deleted,
 	                           err);
 }
 
-/* Before the apply: only the stored values tell the next run that these objects exist. */
-static int delete_removed(const struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+/* Runs before the apply, because only the stored values show the next run that these objects exist. */
+static int delete_removed(const struct deploy_run *run, const struct apply_list *removed, struct err *err)
 {
 	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
 
-	ARRAY_FOR_EACH (object, plan->removed.items, plan->removed.count) {
-		if (!manifest_is_ours(object->live))
-			continue;
-		if (is_real && (check_locks(run, plan, err) < 0 || delete_object(run, object, err) < 0))
+	ARRAY_FOR_EACH (object, removed->items, removed->count) {
+		if (is_real && (check_locks(run, err) < 0 || delete_object(run, object, err) < 0))
 			return err_wrap(err, "cannot delete %s", object->resource);
 		if (run->options->mode != DEPLOY_PRINT)
 			fprintf(run->context->output, "%s deleted%s\n", object->resource, is_real ? "" : " (dry run)");
 	}
-	apply_list_release(&plan->removed);
 	return 0;
 }
 
-int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, struct err *err)
+int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
 		                                 [CMD_DRY_RUN_CLIENT] = APPLY_ON_CLIENT,
 		                                 [CMD_DRY_RUN_SERVER] = APPLY_ON_SERVER };
-	enum cmd_dry_run dry_run = run->options->dry_run;
-	struct apply_options options = deploy_apply_options(run, plan, modes[dry_run]);
-	struct folded folded = { 0 };
-	int status = 0;
+	struct apply_options options = deploy_apply_options(run, objects, modes[run->options->dry_run]);
+	struct kube_client *client = run->cluster->client;
 
-	if (dry_run == CMD_DRY_RUN_NONE)
-		status = apply_try_new(run->cluster->client, &plan->objects, options.deadline_ms, err);
-	if (status == 0)
-		status = delete_removed(run, plan, err);
-	for (size_t i = 0; i < plan->objects.count && status == 0; i++) {
-		struct apply_object *object = &plan->objects.items[i];
-
+	if ((options.mode == APPLY_FOR_REAL &&
+	     apply_try_new(client, &objects->applied, options.deadline_ms, err) < 0) ||
+	    delete_removed(run, &objects->removed, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
 		if (run->cluster->idle_ms > 0)
-			options.deadline_ms = clock_later(options.deadline_ms, STEP_MS);
-		status = check_locks(run, plan, err);
-		if (status == 0)
-			status = apply_send(run->cluster->client, object, &options, err);
-		if (status == 0 && dry_run == CMD_DRY_RUN_CLIENT && loses_fields(object))
+			options.deadline_ms = clock_later(options.deadline_ms, OBJECT_MS);
+		if (check_locks(run, err) < 0 || apply_send(client, object, &options, err) < 0) {
+			print_numbers(run);
+			return -1;
+		}
+		if (options.mode == APPLY_ON_CLIENT && loses_fields(object))
 			object->change = APPLY_CONFIGURED;
-		if (status == 0 && !quiet)
-			print_change(run, object, &folded);
+		print_change(run, object->resource, object->change);
 	}
-	print_folded(run, &folded);
-	if (status < 0 || dry_run != CMD_DRY_RUN_NONE)
-		return status;
-	run->applied = true;
-	deploy_remember_set(run, plan);
-	return deploy_record(run, plan, err);
+	if (options.mode == APPLY_FOR_REAL) {
+		run->has_applied = true;
+		deploy_remember_set(run, objects);
+	}
+	return 0;
 }
 
 int deploy_renew_license(struct deploy_run *run, struct err *err)
@@ -183,8 +186,7 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 
 	if (!run->request.license)
 		return 0;
-	if (deploy_update_license(run->cluster->client, &run->request, false, deploy_deadline_ms(run), &changed, err) <
-	    0)
+	if (deploy_update_license(run->cluster->client, &run->request, deploy_deadline_ms(run), &changed, err) < 0)
 		return -1;
 	if (changed)
 		cmd_notify(
@@ -195,26 +197,55 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 	return 0;
 }
 
-int deploy_wait_for_plan(struct deploy_run *run, struct deploy_round *round, struct err *err)
+/* ------------------------------------------------------------------------------- changes by the owner */
+
+void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *objects)
 {
-	const struct cmd_context *context = run->context;
-	const struct deploy_plan *plan = &round->plan;
-	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
+	const struct apply_object *set = apply_list_find(&objects->applied, "StatefulSet", NULL);
+	/* A response that is not the stored object gives nothing to compare with. */
+	const char *name = set && set->live ? json_string_at(set->result, "metadata.name") : NULL;
 
-	for (size_t i = 0; i < plan->sets.count; i++) {
-		struct deploy_wait_options options = {
-			.deadline_ms = deadline_ms,
-			.acls = plan->sets_up_acls,
-			.reset_acls = run->options->reset_acls,
-			.exists = plan->exists,
-			.omitted = deploy_access_finding(run, plan),
-		};
-		int exit_code = 0;
+	if (!name || !strv_contains(&run->sets, name))
+		return;
+	cJSON_Delete(run->sent_set);
+	run->sent_set = cJSON_Duplicate(set->result, true);
+}
 
-		if (deploy_wait(context, deploy_cluster(run, plan->sets.items[i]), &options, &exit_code, err) < 0)
-			return -1;
-		if (round->exit_code == 0 || exit_code == CMD_EXIT_CRITICAL)
-			round->exit_code = exit_code;
+/* Returns the field that no longer has the value that the run gave it, or NULL. */
+static const char *reverted_field(const struct deploy_run *run, const cJSON *live)
+{
+	static const char strategy[] = "spec.updateStrategy.type", version[] = "metadata.resourceVersion";
+
+	if (!run->sent_replicas && str_equal(json_string_at(run->sent_set, version), json_string_at(live, version)))
+		return NULL;
+	if (difference_restarts(run->sent_set, live))
+		return "pod template";
+	if (str_equal(json_string_at(run->sent_set, strategy), "OnDelete") &&
+	    !str_equal(json_string_at(live, strategy), "OnDelete"))
+		return "updateStrategy";
+	if (run->sent_replicas && json_int_at(live, "spec.replicas", 1) != run->sent_replicas)
+		return "number of replicas";
+	return NULL;
+}
+
+int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err)
+{
+	const char *name = json_string_at(run->sent_set, "metadata.name"), *field;
+	_cleanup_free_ char *path =
+	    name ? kube_object_path(KUBE_STATEFULSETS, run->cluster->namespace_name, name) : NULL;
+	_cleanup_(owner_release) struct owner owner = { 0 };
+	_cleanup_json_ cJSON *live = NULL;
+
+	if (!path)
+		return 0;
+	if (kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &live, err) < 0)
+		return -1;
+	field = reverted_field(run, live);
+	if (field) {
+		owner_read(live, &owner);
+		return owner_fail_reverted(&owner, name, field, err);
 	}
+	if (ret_live)
+		*ret_live = TAKE(live);
 	return 0;
 }

@@ -1,4 +1,6 @@
-/* The certificates during a deploy: other names, renewals, and the wait for an issuer. */
+#include "certificate.h"
+
+#include "apply.h"
 #include "cmd/common/live_progress.h"
 #include "consul/deploy/clients.h"
 #include "consul/model/labels.h"
@@ -7,8 +9,6 @@
 #include "consul/security/rotate_certs.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
-#include "run.h"
-#include "util/clock.h"
 
 /* The kubelet may take two minutes to update the files in a pod. */
 #define RENEW_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
@@ -32,61 +32,104 @@ static bool presents_older(const struct cluster_state *state, int64_t ends_s)
 	return false;
 }
 
-/* only_loads: the Secret has the right certificate, by another issuer or an interrupted run. */
-static int renew_servers(struct deploy_run *run, const struct deploy_plan *plan, bool only_loads, struct err *err)
+/* only_loads: the Secret has the right certificate, from another issuer or an interrupted run. */
+static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wanted, bool only_loads, bool is_test,
+                         struct err *err)
 {
 	struct progress progress = plain_progress(run->context, run->cluster);
 	bool would_write = false;
-	const struct renew_request request = { .datacenter = json_string_at(plan->definition, "datacenter"),
+	const struct renew_request request = { .datacenter = wanted->definition.datacenter,
 		                               .authority = run->request.authority,
-		                               .added = &plan->renewal.added,
-		                               .dropped = &plan->renewal.dropped,
+		                               .added = &wanted->renewal.added,
+		                               .dropped = &wanted->renewal.dropped,
 		                               .only_loads = only_loads };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	progress.would_write = deploy_only_shows(run->options) ? &would_write : NULL;
+	progress.would_write = is_test ? &would_write : NULL;
 	if (deploy_observe(run, run->request.name, &state, err) < 0)
 		return -1;
-	if (only_loads && (state.rotates_certs || !presents_older(&state, plan->renewal.stored_ends_s)))
+	if (only_loads && (state.rotates_certs || !presents_older(&state, wanted->renewal.stored_ends_s)))
 		return 0;
-	if ((!progress.would_write &&
-	     connect_lock(run->context, run->cluster, "deploy", NULL, deploy_deadline_ms(run), err) < 0) ||
+	if ((!is_test && deploy_lock(run, run->cluster, false, err) < 0) ||
 	    (rotate_certs(run->cluster->client, &state, &run->cluster->access, &request, &progress,
 	                  deadline_of(run, RENEW_TIMEOUT_MS), NULL, err) < 0 &&
 	     !would_write))
 		return -1;
 	err_release(err);
-	if (would_write)
+	if (would_write && run->options->dry_run != CMD_DRY_RUN_NONE)
 		fprintf(run->context->output, "secret/%s-tls gets a new certificate (dry run)\n", run->request.name);
-	run->renewed = true;
+	run->has_renewed |= !is_test;
 	return 0;
 }
 
-/* A renewal needs all servers, and this deploy may be what brings one back: so it is tried again at the end. */
-int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+static int change_names(struct deploy_run *run, const struct deploy_wanted *wanted, bool is_test, struct err *err)
 {
-	if (plan->renewal.is_due)
-		return renew_servers(run, plan, false, err) < 0
-		           ? err_wrap(err, "cannot change the names of the certificate")
-		           : 0;
-	if (!plan->renewal.is_old || !plan->exists || run->renewed || renew_servers(run, plan, false, err) == 0)
+	return renew_servers(run, wanted, false, is_test, err) < 0
+	           ? err_wrap(err, "cannot change the names of the certificate")
+	           : 0;
+}
+
+int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err)
+{
+	return change_names(run, wanted, true, err);
+}
+
+/* A renewal needs all servers, and this deploy may be what repairs one. So it is tried again at the end. */
+int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+{
+	const struct deploy_wanted *wanted = &round->wanted;
+	const bool is_test = deploy_only_shows(run->options);
+
+	if (wanted->renewal.is_due)
+		return change_names(run, wanted, is_test, err);
+	if (!wanted->renewal.is_old || round->observed.existing.state != DEPLOY_LIVE ||
+	    renew_servers(run, wanted, false, is_test, err) == 0)
 		return 0;
 	if (err->kind != ERR_REFUSED && err->kind != ERR_FORBIDDEN)
 		return err_wrap(err, "cannot renew the certificate");
-	if (deploy_only_shows(run->options) || !run->options->wait)
+	if (is_test || !run->options->wait)
 		cmd_notify(run->context, "Warning: the certificate is due, and cannot be renewed now: %s",
 		           err->message);
 	err_release(err);
 	return 0;
 }
 
-static int renew_all(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+int deploy_warn_of_early_expiry(const struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
+{
+	struct early_expiry *expiry = &wanted->renewal.early_expiry;
+	_cleanup_free_ char *text = NULL, *command = NULL;
+
+	if (!wanted->renewal.renewer)
+		return 0;
+	if (issuer_read_schedule(run->cluster->client, run->request.namespace_name, deploy_deadline_ms(run), expiry,
+	                         err) < 0)
+		return -1;
+	if (!early_expiry_precedes_renewal(expiry))
+		return 0;
+	text = early_expiry_text(expiry, run->request.now_s);
+	command = early_expiry_command(expiry, deploy_target(&run->request));
+	strv_addf(&wanted->warnings, "%s; " EARLY_EXPIRY_FIX "%s%s", text, command ? ": " : "", command ? command : "");
+	return 0;
+}
+
+static int read_first_expiry(const struct deploy_run *run, struct deploy_renewal *renewal, struct err *err)
+{
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
+
+	if (deploy_read_existing(run->cluster->client, &run->request, deploy_deadline_ms(run), &existing, err) < 0)
+		return -1;
+	deploy_find_first_expiry(&existing, renewal);
+	return 0;
+}
+
+static int renew_all(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err)
 {
 	const struct progress progress = plain_progress(run->context, run->cluster);
-	const struct deploy_renewal *renewal = &plan->renewal;
+	const struct deploy_renewal *renewal = &wanted->renewal;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	if (!run->renewed && renewal->stored_ends_s > 0 && renew_servers(run, plan, !renewal->is_old, err) < 0)
+	if (!run->has_renewed && renewal->stored_ends_s > 0 &&
+	    renew_servers(run, wanted, !renewal->is_old, false, err) < 0)
 		return -1;
 	if (!renewal->agents_are_old)
 		return 0;
@@ -110,19 +153,21 @@ static int check_early_expiry(const struct deploy_run *run, const struct early_e
 }
 
 /* A job of CI that goes on to succeed would hide the end. */
-int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
 {
-	struct deploy_renewal *renewal = &plan->renewal;
+	struct deploy_renewal *renewal = &wanted->renewal;
 	_cleanup_free_ char *end = NULL;
 	int status;
 
-	if (plan->tls == MANIFEST_TLS_OFF || !plan->definition)
+	if (wanted->settings.tls == MANIFEST_TLS_OFF)
 		return 0;
-	status = renew_all(run, plan, err);
+	if (!run->has_renewed && renewal->added.count + renewal->dropped.count > 0 &&
+	    change_names(run, wanted, false, err) < 0)
+		return -1;
+	status = renew_all(run, wanted, err);
 	cluster_unlock(run->cluster);
-	if (status == 0 && (run->renewed || renewal->agents_are_old || plan->new_secrets))
-		status = deploy_read_certificates_end(run->cluster->client, &run->request, deploy_deadline_ms(run),
-		                                      renewal, err);
+	if (status == 0 && (run->has_renewed || renewal->agents_are_old || wanted->secrets.any))
+		status = read_first_expiry(run, renewal, err);
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	end = clock_format_rfc3339(renewal->ends_s);
@@ -147,9 +192,8 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan,
 	return check_early_expiry(run, &renewal->early_expiry, err);
 }
 
-void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan *plan)
+void deploy_print_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal)
 {
-	const struct deploy_renewal *renewal = &plan->renewal;
 	/* The first whole day of the last third. */
 	_cleanup_free_ char *from = clock_format_rfc3339(renewal->ends_s - renewal->window_s + CERTIFICATE_DAY_S);
 	_cleanup_free_ char *end = clock_format_rfc3339(renewal->ends_s);
@@ -201,7 +245,7 @@ static int explain_wait(struct deploy_run *run, const cJSON *certificate, struct
 	return 0;
 }
 
-static int fail_not_issued(const struct deploy_run *run, const struct deploy_plan *plan, const cJSON *certificate,
+static int fail_not_issued(const struct deploy_run *run, const struct deploy_wanted *wanted, const cJSON *certificate,
                            struct err *err)
 {
 	_cleanup_(issuer_status_release) struct issuer_status status = { 0 };
@@ -215,7 +259,7 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_pla
 	if (status.problems.count == 0)
 		strv_addf(&status.problems, "%s is ready, and cert-manager reports no error", status.issuer);
 	reasons = strv_join(&status.problems, "; ", "; ");
-	err_set(err, ERR_TIMEOUT, "secret/%s was not issued in time: %s", plan->tls_secret, reasons);
+	err_set(err, ERR_TIMEOUT, "secret/%s was not issued in time: %s", wanted->tls_secret, reasons);
 	if (status.request_failed)
 		return printed_hint(
 		    err, cluster_target(run->cluster),
@@ -227,22 +271,36 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_pla
 	                    "details: kubectl describe issuers.cert-manager.io,certificaterequests {namespace}");
 }
 
-int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+/* Servers that give up TLS need the Certificate only until the last stage, so the final objects may not include it. */
+static struct apply_object *find_certificate(const struct deploy_round *round)
 {
-	const struct apply_options options = deploy_apply_options(run, plan, APPLY_FOR_REAL);
-	struct apply_object *certificate = deploy_plan_object(plan, "Certificate");
+	struct apply_object *found = apply_list_find(&round->wanted.objects.applied, "Certificate", NULL);
+
+	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count)
+		if (!found)
+			found = apply_list_find(&stage->objects.applied, "Certificate", NULL);
+	return found;
+}
+
+int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+{
+	const struct deploy_wanted *wanted = &round->wanted;
+	const struct apply_options options = deploy_apply_options(run, &wanted->objects, APPLY_FOR_REAL);
+	struct apply_object *certificate = find_certificate(round);
 	struct poller poller = poller_on(run->cluster, INTERVAL_MS, deadline_of(run, ISSUE_TIMEOUT_MS));
-	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, run->cluster->namespace_name, plan->tls_secret);
+	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, run->cluster->namespace_name, wanted->tls_secret);
 	int64_t explain_ms = clock_monotonic_ms() + EXPLAIN_MS;
 
-	if (apply_try_new(run->cluster->client, &plan->objects, options.deadline_ms, err) < 0 ||
-	    apply_send(run->cluster->client, certificate, &options, err) < 0)
+	if (!certificate)
+		return err_set(err, ERR_REFUSED, "secret/%s does not exist, and the servers need it until TLS is off",
+		               wanted->tls_secret);
+	if (apply_send(run->cluster->client, certificate, &options, err) < 0)
 		return -1;
 	if (!certificate->live)
-		replace_string(&run->asked_secret, xstrdup(plan->tls_secret));
+		replace_string(&run->asked_secret, xstrdup(wanted->tls_secret));
 	fprintf(run->context->output, "%s %s\n", certificate->resource, apply_change_name(certificate->change));
 	fflush(run->context->output);
-	cmd_notify(run->context, "Waiting for the issuer to write secret/%s.", plan->tls_secret);
+	cmd_notify(run->context, "Waiting for the issuer to write secret/%s.", wanted->tls_secret);
 	while (poller_next(&poller, err)) {
 		_cleanup_json_secret_ cJSON *secret = NULL;
 
@@ -252,7 +310,7 @@ int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct
 		if (!str_is_empty(json_string_at(secret, "data|" MANIFEST_KEY_CERTIFICATE)))
 			return 0;
 		if (poller_is_last(&poller))
-			return fail_not_issued(run, plan, certificate->json, err);
+			return fail_not_issued(run, wanted, certificate->json, err);
 		if (clock_monotonic_ms() < explain_ms)
 			continue;
 		if (explain_wait(run, certificate->json, err) < 0)
@@ -281,7 +339,7 @@ static void take_back(const struct deploy_run *run, enum kube_resource resource,
 
 void deploy_withdraw_certificate(const struct deploy_run *run)
 {
-	if (!run->asked_secret || run->applied || run->has_begun)
+	if (!run->asked_secret || deploy_has_changed(&run->history))
 		return;
 	take_back(run, KUBE_CERTIFICATES, "certificate.cert-manager.io", run->request.name);
 	take_back(run, KUBE_SECRETS, "secret", run->asked_secret);

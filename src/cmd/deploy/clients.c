@@ -1,12 +1,14 @@
 /* How clients reach the cluster: `client agent|dataplane|helm`, and the last lines of a deploy. */
+#include "clients.h"
+
+#include "certificate.h"
 #include "consul/deploy/clients.h"
 #include "cmd/cli/manual.h"
 #include "cmd/common/live_progress.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/observe/client_access.h"
-#include "run.h"
-#include "util/mem.h"
+#include "modes.h"
 
 int deploy_print_client(struct deploy_run *run, struct err *err)
 {
@@ -32,25 +34,15 @@ int deploy_print_client(struct deploy_run *run, struct err *err)
 	return 0;
 }
 
-enum finding_id deploy_access_finding(const struct deploy_run *run, const struct deploy_plan *plan)
-{
-	if (run->options->files.count > 0 || plan->sets.count == 0)
-		return FINDING_NONE;
-	if (plan->acls_after == MANIFEST_ACLS_ALLOW)
-		return FINDING_ACLS_ALLOW;
-	return plan->acls_after == MANIFEST_ACLS_OFF ? FINDING_ACLS_OFF : FINDING_NONE;
-}
-
-void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan)
+void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls)
 {
 	const struct cmd_context *context = run->context;
-	bool allows = plan->acls_after == MANIFEST_ACLS_ALLOW;
-	_cleanup_free_ char *command = NULL;
+	const bool allows = acls == MANIFEST_ACLS_ALLOW;
+	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster),
+	                                               allows ? "deploy --acl-default-policy deny" : "deploy --acls");
 
-	if (!deploy_access_finding(run, plan))
+	if (acls == MANIFEST_ACLS_DENY)
 		return;
-	command = printed_command(cluster_target(deploy_cluster(run, plan->sets.items[0])),
-	                          allows ? "deploy --acl-default-policy deny" : "deploy --acls");
 	if (allows)
 		cmd_notify(context,
 		           "Warning: requests without an ACL token may still read and write everything; when all "
@@ -64,16 +56,16 @@ void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *
 }
 
 /* Under ACLs that deny, the leader is asked: `client dns` may have run. */
-static void print_dns(const struct deploy_run *run, const struct deploy_plan *plan, const char *name)
+static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct client_access *seen = &state.diagnostics.clients;
-	_cleanup_free_ char *command = printed_command(cluster_target(deploy_cluster(run, name)), "client dns");
+	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), "client dns");
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	const char *text = "; for CoreDNS";
 
-	if (plan->acls_after == MANIFEST_ACLS_DENY) {
-		if (deploy_observe(run, name, &state, &ignored) < 0 ||
+	if (acls == MANIFEST_ACLS_DENY) {
+		if (deploy_observe(run, run->request.name, &state, &ignored) < 0 ||
 		    client_access_ask_dns(run->cluster->client, &state, deploy_deadline_ms(run), &ignored) < 0 ||
 		    !seen->dns_name || (seen->dns_code != 0 && seen->dns_code != DNS_NXDOMAIN))
 			text = ", not checked; under ACLs it needs";
@@ -83,26 +75,22 @@ static void print_dns(const struct deploy_run *run, const struct deploy_plan *pl
 	fprintf(run->context->output, "%-8s port %d%s: %s\n", "DNS", PORT_DNS, text, command);
 }
 
-void deploy_print_addresses(const struct deploy_run *run, const struct deploy_plan *plan)
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wanted *wanted)
 {
 	const struct cmd_context *context = run->context;
-	const char *namespace_name = run->cluster->namespace_name, *name;
-	bool tls = plan->tls == MANIFEST_TLS_ON;
-	_cleanup_free_ char *ui = NULL;
+	const char *namespace_name = run->request.namespace_name, *name = run->request.name;
+	const bool tls = wanted->settings.tls == MANIFEST_TLS_ON;
+	_cleanup_free_ char *ui = printed_command(cluster_target(run->cluster), "ui");
 
-	if (run->options->files.count > 0 || plan->sets.count == 0)
-		return;
-	name = plan->sets.items[0];
-	ui = printed_command(cluster_target(deploy_cluster(run, name)), "ui");
 	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d\n", "address", tls ? "https" : "http", name,
 	        namespace_name, tls ? PORT_HTTPS : PORT_HTTP);
-	print_dns(run, plan, name);
-	if (plan->tls != MANIFEST_TLS_OFF && plan->publishes)
+	print_dns(run, wanted->settings.acls);
+	if (wanted->settings.tls != MANIFEST_TLS_OFF && wanted->publishes)
 		fprintf(context->output, "%-8s configmap/%s-ca, key %s\n", "CA", name, MANIFEST_KEY_AUTHORITY);
-	else if (plan->tls != MANIFEST_TLS_OFF)
-		fprintf(context->output, "%-8s secret/%s, key %s\n", "CA", plan->tls_secret, MANIFEST_KEY_AUTHORITY);
-	deploy_print_renewal(run, plan);
-	if (plan->acls)
+	else if (wanted->settings.tls != MANIFEST_TLS_OFF)
+		fprintf(context->output, "%-8s secret/%s, key %s\n", "CA", wanted->tls_secret, MANIFEST_KEY_AUTHORITY);
+	deploy_print_renewal(run, &wanted->renewal);
+	if (wanted->settings.acls)
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
 	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", "kubectl consul client --help");
 	fflush(context->output);

@@ -2,6 +2,9 @@
  * --secrets: a cluster in two parts. Another tool syncs what follows from the values file alone (none). This program
  * keeps what cannot be made again from it (only): keys, tokens, the published CA, and the claim with the snapshots.
  */
+#include "apply.h"
+#include "certificate.h"
+#include "clients.h"
 #include "cmd/common/choose_server.h"
 #include "consul/backup/schedule.h"
 #include "consul/deploy/record_configmap.h"
@@ -11,31 +14,10 @@
 #include "kube/objects/sync_marks.h"
 #include "kube/rest/patch.h"
 #include "kube/rest/resource.h"
-#include "run.h"
-
-static bool stays_out_of_git(const struct apply_object *object)
-{
-	const char *kind = json_string_at(object->json, "kind");
-
-	return str_equal(kind, "Secret") || str_equal(kind, "PersistentVolumeClaim") ||
-	       json_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
-}
-
-void deploy_keep_part(struct deploy_plan *plan, enum deploy_secrets_part part)
-{
-	struct apply_list kept = APPLY_LIST_INIT;
-
-	apply_list_move(&plan->objects, &plan->schedule);
-	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count) {
-		if (stays_out_of_git(object) != (part == DEPLOY_SECRETS_ONLY))
-			continue;
-		*apply_list_add(&kept, NULL) = *object;
-		*object = (struct apply_object){ 0 };
-	}
-	apply_list_release(&plan->objects);
-	apply_list_release(&plan->removed);
-	plan->objects = kept;
-}
+#include "modes.h"
+#include "observe.h"
+#include "render.h"
+#include "servers.h"
 
 /* An earlier render may have contained the object. `kubectl apply --prune` selects by the annotation or the label. */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
@@ -82,22 +64,23 @@ static int find_servers(struct deploy_run *run, struct err *err)
 	return connect_lock(run->context, run->cluster, "deploy --secrets=only", NULL, deploy_deadline_ms(run), err);
 }
 
-static int apply_keys(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+static int apply_keys(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	deploy_plan_release(plan);
-	if (deploy_plan(run->cluster->client, &run->request, deploy_deadline_ms(run), plan, err) < 0 ||
-	    deploy_plan_schedule_objects(run, plan, err) < 0)
+	struct deploy_objects *objects = &round->wanted.objects;
+
+	if (deploy_read_wanted(run, false, round, err) < 0)
 		return -1;
-	deploy_warn(run, &plan->warnings);
-	deploy_keep_part(plan, DEPLOY_SECRETS_ONLY);
-	if (!plan->exists)
-		strv_release(&plan->sets);
-	if (deploy_apply(run, plan, false, err) < 0)
+	deploy_warn(run, &round->wanted.warnings);
+	apply_list_move(&objects->applied, &round->wanted.schedule);
+	deploy_keep_part(objects, DEPLOY_SECRETS_ONLY);
+	if (deploy_apply(run, objects, err) < 0)
 		return -1;
-	for (size_t i = 0; i < plan->objects.count && !deploy_only_shows(run->options); i++)
-		if (protect(run, &plan->objects.items[i], err) < 0)
+	if (deploy_only_shows(run->options))
+		return 0;
+	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count)
+		if (protect(run, object, err) < 0)
 			return -1;
-	return 0;
+	return deploy_record(run, false, err);
 }
 
 /* Earlier releases wrote their state under a field manager whose fields Flux removes. */
@@ -144,32 +127,41 @@ static void notify_of_new_schedule(const struct deploy_run *run)
 		schedule_notify_no_backup(run->context, run->cluster);
 }
 
-int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, struct err *err)
+/* The sync decides when the servers get ACLs, so they may not have them yet. */
+static int complete_setup(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	struct deploy_plan *plan = &round->plan;
+	const bool has_acls = manifest_acls_of(round->observed.existing.config) != MANIFEST_ACLS_OFF;
+	struct deploy_wait_options options = deploy_wait_options_for(round, round->wanted.settings.acls);
 
-	if (deploy_check(&run->request, err) < 0 || find_servers(run, err) < 0 || apply_keys(run, plan, err) < 0 ||
-	    deploy_renew_certificate(run, plan, err) < 0)
+	options.acls &= has_acls;
+	if (deploy_await_servers(run, options, false, err) < 0 ||
+	    (round->wanted.awaits_issuer && apply_keys(run, round, err) < 0) ||
+	    (has_acls && run->request.has_schedule && add_snapshot_token(run, err) < 0) ||
+	    deploy_finish_certificates(run, &round->wanted, err) < 0)
+		return -1;
+	notify_of_new_schedule(run);
+	deploy_print_addresses(run, &round->wanted);
+	return 0;
+}
+
+int deploy_secrets_only(struct deploy_run *run, struct err *err)
+{
+	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
+	bool exists;
+
+	if (find_servers(run, err) < 0 || apply_keys(run, &round, err) < 0 ||
+	    deploy_renew_certificate(run, &round, err) < 0)
 		return -1;
 	if (deploy_only_shows(run->options))
 		return 0;
-	if (deploy_renew_license(run, err) < 0 || (plan->exists && adopt_state(run, err) < 0))
+	exists = round.observed.existing.state == DEPLOY_LIVE;
+	if (deploy_renew_license(run, err) < 0 || (exists && adopt_state(run, err) < 0))
 		return -1;
 	cluster_unlock(run->cluster);
-	if (!plan->exists || !run->options->wait) {
-		cmd_notify(
-		    run->context,
-		    "After the sync, run this command again%s: it waits for the servers, and completes their set-up.",
-		    run->options->wait ? "" : " without --wait=false");
-		return 0;
-	}
-	plan->sets_up_acls &= plan->acls_before != MANIFEST_ACLS_OFF;
-	if (deploy_wait_for_plan(run, round, err) < 0 || (plan->awaits_issuer && apply_keys(run, plan, err) < 0) ||
-	    (plan->acls_before != MANIFEST_ACLS_OFF && run->options->schedule.request.is_of_file &&
-	     add_snapshot_token(run, err) < 0) ||
-	    deploy_finish_certificates(run, plan, err) < 0)
-		return -1;
-	notify_of_new_schedule(run);
-	deploy_print_addresses(run, plan);
+	if (exists && run->options->wait)
+		return complete_setup(run, &round, err);
+	cmd_notify(run->context,
+	           "After the sync, run this command again%s: it waits for the servers, and completes their set-up.",
+	           run->options->wait ? "" : " without --wait=false");
 	return 0;
 }

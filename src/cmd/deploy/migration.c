@@ -1,13 +1,9 @@
-/* Upgrade migration of Consul Enterprise while servers are replaced. */
-#include <string.h>
+#include "migration.h"
 
 #include "consul/agent/operation.h"
 #include "consul/health/assess.h"
 #include "consul/model/labels.h"
 #include "consul/run/state_annotations.h"
-#include "run.h"
-#include "util/clock.h"
-#include "util/json.h"
 
 #define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
 

@@ -1,59 +1,58 @@
 #include "cmd/deploy.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "cmd/common/snapshot_first.h"
-#include "consul/manifest/manifest.h"
-#include "consul/manifest/user_config.h"
-#include "consul/model/labels.h"
-#include "run.h"
+#include "consul/deploy/files.h"
 #include "util/file.h"
-#include "util/json.h"
-#include "util/mem.h"
-#include "util/str.h"
+
+/* The largest values file, including comments, is twice as large as the values that can be stored. */
+#define VALUES_FILE_MAX (2 * VALUES_TEXT_MAX)
 
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
 static const char *const show_choices[] = { "false", "true", "all", NULL };
 static const char *const secrets_choices[] = { "all", "none", "only", NULL };
-static const char *const policy_choices[] = { "allow", "deny", NULL };
 const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL };
 
 #define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
-const struct option deploy_option_table[] = {
+/* The options that describe the wanted cluster, beside those in the table of settings. */
+static const struct option cluster_options[] = {
 	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
 	                      "`kubectl consul explain values`."),
-	DEPLOY_OPTION(replicas, OPTION_INT, "replicas", .key = "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX,
-	              .value_name = "N", .complete = COMPLETE_SIZE,
-	              .help =
-	                  "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled after all "
-	                  "other changes, as by `kubectl consul scale`."),
-	DEPLOY_OPTION(image, OPTION_STRING, "image", .key = "image", .value_name = "IMAGE",
-	              .help =
-	                  "Container image of the servers, or only a version such as 1.21. Defaults to " MANIFEST_IMAGE
-	                  " for a new cluster."),
-	DEPLOY_OPTION(acls, OPTION_FLAG, "acls", .key = "acls",
-	              .help = "Enable ACLs. The management token is stored in the Secret NAME-acl-bootstrap, where "
-	                      "other commands read it. An existing cluster allows requests without a token until you "
-	                      "set --acl-default-policy deny."),
-	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh", .key = "mesh",
-	              .help = "Enable the service mesh: Consul's CA for services and client agents, and gRPC ports for "
-	                      "consul-dataplane. A change restarts the servers."),
-	DEPLOY_OPTION(metrics, OPTION_FLAG, "metrics", .key = "metrics",
-	              .help = "Enable metrics for Prometheus. A change restarts the servers. See `kubectl consul "
-	                      "explain monitoring`."),
-	DEPLOY_OPTION(
-	    storage_size, OPTION_STRING, "storage-size", .key = "storageSize", .value_name = "SIZE",
-	    .help = "Size of each server's volume, " MANIFEST_STORAGE_SIZE
-	            " by default. Existing volumes are expanded if possible, or else replaced. Volumes cannot shrink."),
-	DEPLOY_OPTION(storage_class, OPTION_STRING, "storage-class", .key = "storageClass", .value_name = "NAME",
-	              .complete = COMPLETE_STORAGE_CLASS,
-	              .help = "StorageClass of the volumes. Defaults to the default StorageClass. A change replaces "
-	                      "the existing volumes, one at a time."),
-	DEPLOY_OPTION(preflight, OPTION_FLAG, "preflight",
+	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
+	                      "('log_level = \"DEBUG\"'). Replaces earlier additional settings; {} removes them. "
+	                      "Consul validates the settings before servers restart."),
+	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
+	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
+	              .complete = COMPLETE_FILE,
+	              .help = "Certificate (PEM) of your own CA. By default, a new CA is created."),
+	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Unencrypted private key (PEM) of your own CA. The key is not stored."),
+	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
+	                      "license, pass the new file. No server restarts for a renewal."),
+	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
+	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap. Requires the "
+	                      "pods/exec permission. Other tokens remain valid."),
+	DEPLOY_OPTION(files, OPTION_LIST, "filename", .letter = 'f', .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Apply the objects in this YAML or JSON file or directory instead of the built-in "
+	                      "objects, and wait for their Consul servers. Use - for standard input. Can be repeated."),
+	DEPLOY_OPTION(recursive, OPTION_FLAG, "recursive", .letter = 'R',
+	              .help = "Process the directory used in -f, --filename recursively."),
+	DEPLOY_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
+	              .help = "Overwrite fields that another tool has set to other values. The number of servers is "
+	                      "never overwritten."),
+	{ 0 },
+};
+
+static const struct option run_options[] = {
+	DEPLOY_OPTION(preflight, OPTION_FLAG, "preflight", .heading = "How the command runs",
 	              .help = "Only run the preflight checks. A new image is tested in a temporary pod."),
+	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight",
+	              .help = "Skip the preflight checks, for example if nodes will be added later."),
 	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
 	DEPLOY_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = deploy_output_choices,
 	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
@@ -68,59 +67,15 @@ const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Save a snapshot to this new file before changing an existing cluster. The file contains "
 	                      "all secrets stored in Consul."),
-
-	DEPLOY_OPTION(tls, OPTION_FLAG, "tls", .key = "tls", .heading = "TLS, keys and tokens",
-	              .help = "Encrypt RPC and the HTTP API (the default for a new cluster). Enabling TLS in an "
-	                      "existing cluster restarts each server three times."),
-	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
-	DEPLOY_OPTION(acl_default_policy, OPTION_CHOICE, "acl-default-policy", .key = "aclDefaultPolicy",
-	              .choices = policy_choices,
-	              .help = "Policy for requests that no ACL rule covers: deny (the default for a new cluster) or "
-	                      "allow. Implies --acls. A change restarts the servers."),
-	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
-	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap. Requires the "
-	                      "pods/exec permission. Other tokens remain valid."),
-	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
-	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA. By default, a new CA is created."),
-	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Unencrypted private key (PEM) of your own CA. The key is not stored."),
-	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .key = "clusterDomain", .value_name = "DOMAIN",
-	              .help = "Kubernetes DNS domain for the names in the server certificate, " CERTIFICATE_DOMAIN
-	                      " by default. To change it later, use `rotate certs`."),
-
-	DEPLOY_OPTION(files, OPTION_LIST, "filename", .heading = "Custom manifests and other options", .letter = 'f',
-	              .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Apply the objects in this YAML or JSON file or directory instead of the built-in "
-	                      "objects, and wait for their Consul servers. Use - for standard input. Can be repeated."),
-	DEPLOY_OPTION(recursive, OPTION_FLAG, "recursive", .letter = 'R',
-	              .help = "Process the directory used in -f, --filename recursively."),
-	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
-	                      "('log_level = \"DEBUG\"'). Replaces earlier additional settings; {} removes them. "
-	                      "Consul validates the settings before servers restart."),
+	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
+	              .help = "Do not ask for confirmation, for example before removing servers or settings made by "
+	                      "users and other tools."),
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
 	              .help = "Only print the cluster's values, as a file for --values. With =all, include the number "
 	                      "of servers, image, TLS, ACLs, volumes and schedule."),
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
-	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
-	              .help = "Do not ask for confirmation, for example before removing servers or settings made by "
-	                      "users and other tools."),
-	DEPLOY_OPTION(datacenter, OPTION_STRING, "datacenter", .key = "datacenter", .value_name = "NAME",
-	              .help =
-	                  "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
-	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
-	                      "license, pass the new file. No server restarts for a renewal."),
-	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .key = "licenseSecret", .value_name = "NAME",
-	              .help = "Existing Secret with the Enterprise license in the key \"" MANIFEST_KEY_LICENSE "\"."),
-	DEPLOY_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
-	              .help = "Overwrite fields that another tool has set to other values. The number of servers is "
-	                      "never overwritten."),
-	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight",
-	              .help = "Skip the preflight checks, for example if nodes will be added later."),
 
 	/* Other commands do these jobs: src/manual/compatibility.md lists them. */
 	DEPLOY_OPTION(diff, OPTION_FLAG, "diff", .hidden = true),
@@ -135,8 +90,50 @@ const struct option deploy_option_table[] = {
 	{ 0 },
 };
 
+static const struct option diff_options[] = {
+	DEPLOY_OPTION(
+	    via_versions, OPTION_FLAG, "via-versions",
+	    .help = "Show an upgrade through intermediate versions, as `upgrade --via-versions` would perform it."),
+	DEPLOY_OPTION(force, OPTION_FLAG, "force",
+	              .help = "Show an upgrade or downgrade that Consul does not support."),
+	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Skip the preflight checks."),
+	{ 0 },
+};
+
+struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];
+
+static struct option *append(struct option *next, const struct option *options)
+{
+	while (options->name)
+		*next++ = *options++;
+	return next;
+}
+
+static void fill_table(struct option *table, const struct option *own)
+{
+	struct option *next = table;
+
+	FOR_EACH_OPTION_SETTING (setting) {
+		*next = *setting->field.option;
+		next->offset += offsetof(struct deploy_options, given);
+		if (str_equal(next->name, "replicas"))
+			next->complete = COMPLETE_SIZE;
+		if (str_equal(next->name, "storage-class"))
+			next->complete = COMPLETE_STORAGE_CLASS;
+		next++;
+	}
+	next = append(append(next, cluster_options), own);
+	assert(next < table + DEPLOY_OPTIONS_MAX);
+}
+
+/* C cannot join arrays at compile time. */
+__attribute__((constructor)) static void fill_tables(void)
+{
+	fill_table(deploy_option_table, run_options);
+	fill_table(diff_option_table, diff_options);
+}
+
 const struct values_options deploy_file_options[] = {
-	{ .table = deploy_option_table },
 	{ .table = schedule_option_table,
 	  .group = SCHEDULE_KEY,
 	  .help = "Save snapshots regularly, as with `kubectl consul snapshot schedule`." },
@@ -169,23 +166,15 @@ static const struct {
 	{ "print-client", "dry-run" },        { "print-client", "preflight" },
 };
 
-/* --tls=false is not. */
+/* Returns false for a flag that was set to false, as in --tls=false. */
 static bool is_on(const struct cmd_context *context, const char *name)
 {
 	const struct option *option = option_find(deploy_option_table, name, 0);
+	const void *member = (const char *)context->options + option->offset;
 
-	return option_was_given(context->words, name) &&
-	       (option->kind != OPTION_FLAG || *((const bool *)context->options + option->offset));
-}
-
-/* --tls=false is --no-tls. */
-static enum tristate tls_wanted(const struct cmd_context *context)
-{
-	const struct deploy_options *options = context->options;
-
-	if (options->tls)
-		return DEPLOY_YES;
-	return options->no_tls || option_was_given(context->words, "tls") ? DEPLOY_NO : TRISTATE_UNSET;
+	if (!option_was_given(context->words, name) || option->kind != OPTION_FLAG)
+		return option_was_given(context->words, name);
+	return option->key ? *(const enum tristate *)member == TRISTATE_YES : *(const bool *)member;
 }
 
 static int check_pairs(const struct cmd_context *context, struct err *err)
@@ -194,7 +183,7 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 		if (is_on(context, exclusive[i].one) && is_on(context, exclusive[i].other))
 			return err_set(err, ERR_USAGE, "--%s and --%s cannot be combined", exclusive[i].one,
 			               exclusive[i].other);
-	if (is_on(context, "tls-ca-cert") && tls_wanted(context) == DEPLOY_NO)
+	if (is_on(context, "tls-ca-cert") && option_was_given(context->words, "tls") && !is_on(context, "tls"))
 		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls=false cannot be combined");
 	if (option_was_given(context->words, "acl-default-policy") && option_was_given(context->words, "acls") &&
 	    !is_on(context, "acls"))
@@ -202,12 +191,15 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
-/* Options for the built-in objects. */
-static const char *const built_in[] = {
-	"replicas",       "image",  "storage-size", "storage-class",      "datacenter",  "set-config", "tls",
-	"no-tls",         "acls",   "reset-acls",   "cluster-domain",     "tls-ca-cert", "tls-ca-key", "license-file",
-	"license-secret", "values", "mesh",         "acl-default-policy", "metrics",     "secrets"
-};
+/* Returns whether the option applies only to the built-in objects. */
+static bool is_built_in(const struct option *option)
+{
+	static const char *const others[] = { "set-config",   "no-tls", "reset-acls", "tls-ca-cert", "tls-ca-key",
+		                              "license-file", "values", "secrets",    NULL };
+
+	return option->key || str_is_one_of(option->name, others);
+}
+
 /* Options that do one thing only. */
 static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",   "rotate-gossip-key",
 	                             "show-values", "values-schema", "print-client" };
@@ -218,15 +210,15 @@ static int check_alone(const struct cmd_context *context, struct err *err)
 	const char *one = first_given(context, alone, ARRAY_SIZE(alone));
 	bool rotates = options->rotate_certs || options->rotate_authority || options->rotate_gossip_key;
 
-	for (size_t i = 0; one && i < ARRAY_SIZE(built_in); i++) {
-		bool signs =
+	for (const struct option *option = deploy_option_table; one && option->name; option++) {
+		const bool signs =
 		    ((options->rotate_certs || str_equal(one, "print-client")) &&
-		     str_starts_with(built_in[i], "tls-ca-")) ||
-		    ((options->rotate_certs || options->rotate_authority) && str_equal(built_in[i], "cluster-domain"));
+		     str_starts_with(option->name, "tls-ca-")) ||
+		    ((options->rotate_certs || options->rotate_authority) && str_equal(option->name, "cluster-domain"));
 
-		if (option_was_given(context->words, built_in[i]) && !signs)
+		if (is_built_in(option) && option_was_given(context->words, option->name) && !signs)
 			return err_set(err, ERR_USAGE, "--%s cannot be used with --%s, which changes nothing else",
-			               built_in[i], one);
+			               option->name, one);
 	}
 	if (options->key_in_use_path && !options->rotate_certs && !options->rotate_authority)
 		return err_set(err, ERR_USAGE, "--tls-ca-key-in-use needs --rotate-certs or --rotate-ca");
@@ -262,8 +254,11 @@ static int check_secrets(const struct cmd_context *context, struct err *err)
 static int check(const struct cmd_context *context, struct err *err)
 {
 	const struct deploy_options *options = context->options;
-	const char *given = first_given(context, built_in, ARRAY_SIZE(built_in));
+	const char *given = NULL;
 
+	for (const struct option *option = deploy_option_table; !given && option->name; option++)
+		if (is_built_in(option) && option_was_given(context->words, option->name))
+			given = option->name;
 	if (!given)
 		given = first_given(context, alone, ARRAY_SIZE(alone));
 	if (!given && option_was_given(context->words, "name"))
@@ -278,7 +273,7 @@ static int check(const struct cmd_context *context, struct err *err)
 	if (options->authority.certificate && options->rotate_authority)
 		return err_set(err, ERR_USAGE,
 		               "--rotate-ca creates a CA: to change to the one in --tls-ca-cert, use --rotate-certs");
-	if (options->via_versions && !options->image && options->files.count == 0 &&
+	if (options->via_versions && !options->given.image && options->files.count == 0 &&
 	    context->words->operands.count == 0)
 		return err_set(err, ERR_USAGE, "--via-versions needs --image or -f");
 	if (options->via_versions && !options->wait && option_was_given(context->words, "wait"))
@@ -286,25 +281,6 @@ static int check(const struct cmd_context *context, struct err *err)
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	return check_alone(context, err) < 0 ? -1 : check_secrets(context, err);
-}
-
-static enum deploy_acls wanted_acls(const struct cmd_context *context)
-{
-	static const enum deploy_acls policies[] = { DEPLOY_ACLS_ALLOW, DEPLOY_ACLS_DENY };
-	const struct deploy_options *options = context->options;
-
-	if (option_was_given(context->words, "acl-default-policy"))
-		return policies[options->acl_default_policy];
-	if (!option_was_given(context->words, "acls"))
-		return DEPLOY_ACLS_AS_IS;
-	return options->acls ? DEPLOY_ACLS_ON : DEPLOY_ACLS_OFF;
-}
-
-static enum tristate wanted_flag(const struct cmd_context *context, const char *name)
-{
-	if (!option_was_given(context->words, name))
-		return TRISTATE_UNSET;
-	return is_on(context, name) ? DEPLOY_YES : DEPLOY_NO;
 }
 
 static enum deploy_mode mode_of(const struct cmd_context *context)
@@ -341,6 +317,18 @@ static bool is_overruled(const struct cmd_context *context, const char *name)
 	       (str_equal(name, "acls") && option_was_given(words, "acl-default-policy"));
 }
 
+static int read_values(const char *path, struct values_file *ret_file, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(VALUES_FILE_MAX);
+	_cleanup_free_ char *shown = str_visible(path, 512);
+
+	if (file_read_text(str_equal(path, "-") ? "/dev/stdin" : path, &text, err) < 0)
+		return err_wrap(err, "--values");
+	if (values_parse(buf_text(&text), text.len, deploy_file_options, ret_file, err) < 0)
+		return err_wrap(err, "--values %s", shown);
+	return 0;
+}
+
 /* Gives the file's keys as options. Those that are overruled are removed from it. */
 static int take_file(const struct cmd_context *context, struct deploy_options *options, struct option_words *words,
                      struct err *err)
@@ -348,7 +336,7 @@ static int take_file(const struct cmd_context *context, struct deploy_options *o
 	_cleanup_(option_words_release) struct option_words of_schedule = OPTION_WORDS_INIT;
 	const cJSON *schedule;
 
-	if (deploy_read_values(options->values_path, &options->file, err) < 0)
+	if (read_values(options->values_path, &options->file, err) < 0)
 		return -1;
 	for (const struct option *option = deploy_option_table; option->name; option++) {
 		const char *text = option->key ? json_string_at(options->file.keys, option->key) : NULL;
@@ -391,112 +379,15 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	}
 	whole.options = ret_options;
 	ret_options->mode = mode_of(&whole);
-	ret_options->wants_tls = tls_wanted(&whole);
-	ret_options->wants_mesh = wanted_flag(&whole, "mesh");
-	ret_options->wants_metrics = wanted_flag(&whole, "metrics");
-	ret_options->wants_acls = wanted_acls(&whole);
-	return check(&whole, err);
-}
-
-/* ------------------------------------------------------------------------------------------- files */
-
-/* The settings themselves have "=" or "{"; a file may have them in its name. */
-static bool is_settings(const char *value)
-{
-	return strpbrk(value, "={") && !file_exists(value);
-}
-
-static int read_settings(const char *value, struct buf *text, struct err *err)
-{
-	if (!is_settings(value))
-		return file_read_text(str_equal(value, "-") ? "/dev/stdin" : value, text, err);
-	if (buf_add(text, value, strlen(value)) < 0)
-		return err_set(err, ERR_TOO_LARGE, "larger than %zu bytes", text->max);
+	if (check(&whole, err) < 0)
+		return -1;
+	if (ret_options->no_tls)
+		ret_options->given.tls = TRISTATE_NO;
 	return 0;
 }
 
-static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
+bool deploy_prints_on_client(const struct deploy_options *options)
 {
-	_cleanup_buf_ struct buf text = { .max = KEY_FILE_MAX };
-
-	if (read_settings(value, &text, err) < 0)
-		return err_wrap(err, "--set-config");
-	if (strspn(buf_text(&text), " \t\n") == text.len)
-		err_set(err, ERR_CONFIG, "it is empty; to remove the settings: --set-config '{}'");
-	else if (user_config_from_text(buf_text(&text), ret_extra, err) == 0)
-		return 0;
-	return is_settings(value) ? err_wrap(err, "--set-config") : err_wrap(err, "--set-config %s", value);
-}
-
-/* Without the white space around it, such as the end of the last line. */
-static int read_license(const char *path, char **ret_license, struct err *err)
-{
-	static const char space[] = " \t\r\n";
-	char *text = NULL;
-	size_t begin, end;
-
-	if (key_files_read_text("license-file", path, true, &text, err) < 0)
-		return -1;
-	assert(text);
-	begin = strspn(text, space);
-	for (end = strlen(text); end > begin && strchr(space, text[end - 1]);)
-		end--;
-	*ret_license = xstrndup(text + begin, end - begin);
-	free_secret(text);
-	return end > begin ? 0 : err_set(err, ERR_CONFIG, "--license-file %s: there is no license in it", path);
-}
-
-int deploy_inputs_read(const struct deploy_options *options, int64_t now_s, struct deploy_inputs *ret, struct err *err)
-{
-	if (key_files_read_authority(&options->authority, now_s, &ret->authority, err) < 0)
-		return -1;
-	if (options->license_path && read_license(options->license_path, &ret->license, err) < 0)
-		return -1;
-	if (options->config_path && read_extra(options->config_path, &ret->extra, err) < 0)
-		return -1;
-	if (ret->extra && json_get(options->file.values, "config"))
-		return err_set(err, ERR_USAGE, "--set-config and \"config\" in the --values file cannot be combined");
-	return 0;
-}
-
-void deploy_inputs_release(struct deploy_inputs *inputs)
-{
-	key_pair_release(&inputs->authority);
-	free_secret(inputs->license);
-	apply_list_release(&inputs->objects);
-	cJSON_Delete(inputs->extra);
-	*inputs = (struct deploy_inputs)DEPLOY_INPUTS_INIT;
-}
-
-void deploy_options_request(struct deploy_run *run, int64_t now_s)
-{
-	const struct deploy_options *options = run->options;
-	const struct deploy_inputs *inputs = &run->inputs;
-
-	run->request = (struct deploy_request){
-		.connection = run->cluster->client ? cluster_target(run->cluster).connection : NULL,
-		.namespace_name = run->cluster->namespace_name,
-		.name = run->cluster->name,
-		.image = options->image,
-		.datacenter = options->datacenter,
-		.storage_size = options->storage_size,
-		.storage_class = options->storage_class,
-		.replicas = options->replicas,
-		.extra = inputs->extra,
-		.values = options->file.values,
-		.keys = options->file.keys,
-		.has_blank_file = options->file.is_blank,
-		.overwrites = options->force_conflicts,
-		.tls = options->wants_tls,
-		.acls = options->wants_acls,
-		.mesh = options->wants_mesh,
-		.metrics = options->wants_metrics,
-		.reset_acls = options->reset_acls,
-		.license = inputs->license,
-		.license_secret = options->license_secret,
-		.authority = inputs->authority.certificate ? &inputs->authority : NULL,
-		.cluster_domain = options->cluster_domain,
-		.needs_servers = options->via_versions || options->snapshot_path,
-		.now_s = now_s,
-	};
+	return options->mode == DEPLOY_PRINT && options->dry_run == CMD_DRY_RUN_CLIENT && options->files.count == 0 &&
+	       !options->rollback;
 }

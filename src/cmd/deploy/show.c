@@ -1,112 +1,173 @@
-/* Runs that only show their plan: -o, the diff, --preflight and --dry-run. */
-#include "kube/objects/sync_marks.h"
-#include "run.h"
-#include "util/mem.h"
+/* Runs that only show the stages: `diff`, --dry-run and --preflight. */
+#include "apply.h"
+#include "certificate.h"
+#include "check.h"
+#include "clients.h"
+#include "cmd/screen/deploy.h"
+#include "diff.h"
+#include "modes.h"
+#include "observe.h"
+#include "rollout.h"
+#include "upgrade.h"
+#include "validate.h"
 
-#define NO_PROBLEM "no problems found, and nothing was changed; to deploy, omit --preflight"
+/* -------------------------------------------------------------------------------------------------- diff */
 
-static void warn_of_render(const struct deploy_run *run, const struct deploy_plan *plan)
+static void add_list(const struct deploy_run *run, const char *title, const struct strv *lines, struct buf *out)
 {
-	const struct cmd_context *context = run->context;
-
-	if (run->options->files.count > 0)
+	if (lines->count == 0)
 		return;
-	if (run->options->secrets == DEPLOY_SECRETS_NONE) {
-		if (!run->options->image)
-			cmd_notify(
-			    context,
-			    "Warning: no image is given, so another version of this plugin may print another one");
-		return;
-	}
-	if (plan->new_secrets)
-		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
-	if (plan->sets_up_acls && !plan->exists)
-		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
-	cmd_notify(context, "Warning: %s. For GitOps, use --secrets=none: kubectl consul explain gitops",
-	           plan->new_secrets ? "each render has other keys, so a second sync would replace them"
-	                             : "existing Secrets are left out, so a sync that prunes may delete them");
+	buf_addf(out, "%s\n", title);
+	for (size_t i = 0; i < lines->count; i++)
+		cmd_add_linef(out, &run->context->output_term, "    ", "  %s", lines->items[i]);
 }
 
-static void print_objects(const struct deploy_run *run, const struct deploy_plan *plan)
+/* No apply changes the number of servers or the PVC template, but the stages do. */
+static void complete_set(struct deploy_round *round)
 {
-	const struct cmd_context *context = run->context;
-	bool json = run->options->output == DEPLOY_OUTPUT_JSON;
-	_cleanup_secret_ char *text = NULL;
+	const struct deploy_observed *observed = &round->observed;
+	const struct apply_object *set = apply_list_find(&round->wanted.objects.applied, "StatefulSet", NULL);
+	cJSON *spec = json_member(set->result ? set->result : set->json, "spec");
+	cJSON *claim = json_member(cJSON_GetArrayItem(json_member(spec, "volumeClaimTemplates"), 0), "spec");
 
-	if (run->options->output == DEPLOY_OUTPUT_NAME) {
-		for (size_t i = 0; i < plan->objects.count; i++)
-			fprintf(context->output, "%s\n", plan->objects.items[i].resource);
+	if (deploy_new_size(&round->wanted, &observed->existing))
+		json_set(spec, "replicas", json_int(round->wanted.definition.replicas));
+	if (!observed->volumes.template_changes)
 		return;
-	}
-	for (size_t i = 0; i < plan->objects.count && run->options->files.count == 0; i++)
-		sync_marks_disable_substitution(plan->objects.items[i].json);
-	text = json ? deploy_plan_json(plan) : deploy_plan_yaml(plan);
-	warn_of_render(run, plan);
-	fputs(text, context->output);
+	json_set(json_member(json_member(claim, "resources"), "requests"), "storage",
+	         json_string(observed->volume.size));
+	if (observed->volume.class)
+		json_set(claim, "storageClassName", json_string(observed->volume.class));
 }
 
-static void print_no_problem(const struct deploy_run *run)
+/* Returns whether Kubernetes is replacing servers by itself, for a template that was applied earlier. */
+static bool is_updating(const cJSON *set)
 {
-	const struct cmd_context *context = run->context;
-	_cleanup_buf_ struct buf line = BUF_TEXT;
-
-	term_add_wrapped(&line, NO_PROBLEM, term_prose_width(&context->output_term), "");
-	fprintf(context->output, "\n%s\n", buf_text(&line));
+	return json_int_at(set, "status.replicas", 0) > json_int_at(set, "status.updatedReplicas", 0) &&
+	       !str_equal(json_string_at(set, "status.currentRevision"), json_string_at(set, "status.updateRevision"));
 }
 
-/* `diff` refuses what the run would, as far as that needs no permission to write. --diff only says so. */
-static int show_difference(struct deploy_run *run, struct deploy_round *round, struct err *err)
+/* Returns whether servers are restarted. */
+static bool add_stages(const struct deploy_run *run, const struct deploy_round *round, bool differs, struct buf *out)
+{
+	const struct deploy_plan *plan = &round->plan;
+	const struct deploy_stage *objects = deploy_find_stage(plan, STAGE_OBJECTS);
+	bool restarts = false;
+
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
+		restarts |= stage->restarts.count > 0;
+	if (plan->differs)
+		stages_screen(plan, &run->context->output_term, out);
+	else if (!differs)
+		buf_adds(out, "no object would change\n");
+	if (!plan->differs && objects->writes.count > 0)
+		buf_addf(out, "deploy would only update %s, its copy of the StatefulSet\n", objects->writes.items[0]);
+	if (restarts || round->observed.existing.state != DEPLOY_LIVE)
+		return restarts;
+	restarts = is_updating(round->observed.existing.set);
+	buf_adds(out, restarts ? "Kubernetes is still replacing servers for an earlier change\n"
+	                       : "no server is restarted\n");
+	return restarts;
+}
+
+/*
+ * `diff` fails if deploy refuses the request, but only warns if the servers' current health is the obstacle. --diff
+ * always warns.
+ */
+static int check_difference(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
 	const struct deploy_plan *plan = &round->plan;
 	const bool is_verb = run->options->is_diff;
-	bool differs = false;
 
-	if (is_verb && (deploy_validate(run, plan, false, err) < 0 || deploy_refuse_image(run, err) < 0 ||
-	                (plan->exists && deploy_check_start(run, plan, round->restarts, err) < 0)))
+	if (is_verb && deploy_validate_stages(run, round, false, err) < 0)
 		return -1;
-	if (deploy_check_size(run, plan, err) < 0 && is_verb)
-		return -1;
-	if (err_is_set(err))
-		cmd_notify(run->context, "Warning: deploy would refuse this: %s", err->message);
-	err_release(err);
-	deploy_print_upgrade_path(run);
-	if (deploy_show_difference(run, round, &differs, err) < 0)
-		return -1;
-	round->exit_code = is_verb && differs ? CMD_EXIT_DIFFERS : CMD_EXIT_FINE;
+	if ((is_verb && (plan->upgrade.refusal || plan->obstacle == OBSTACLE_REQUEST)) ||
+	    plan->refused == STAGE_VOLUMES)
+		return deploy_refuse(plan, err);
+	deploy_warn_of_image(run, &plan->upgrade);
+	if (err_is_set(&plan->refusal))
+		cmd_notify(run->context, "Warning: deploy would refuse this: %s", plan->refusal.message);
 	return 0;
 }
+
+static int show_difference(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	struct deploy_wanted *wanted = &round->wanted;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	bool differs = wanted->changes.count > 0 || round->plan.differs;
+
+	deploy_print_warnings(run, round);
+	if (check_difference(run, round, err) < 0)
+		return -1;
+	deploy_print_upgrade_path(run, &round->plan.upgrade);
+	complete_set(round);
+	if (deploy_add_differences(run, &wanted->objects, &wanted->objects.applied, &out, &differs, err) < 0 ||
+	    deploy_add_differences(run, &wanted->objects, &wanted->schedule, &out, &differs, err) < 0)
+		return -1;
+	add_list(run, "In short:", &wanted->changes, &out);
+	differs |= add_stages(run, round, differs, &out);
+	add_list(run, "The file does not have these keys, and the cluster keeps them:", &wanted->unsaid, &out);
+	add_list(run, "Neither the values nor the defaults have these, and deploy leaves them alone:", &wanted->kept,
+	         &out);
+	deploy_print_differences(
+	    run, &out, differs,
+	    volumes_plan_is_empty(&round->observed.volumes)
+	        ? ""
+	        : ", whether new volumes can be made, and whether claims can expand; if not, they are replaced");
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------------------- --dry-run */
 
 static int show_dry_run(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	const struct goal rollout = { .kind = GOAL_ROLLOUT };
+	const struct deploy_plan *plan = &round->plan;
+	struct deploy_wanted *wanted = &round->wanted;
+	const struct goal scale = { .kind = GOAL_SCALE, .replicas = wanted->definition.replicas };
+	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	deploy_print_upgrade_path(run);
-	if (deploy_renew_certificate(run, &round->plan, err) < 0 || deploy_apply(run, &round->plan, false, err) < 0)
+	deploy_print_upgrade_path(run, &plan->upgrade);
+	if (plan->differs && round->observed.existing.set)
+		stages_screen(plan, &run->context->output_term, &out);
+	fputs(buf_text(&out), run->context->output);
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
+		strv_add_all(&run->written, &stage->writes);
+	apply_list_move(&wanted->objects.applied, &wanted->schedule);
+	if (deploy_renew_certificate(run, round, err) < 0 || deploy_apply(run, &wanted->objects, err) < 0)
 		return -1;
 	deploy_warn(run, &run->unchecked);
-	if (round->restarts && deploy_change(run, &rollout, "deploy", err) < 0)
+	if (wanted->settings.acls == MANIFEST_ACLS_ALLOW)
+		deploy_warn_access(run, MANIFEST_ACLS_ALLOW);
+	/* The single steps of a stage can be shown only if no earlier stage changes the servers. */
+	if (round->observed.existing.state != DEPLOY_LIVE || deploy_find_stage(plan, STAGE_VOLUMES) ||
+	    !deploy_find_stage(plan, STAGE_OBJECTS)->is_final)
+		return 0;
+	if (deploy_find_stage(plan, STAGE_OBJECTS)->replaces_pods &&
+	    deploy_pursue(run, &(struct goal){ .kind = GOAL_ROLLOUT }, err) < 0)
 		return -1;
-	return deploy_scale(run, &round->plan, err);
+	return deploy_find_stage(plan, STAGE_SCALE) ? deploy_pursue(run, &scale, err) : 0;
 }
 
-int deploy_show_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
+static int show(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
-	const struct deploy_options *options = run->options;
+	const struct deploy_ops ops = deploy_reading_ops(run);
+	const enum deploy_mode mode = run->options->mode;
 
-	if (options->mode == DEPLOY_DIFF)
-		return show_difference(run, round, err);
-	if (options->mode == DEPLOY_PRINT) {
-		if (options->dry_run == CMD_DRY_RUN_SERVER && deploy_apply(run, &round->plan, true, err) < 0)
-			return -1;
-		if (options->secrets == DEPLOY_SECRETS_NONE)
-			deploy_keep_part(&round->plan, DEPLOY_SECRETS_NONE);
-		print_objects(run, &round->plan);
-		return 0;
-	}
-	if (deploy_check_round(run, round, err) < 0)
+	if (deploy_prepare(&ops, &run->request, &run->history, mode != DEPLOY_DIFF, round, err) < 0)
 		return -1;
-	if (options->mode != DEPLOY_PREFLIGHT)
+	if (mode == DEPLOY_DIFF)
+		return show_difference(run, round, err);
+	if (deploy_review(run, round, err) < 0 || deploy_refuse(&round->plan, err) < 0)
+		return -1;
+	if (mode != DEPLOY_PREFLIGHT)
 		return show_dry_run(run, round, err);
-	print_no_problem(run);
+	deploy_print_no_problem(run);
 	return 0;
+}
+
+int deploy_show_stages(struct deploy_run *run, struct err *err)
+{
+	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
+
+	return show(run, &round, err) < 0 ? deploy_explain_failure(run, &round, err) : 0;
 }

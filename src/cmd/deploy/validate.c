@@ -1,13 +1,7 @@
-/* Consul checks the settings and the image before the first change. */
-#include <stdlib.h>
+#include "validate.h"
 
 #include "cmd/common/live_progress.h"
 #include "consul/deploy/validate.h"
-#include "run.h"
-#include "util/clock.h"
-#include "util/json.h"
-#include "util/mem.h"
-#include "util/str.h"
 
 /* Pulling an image may take minutes. */
 #define POD_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
@@ -106,29 +100,24 @@ static void show_waiting(void *context)
 	}
 }
 
-/* In the plan, of this kind and name. NULL: none, or name is NULL. */
-static const struct apply_object *find_planned(const struct deploy_plan *plan, const char *kind, const char *name)
+static const struct apply_object *find_planned(const struct apply_list *objects, const char *kind, const char *name)
 {
-	for (size_t i = 0; name && i < plan->objects.count; i++)
-		if (str_equal(json_string_at(plan->objects.items[i].json, "kind"), kind) &&
-		    str_equal(json_string_at(plan->objects.items[i].json, "metadata.name"), name))
-			return &plan->objects.items[i];
-	return NULL;
+	return name ? apply_list_find(objects, kind, name) : NULL;
 }
 
 /* An account that is not in the plan has to exist, and so do those of the user's own files. */
-static bool has_account(const struct deploy_plan *plan, const cJSON *set)
+static bool has_account(const struct apply_list *objects, const cJSON *set)
 {
 	const struct apply_object *account =
-	    find_planned(plan, "ServiceAccount", json_string_at(set, "spec.template.spec.serviceAccountName"));
+	    find_planned(objects, "ServiceAccount", json_string_at(set, "spec.template.spec.serviceAccountName"));
 
 	return !account || account->live;
 }
 
-static const char *secret_to_come(const struct deploy_plan *plan, const cJSON *references)
+static const char *secret_to_come(const struct apply_list *objects, const cJSON *references)
 {
 	JSON_FOR_EACH (reference, references) {
-		const struct apply_object *secret = find_planned(plan, "Secret", json_string_at(reference, "name"));
+		const struct apply_object *secret = find_planned(objects, "Secret", json_string_at(reference, "name"));
 
 		if (secret && !secret->live)
 			return secret->resource;
@@ -136,24 +125,26 @@ static const char *secret_to_come(const struct deploy_plan *plan, const cJSON *r
 	return NULL;
 }
 
-/* Files may bring the Secret for the registry themselves: before it is applied, the image cannot be pulled. NULL: none.
+/*
+ * Files may bring the Secret for the registry themselves: before it is applied, the image cannot be pulled. NULL:
+ * none.
  */
-static const char *pull_secret_to_come(const struct deploy_plan *plan, const cJSON *set)
+static const char *pull_secret_to_come(const struct apply_list *objects, const cJSON *set)
 {
 	const cJSON *spec = json_at(set, "spec.template.spec");
 	const char *account_name = json_string_at(spec, "serviceAccountName");
 	const struct apply_object *account =
-	    find_planned(plan, "ServiceAccount", account_name ? account_name : "default");
-	const char *of_pod = secret_to_come(plan, json_get(spec, "imagePullSecrets"));
+	    find_planned(objects, "ServiceAccount", account_name ? account_name : "default");
+	const char *of_pod = secret_to_come(objects, json_get(spec, "imagePullSecrets"));
 
 	if (of_pod || !account)
 		return of_pod;
 	if (!account->live && json_get(account->json, "imagePullSecrets"))
 		return account->resource;
-	return secret_to_come(plan, json_get(account->json, "imagePullSecrets"));
+	return secret_to_come(objects, json_get(account->json, "imagePullSecrets"));
 }
 
-static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const struct apply_object *set,
+static int ask_pod(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
                    struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -163,7 +154,7 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 		.namespace_name = cluster->namespace_name,
 		.set_name = json_string_at(set->json, "metadata.name"),
 		.set = set->result ? set->result : set->json,
-		.has_account = has_account(plan, set->json),
+		.has_account = has_account(objects, set->json),
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, POD_TIMEOUT_MS),
 		.lease = lease_check_of(cluster),
 		.waiting = show_waiting,
@@ -197,43 +188,44 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 
 /* ------------------------------------------------------------------------------------------------ both */
 
-static bool is_accepted(const struct deploy_run *run, const struct apply_object *set)
+int deploy_validate(struct deploy_run *run, const struct apply_list *objects, const struct apply_object *set,
+                    const cJSON *live, bool in_pod, struct err *err)
 {
 	_cleanup_free_ char *key = key_of(set);
+	const char *waits_for = pull_secret_to_come(objects, set->json);
 
-	return strv_contains(&run->validated, key);
+	if (run->options->skip_preflight || run->options->rollback || !validate_is_needed(set->json, live) ||
+	    strv_contains(&run->validated, key))
+		return 0;
+	if (!in_pod)
+		return set->live ? ask_server(run, set, err) : 0;
+	if (run->options->dry_run != CMD_DRY_RUN_NONE)
+		strv_addf(
+		    &run->unchecked,
+		    "not checked, since a dry run starts no pod: whether the nodes can pull %s, and whether it accepts "
+		    "the settings; --preflight checks that",
+		    image_of(set));
+	else if (waits_for)
+		cmd_notify(
+		    run->context,
+		    "Warning: the image was not checked first: %s, which nodes need to pull it, does not exist yet",
+		    waits_for);
+	else
+		return ask_pod(run, objects, set, err);
+	return 0;
 }
 
-int deploy_validate(struct deploy_run *run, const struct deploy_plan *plan, bool in_pod, struct err *err)
+int deploy_validate_stages(struct deploy_run *run, const struct deploy_round *round, bool in_pod, struct err *err)
 {
-	const bool is_dry = run->options->dry_run != CMD_DRY_RUN_NONE;
+	const struct deploy_existing *existing = &round->observed.existing;
+	const cJSON *live = deploy_has_servers(existing) ? existing->set : NULL;
 
-	/* Pods that are adopted run their image already, and must get their StatefulSet back. */
-	if (run->options->skip_preflight || plan->going_back_to || plan->former.adopts)
-		return 0;
-	ARRAY_FOR_EACH (set, plan->objects.items, plan->objects.count) {
-		const char *waits_for;
+	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count) {
+		const struct apply_list *objects = &stage->objects.applied;
 
-		if (!str_equal(json_string_at(set->json, "kind"), "StatefulSet") ||
-		    !strv_contains(&plan->sets, json_string_at(set->json, "metadata.name")) ||
-		    !validate_is_needed(set->json, set->live) || is_accepted(run, set))
-			continue;
-		if (in_pod && is_dry) {
-			strv_addf(&run->unchecked,
-			          "not checked, since a dry run starts no pod: whether the nodes can pull %s, and "
-			          "whether it accepts the settings; --preflight checks that",
-			          image_of(set));
-			continue;
-		}
-		if (in_pod && (waits_for = pull_secret_to_come(plan, set->json))) {
-			cmd_notify(
-			    run->context,
-			    "Warning: the image was not checked first: %s, which nodes need to pull it, does not "
-			    "exist yet",
-			    waits_for);
-			continue;
-		}
-		if (in_pod ? ask_pod(run, plan, set, err) < 0 : set->live && ask_server(run, set, err) < 0)
+		if (stage->kind == STAGE_OBJECTS &&
+		    (stage->is_final || stage->step.image != round->wanted.settings.image) &&
+		    deploy_validate(run, objects, apply_list_find(objects, "StatefulSet", NULL), live, in_pod, err) < 0)
 			return -1;
 	}
 	return 0;

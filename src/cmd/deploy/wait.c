@@ -6,7 +6,7 @@
 #include "cmd/common/live_progress.h"
 #include "cmd/deploy/wait.h"
 #include "cmd/screen/health.h"
-#include "consul/deploy/deploy.h"
+#include "consul/deploy/progress.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
 #include "consul/plan/unblock.h"

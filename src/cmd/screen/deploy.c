@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cmd/cmd.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -147,5 +148,46 @@ void difference_screen_add(const char *text, const struct term *term, struct buf
 
 		term_add_styled(out, term, style_of(&hunk, line), shown);
 		buf_addc(out, '\n');
+	}
+}
+
+/* ---------------------------------------------------------------------------------------------- stages */
+
+static void add_detail(const char *label, const char *text, const struct term *term, struct buf *out)
+{
+	if (*text)
+		cmd_add_linef(out, term, "       ", "     %s %s", label, text);
+}
+
+/* Returns a new string. If the order is unknown, the names are sorted, so that they suggest none. */
+static char *restarts_text(const struct deploy_stage *stage)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (stage->is_order_known || stage->restarts.count < 2)
+		return strv_join(&stage->restarts, ", ", ", then ");
+	strv_add_all(&names, &stage->restarts);
+	strv_sort(&names);
+	list = strv_join(&names, ", ", " and ");
+	return xasprintf("%s; the leader goes last", list);
+}
+
+void stages_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out)
+{
+	size_t number = 0;
+
+	buf_adds(out, "Stages:\n");
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count) {
+		_cleanup_free_ char *writes = strv_join(&stage->writes, ", ", ", ");
+		_cleanup_free_ char *restarts = restarts_text(stage);
+
+		if (stage->is_routine)
+			continue;
+		cmd_add_linef(out, term, "     ", "%3zu. %s", ++number, stage->title);
+		add_detail("writes", writes, term, out);
+		add_detail("restarts", restarts, term, out);
+		for (size_t i = 0; i < stage->losses.count; i++)
+			add_detail("note:", stage->losses.items[i], term, out);
 	}
 }

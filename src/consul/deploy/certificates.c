@@ -2,8 +2,7 @@
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/tls/tls_secret.h"
-#include "consul/observe/issuer.h"
-#include "existing.h"
+#include "parts.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -16,31 +15,30 @@ static bool serves_tls(const struct deploy_existing *existing)
 /* ------------------------------------------------------------------------------------------- renewal */
 
 static void plan_names(const struct deploy_existing *existing, const struct manifest_settings *settings,
-                       struct deploy_plan *plan)
+                       struct deploy_wanted *wanted)
 {
-	_cleanup_strv_ struct strv before = STRV_INIT, wanted = STRV_INIT;
+	_cleanup_strv_ struct strv before = STRV_INIT, names = STRV_INIT;
 	const bool has_servers = serves_tls(existing) && !existing->mounted.name;
-	struct deploy_renewal *renewal = &plan->renewal;
+	struct deploy_renewal *renewal = &wanted->renewal;
 	_cleanup_free_ char *list = NULL;
 
 	values_certificate_names(existing->values, &before);
-	values_certificate_names(settings->values, &wanted);
-	strv_add_except(&renewal->dropped, &before, &wanted);
-	for (size_t i = 0; i < wanted.count; i++) {
+	values_certificate_names(settings->values, &names);
+	strv_add_except(&renewal->dropped, &before, &names);
+	for (size_t i = 0; i < names.count; i++) {
 		const bool is_missing =
-		    existing->tls.known && !strv_contains(&existing->certified_names, wanted.items[i]);
+		    existing->tls.known && !strv_contains(&existing->certified_names, names.items[i]);
 
 		/* After an interrupt the Secret may have a name that not all servers present. */
-		if (is_missing || (has_servers && !strv_contains(&before, wanted.items[i])))
-			strv_add(&renewal->added, wanted.items[i]);
+		if (is_missing || (has_servers && !strv_contains(&before, names.items[i])))
+			strv_add(&renewal->added, names.items[i]);
 	}
 	if (renewal->added.count + renewal->dropped.count == 0)
 		return;
 	list = strv_join(&renewal->added, ", ", " and ");
-	strv_addf(&plan->changes, "secret/%s-tls: a new certificate%s%s", settings->name, *list ? ", also for " : "",
+	strv_addf(&wanted->changes, "secret/%s-tls: a new certificate%s%s", settings->name, *list ? ", also for " : "",
 	          list);
 	renewal->is_due = has_servers;
-	plan->unfinished |= !has_servers && renewal->added.count > 0;
 }
 
 /* 0: there is none that can be read. */
@@ -78,7 +76,7 @@ static int64_t agents_window_s(const struct deploy_existing *existing)
 	return third_s < CERTIFICATE_RENEW_S ? third_s : CERTIFICATE_RENEW_S;
 }
 
-static void set_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal)
+void deploy_find_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal)
 {
 	const int64_t servers_s = existing->renewer ? 0 : end_of(existing->certificate);
 	const int64_t agents_s = end_of(existing->agents_certificate);
@@ -87,7 +85,8 @@ static void set_first_expiry(const struct deploy_existing *existing, struct depl
 	renewal->window_s = agents_window_s(existing);
 }
 
-/* Returns the CA that would sign a renewal, or NULL if it is unknown. With another issuer, NAME-ca may be a leftover.
+/*
+ * Returns the CA that would sign a renewal, or NULL if it is unknown. With another issuer, NAME-ca may be a leftover.
  */
 static const char *signer_of(const struct deploy_request *request, const struct deploy_existing *existing)
 {
@@ -104,138 +103,116 @@ static const char *signer_of(const struct deploy_request *request, const struct 
 
 /* Returns whether it is due. No certificate lasts longer than its CA. */
 static bool plan_age(const struct deploy_request *request, const struct deploy_existing *existing, const char *signer,
-                     const char *suffix, int64_t ends_s, struct deploy_plan *plan)
+                     const char *suffix, int64_t ends_s, struct deploy_wanted *wanted)
 {
 	const int64_t authority_ends_s = end_of(signer);
 	const bool has_key = request->authority || (signer && existing->authority_pair.key);
 	_cleanup_free_ char *end = clock_format_rfc3339(ends_s), *fix = NULL;
 
-	if (ends_s == 0 || ends_s - request->now_s >= plan->renewal.window_s)
+	if (ends_s == 0 || ends_s - request->now_s >= wanted->renewal.window_s)
 		return false;
 	if (authority_ends_s > 0 && authority_ends_s <= ends_s) {
 		fix = existing->renewer
 		          ? xstrdup(DEPLOY_RENEW_ISSUERS_CA)
 		          : printed_text(deploy_target(request), "to change the CA: kubectl consul rotate ca {set}");
-		strv_addf(&plan->warnings, "secret/%s%s cannot be renewed beyond %.10s, because its CA ends; %s",
+		strv_addf(&wanted->warnings, "secret/%s%s cannot be renewed beyond %.10s, because its CA ends; %s",
 		          request->name, suffix, end, fix);
 		return false;
 	}
-	strv_addf(&plan->changes, "secret/%s%s: a new certificate for the one that %s on %.10s%s", request->name,
+	strv_addf(&wanted->changes, "secret/%s%s: a new certificate for the one that %s on %.10s%s", request->name,
 	          suffix, ends_s < request->now_s ? "expired" : "expires", end,
 	          has_key ? "" : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
 	return true;
 }
 
-void deploy_plan_renewal(const struct deploy_request *request, const struct deploy_existing *existing,
-                         const struct manifest_settings *settings, struct deploy_plan *plan)
+static void plan_renewal(const struct deploy_request *request, const struct deploy_existing *existing,
+                         const struct manifest_settings *settings, struct deploy_wanted *wanted)
 {
-	struct deploy_renewal *renewal = &plan->renewal;
+	struct deploy_renewal *renewal = &wanted->renewal;
 	const char *signer;
 
 	if (settings->tls_wanted == MANIFEST_TLS_OFF || (existing->tls.known ? !existing->tls.there : !existing->set))
 		return;
 	if (!existing->tls.known)
-		strv_add(&plan->warnings,
+		strv_add(&wanted->warnings,
 		         "not checked whether the servers' certificate is due for renewal: you may not get its Secret");
 	signer = signer_of(request, existing);
 	renewal->renewer = existing->renewer;
 	renewal->authority_ends = ends_soon(signer, request->now_s);
 	renewal->stored_ends_s = end_of(existing->certificate);
-	set_first_expiry(existing, renewal);
+	deploy_find_first_expiry(existing, renewal);
 	if (!existing->renewer) {
-		plan_names(existing, settings, plan);
-		renewal->is_old = plan_age(request, existing, signer, "-tls", renewal->stored_ends_s, plan);
+		plan_names(existing, settings, wanted);
+		renewal->is_old = plan_age(request, existing, signer, "-tls", renewal->stored_ends_s, wanted);
 	}
 	renewal->agents_are_old =
-	    plan_age(request, existing, signer, "-agent", end_of(existing->agents_certificate), plan);
-}
-
-int deploy_read_certificates_end(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                                 struct deploy_renewal *renewal, struct err *err)
-{
-	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
-
-	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)
-		return -1;
-	set_first_expiry(&existing, renewal);
-	return 0;
+	    plan_age(request, existing, signer, "-agent", end_of(existing->agents_certificate), wanted);
 }
 
 /* ------------------------------------------------------------------------------------ another issuer */
 
-static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *issuer, struct deploy_plan *plan)
+static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *issuer, struct deploy_wanted *wanted)
 {
 	const char *kind = json_string_at(issuer, "kind");
 
 	/* External issuers follow the same naming, for example AWSPCAClusterIssuer. */
 	if (kind && str_ends_with(kind, "ClusterIssuer"))
-		strv_add(&plan->warnings,
+		strv_add(&wanted->warnings,
 		         "a ClusterIssuer signs for every namespace, and anyone who obtains a certificate with the "
 		         "servers' name from it has full access to Consul, regardless of ACLs; use an Issuer with a "
 		         "dedicated CA: kubectl consul explain certificates");
 	if (existing->renewer && tls_secret_is_own_ca(existing->certificate, existing->bundle))
-		strv_addf(&plan->warnings,
+		strv_addf(&wanted->warnings,
 		          "the certificate in secret/%s is its own CA, so " TLS_SECRET_OWN_CA_EFFECT
 		          "; to move to a CA issuer: kubectl consul explain certificate-self-signed",
-		          plan->tls_secret);
+		          wanted->tls_secret);
 }
 
 /* A running cluster gets the setting only by its values, since all servers restart for it. */
-void deploy_plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
-                        struct deploy_plan *plan)
+static void plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
+                        struct deploy_wanted *wanted)
 {
 	const cJSON *issuer = json_get(settings->values, VALUES_ISSUER),
 	            *before = json_get(existing->values, VALUES_ISSUER);
 	_cleanup_json_ cJSON *by_user = user_config_at(settings->extra, "auto_reload_config");
 	_cleanup_free_ char *service = xasprintf("%s-client.%s.svc", settings->name, settings->namespace_name);
 
-	plan->tls_secret = values_tls_secret(settings->values, settings->name);
+	wanted->tls_secret = values_tls_secret(settings->values, settings->name);
 	if (values_name_tls_secret(settings->values) || values_name_tls_secret(existing->values))
 		settings->reloads = values_name_tls_secret(settings->values);
 	else if (!existing->set)
 		settings->reloads = existing->renewer;
 	if (settings->tls == MANIFEST_TLS_OFF)
 		return;
-	plan->awaits_issuer = issuer && existing->tls.known && !existing->tls.there;
-	warn_of_issuer(existing, issuer, plan);
+	wanted->awaits_issuer = issuer && existing->tls.known && !existing->tls.there;
+	warn_of_issuer(existing, issuer, wanted);
 	if (issuer && before && !cJSON_Compare(issuer, before, true))
-		strv_add(&plan->losses, VALUES_ISSUER ": if that issuer has another CA, the servers load it at once, "
-		                                      "and clients with the old CA cannot connect");
+		strv_add(&wanted->losses, VALUES_ISSUER ": if that issuer has another CA, the servers load it at once, "
+		                                        "and clients with the old CA cannot connect");
 	if (settings->reloads && manifest_names_of_image(settings->image) < MANIFEST_NAMES_1_12)
-		strv_add(&plan->warnings, "the servers load a renewed certificate by themselves only if the image's "
-		                          "tag is 1.12 or newer: run deploy after each renewal");
+		strv_add(&wanted->warnings, "the servers load a renewed certificate by themselves only if the image's "
+		                            "tag is 1.12 or newer: run deploy after each renewal");
 	else if (existing->renewer && !settings->reloads && !cJSON_IsTrue(by_user))
 		strv_addf(
-		    &plan->warnings,
+		    &wanted->warnings,
 		    "%s renews secret/%s; the servers load each renewal by themselves only with \"" VALUES_TLS_SECRET
 		    ": %s\" in the values",
-		    existing->renewer, plan->tls_secret, plan->tls_secret);
+		    existing->renewer, wanted->tls_secret, wanted->tls_secret);
 	if (existing->renewer && existing->certificate &&
 	    !certificate_has_name(&(struct certificate){ .names = existing->certified_names }, service))
 		strv_addf(
-		    &plan->warnings,
+		    &wanted->warnings,
 		    "the certificate in secret/%s is not valid for %s, the name that clients and snapshot jobs use",
-		    plan->tls_secret, service);
+		    wanted->tls_secret, service);
 }
 
-int deploy_plan_early_expiry(struct kube_client *client, const struct deploy_request *request,
-                             const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
-                             struct err *err)
+void deploy_want_certificates(const struct deploy_existing *existing, struct deploy_wanted *wanted)
 {
-	struct early_expiry *expiry = &plan->renewal.early_expiry;
-	_cleanup_free_ char *text = NULL, *command = NULL;
-
-	if (!plan->renewal.renewer)
-		return 0;
-	early_expiry_find(expiry, existing->tls_object, existing->certificate, existing->bundle);
-	if (issuer_read_schedule(client, request->namespace_name, deadline_ms, expiry, err) < 0)
-		return -1;
-	if (!early_expiry_precedes_renewal(expiry))
-		return 0;
-	text = early_expiry_text(expiry, request->now_s);
-	command = early_expiry_command(expiry, deploy_target(request));
-	strv_addf(&plan->warnings, "%s; " EARLY_EXPIRY_FIX "%s%s", text, command ? ": " : "", command ? command : "");
-	return 0;
+	plan_renewal(&wanted->request, existing, &wanted->settings, wanted);
+	plan_issuer(existing, &wanted->settings, wanted);
+	if (wanted->renewal.renewer)
+		early_expiry_find(&wanted->renewal.early_expiry, existing->tls_object, existing->certificate,
+		                  existing->bundle);
 }
 
 int deploy_check_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,

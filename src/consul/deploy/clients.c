@@ -7,7 +7,7 @@
 #include "consul/model/labels.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
-#include "existing.h"
+#include "parts.h"
 #include "kube/objects/dry_run_pod.h"
 #include "kube/objects/sync_marks.h"
 #include "kube/objects/template.h"
@@ -263,7 +263,7 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
                  enum clients_keep keep, const struct cluster_state *state, struct access *access,
                  const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 {
-	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
 	struct manifest_settings settings = { 0 };
 	struct client_credentials_request keys = { .now_s = request->now_s };
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
@@ -300,7 +300,7 @@ int clients_renew_agents(struct kube_client *client, const struct deploy_request
                          const struct cluster_state *state, const struct progress *progress, int64_t deadline_ms,
                          struct err *err)
 {
-	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
 	struct client_credentials_request keys = { .kind = CLIENT_CREDENTIALS_AGENT, .now_s = request->now_s };
 
 	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)

@@ -1,140 +1,145 @@
-/* What a cluster is, and what a request changes, by the keys of a values file. */
-#include "existing.h"
-#include "util/json.h"
-#include "util/mem.h"
+/* The settings that have an option: as the cluster has them, and as the request changes them. */
+#include "consul/manifest/values.h"
+#include "consul/model/user.h"
+#include "parts.h"
 
-/* existing->cluster_domain has that of the run's request, whichever request this is. */
-static const char *domain_of(const struct deploy_request *request, const struct deploy_existing *existing)
+static struct cluster_settings read_present(const struct deploy_existing *existing)
 {
-	if (request->cluster_domain || existing->certified_domain)
-		return request->cluster_domain ? request->cluster_domain : existing->certified_domain;
-	return cJSON_GetStringValue(json_get(json_at(existing->set, "metadata.annotations"), DEPLOY_ANNOTATION_DOMAIN));
+	const cJSON *set = existing->set, *config = existing->config, *claim = deploy_live_claim(set);
+	const char *goal = json_string_at(set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
+	const enum manifest_acls acls = manifest_acls_of(config);
+	struct cluster_settings present = { .cluster_domain = existing->certified_domain };
+
+	if (!set)
+		return present;
+	present.replicas = json_int_at(set, "spec.replicas", 1);
+	present.image = json_string_at(manifest_consul_container(set), "image");
+	present.datacenter = json_string_at(config, "datacenter");
+	/* An interrupted change continues to its goal. After a rollback, a mode between off and on counts as on. */
+	present.tls = tristate_of(manifest_tls_named(goal, manifest_tls_of(config)) != MANIFEST_TLS_OFF);
+	present.acls = tristate_of(acls != MANIFEST_ACLS_OFF);
+	if (acls != MANIFEST_ACLS_OFF)
+		present.acl_policy = acls == MANIFEST_ACLS_DENY ? ACL_POLICY_DENY : ACL_POLICY_ALLOW;
+	present.mesh = tristate_of(manifest_mesh_of(config));
+	/* In the ConfigMap of an earlier release, telemetry is the user's own setting. */
+	present.metrics = tristate_of(existing->annotated && json_at(config, "telemetry.prometheus_retention_time"));
+	present.storage_size = json_string_at(claim, "spec.resources.requests.storage");
+	present.storage_class = json_string_at(claim, "spec.storageClassName");
+	if (!present.cluster_domain)
+		present.cluster_domain = json_string_at(set, "metadata.annotations|" DEPLOY_ANNOTATION_DOMAIN);
+	present.license_secret = manifest_license_secret_of(set);
+	return present;
 }
 
-static cJSON *definition_of(const struct deploy_request *request, const struct deploy_existing *existing)
+/* Only running servers get a certificate without some of its names, and only the former values show which names. */
+bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {
-	const struct manifest_settings settings = deploy_resolve(request, existing);
-	const enum manifest_acls acls = deploy_wanted_acls(request, existing);
-	const char *size = json_string_at(deploy_live_claim(existing->set), "spec.resources.requests.storage");
-	const char *domain = domain_of(request, existing), *policy = acls == MANIFEST_ACLS_DENY ? "deny" : "allow";
+	const cJSON *names = json_get(existing->values, VALUES_NAMES);
+	const bool renames =
+	    request->values && names && !cJSON_Compare(names, json_get(request->values, VALUES_NAMES), true);
 
-	if (!size || !manifest_same_quantity(size, settings.storage_size))
-		size = settings.storage_size;
-	if (domain && certificate_same_domain(domain, CERTIFICATE_DOMAIN))
-		domain = NULL;
-	/* clang-format off */
-	return json_object(
-		"replicas", json_int(request->replicas ? request->replicas : settings.replicas),
-		"image", json_string(settings.image),
-		"datacenter", json_string(settings.datacenter),
-		"tls", json_bool(deploy_wanted_tls(request, existing) != MANIFEST_TLS_OFF),
-		"acls", json_bool(acls != MANIFEST_ACLS_OFF),
-		"aclDefaultPolicy", json_string(acls == MANIFEST_ACLS_OFF ? NULL : policy),
-		"mesh", json_bool(settings.mesh),
-		"metrics", json_bool(settings.metrics),
-		"storageSize", json_string(size),
-		"storageClass", json_string(settings.storage_class),
-		"clusterDomain", json_string(domain),
-		"licenseSecret", json_string(request->license_secret ? request->license_secret
-								     : manifest_license_secret_of(existing->set)),
-		NULL);
-	/* clang-format on */
+	if (existing->state != DEPLOY_STOPPED)
+		return existing->state == DEPLOY_ORPHANED;
+	return request->via_versions || request->saves_snapshot || renames;
 }
 
-static cJSON *present_definition(const struct deploy_request *request, const struct deploy_existing *existing)
+struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing)
 {
-	return definition_of(
-	    &(struct deploy_request){ .namespace_name = request->namespace_name, .name = request->name }, existing);
+	const struct cluster_settings present = read_present(existing), defaults = settings_defaults();
+	const bool has_clients = deploy_has_servers(existing) || deploy_starts_unchanged(request, existing);
+	struct cluster_settings definition = request->given;
+
+	/* ACLs are never disabled: deploy_check_existing refuses that. */
+	if (definition.acl_policy || present.acls == TRISTATE_YES)
+		definition.acls = TRISTATE_YES;
+	settings_complete(&definition, &present);
+	settings_complete(&definition, &defaults);
+	if (definition.acls == TRISTATE_YES && !definition.acl_policy)
+		definition.acl_policy = has_clients ? ACL_POLICY_ALLOW : ACL_POLICY_DENY;
+	if (present.storage_size && manifest_same_quantity(present.storage_size, definition.storage_size))
+		definition.storage_size = present.storage_size;
+	if (definition.cluster_domain && certificate_same_domain(definition.cluster_domain, CERTIFICATE_DOMAIN))
+		definition.cluster_domain = NULL;
+	return definition;
 }
 
-int deploy_read_definition(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                           cJSON **ret_definition, struct err *err)
+struct manifest_settings deploy_resolve(const struct deploy_request *request, const struct deploy_existing *existing)
 {
-	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	static const enum manifest_acls modes[] = { [ACL_POLICY_UNSET] = MANIFEST_ACLS_OFF,
+		                                    [ACL_POLICY_ALLOW] = MANIFEST_ACLS_ALLOW,
+		                                    [ACL_POLICY_DENY] = MANIFEST_ACLS_DENY };
+	const struct cluster_settings definition = deploy_definition(request, existing);
+	const cJSON *pod = json_at(existing->set, "spec.template.spec");
+	const int64_t replicas = existing->set ? json_int_at(existing->set, "spec.replicas", 1) : definition.replicas;
+	const enum manifest_tls tls = definition.tls == TRISTATE_YES ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
 
-	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)
-		return -1;
-	if (!existing.set)
-		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run", request->name);
-	*ret_definition = present_definition(request, &existing);
-	return 0;
+	return (struct manifest_settings){
+		.namespace_name = request->namespace_name,
+		.name = request->name,
+		.image = definition.image,
+		.datacenter = definition.datacenter,
+		.storage_size = definition.storage_size,
+		.storage_class = definition.storage_class,
+		.license_secret = definition.license_secret,
+		.tls = tls,
+		.tls_wanted = tls,
+		.acls = modes[definition.acl_policy],
+		.mesh = definition.mesh == TRISTATE_YES,
+		.metrics = definition.metrics == TRISTATE_YES,
+		.extra = request->extra ? request->extra : existing->extra,
+		.values = existing->values,
+		.bundle = existing->unpublished ? NULL : existing->bundle,
+		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
+		.replicas = replicas,
+		/* Without servers, the ConfigMap is only a leftover. */
+		.bootstrap_expect = deploy_has_servers(existing)
+		                        ? json_int_at(existing->shared, "bootstrap_expect", replicas)
+		                        : replicas,
+		/* Servers that were granted Consul's own user keep it. */
+		.platform_ids =
+		    existing->assigns_ids && json_int_at(pod, "securityContext.runAsUser", 0) != CONSUL_USER,
+		.reloads = existing->annotated && json_bool_at(existing->config, "auto_reload_config", false),
+		.cluster_domain = existing->cluster_domain,
+		.spreads = !existing->set || json_get(pod, "topologySpreadConstraints"),
+	};
 }
 
-static char *text_of(const cJSON *value)
+static char *text_of(const struct setting *setting, const struct cluster_settings *settings)
 {
+	_cleanup_json_ cJSON *value = setting_value(setting, settings);
+
 	if (cJSON_IsString(value))
 		return str_visible(value->valuestring, 0);
 	return value ? json_text(value) : xstrdup("(none)");
 }
 
-/* How often all servers are replaced for a change of this key; 0: that is not for this key to say. */
-static int count_stages(const char *key, const struct deploy_request *request, const struct deploy_existing *existing)
+void deploy_define(const struct deploy_existing *existing, struct deploy_wanted *wanted)
 {
-	const enum manifest_tls wanted = deploy_wanted_tls(request, existing);
-	int stages = 0;
+	const struct deploy_request *request = &wanted->request;
+	const struct cluster_settings present = deploy_definition(&(struct deploy_request){ 0 }, existing);
+	struct cluster_settings of_new = deploy_definition(request, &(struct deploy_existing){ 0 });
+	const struct cluster_settings *definition = &wanted->definition;
 
-	if (!deploy_has_servers(existing))
-		return 0;
-	if (str_equal(key, "acls"))
-		return deploy_wanted_acls(request, existing) == MANIFEST_ACLS_DENY ? 2 : 1;
-	for (enum manifest_tls tls = manifest_tls_of(existing->config); str_equal(key, "tls") && tls != wanted;
-	     stages++)
-		tls = manifest_next_tls(tls, wanted);
-	return stages;
-}
-
-/* An option says what the user wants now. In a file such a line is easily overlooked. */
-static void add_weakening(const char *key, const char *before, const char *after, struct strv *losses)
-{
-	static const char *const rows[][3] = {
-		{ "tls", "true", "RPC and the HTTP API are no longer encrypted" },
-		{ "aclDefaultPolicy", "deny", "requests without a token may read and write" },
-		{ "mesh", "true", "services get no more certificates" },
-		{ "metrics", "true", "Prometheus gets no more metrics" },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		if (str_equal(key, rows[i][0]) && str_equal(before, rows[i][1]))
-			strv_addf(losses, "%s: %s -> %s: %s", key, before, after, rows[i][2]);
-}
-
-/* An absent key keeps what the cluster has, so the revert of a commit that has added one changes no setting. */
-static void list_unsaid(const struct deploy_request *request, struct deploy_plan *plan)
-{
-	_cleanup_json_ cJSON *of_new = definition_of(request, &(struct deploy_existing){ 0 });
-
-	JSON_FOR_EACH (item, plan->definition) {
-		_cleanup_free_ char *kept = text_of(item), *usual = text_of(json_get(of_new, item->string));
-
-		if (!str_equal(kept, usual) &&
-		    !(str_equal(item->string, "storageSize") && manifest_same_quantity(kept, usual)))
-			strv_addf(&plan->unsaid, "%s: %s", item->string, kept);
-	}
-}
-
-void deploy_define(const struct deploy_request *request, const struct deploy_existing *existing,
-                   struct deploy_plan *plan)
-{
-	_cleanup_json_ cJSON *present = existing->set ? present_definition(request, existing) : NULL;
-
-	plan->definition = definition_of(request, existing);
-	if (!present)
+	wanted->definition = deploy_definition(request, existing);
+	if (!existing->set)
 		return;
-	if (request->values)
-		list_unsaid(request, plan);
-	JSON_FOR_EACH (item, plan->definition) {
-		_cleanup_free_ char *before = text_of(json_get(present, item->string)), *after = text_of(item);
-		const int stages = count_stages(item->string, request, existing);
+	wanted->affects_jobs = !str_equal(present.image, definition->image) || present.tls != definition->tls ||
+	                       present.acls != definition->acls;
+	if (manifest_same_quantity(of_new.storage_size, definition->storage_size))
+		of_new.storage_size = definition->storage_size;
+	FOR_EACH_OPTION_SETTING (setting) {
+		_cleanup_free_ char *before = text_of(setting, &present), *after = text_of(setting, definition);
+		_cleanup_free_ char *usual = text_of(setting, &of_new);
+		const char *key = setting->field.name;
 
+		/* An absent key keeps the cluster's value, so reverting a commit that added the key changes nothing. */
+		if (request->values && !str_equal(after, usual))
+			strv_addf(&wanted->unsaid, "%s: %s", key, after);
 		if (str_equal(before, after))
 			continue;
-		strv_add(&plan->changed_keys, item->string);
-		if (stages > 1)
-			strv_addf(&plan->changes, "%s: %s -> %s, in %d stages; each replaces all servers", item->string,
-			          before, after, stages);
-		else
-			strv_addf(&plan->changes, "%s: %s -> %s", item->string, before, after);
-		if (json_get(request->keys, item->string))
-			add_weakening(item->string, before, after, &plan->losses);
+		strv_addf(&wanted->changes, "%s: %s -> %s", key, before, after);
+		/* An option states what the user wants now, but such a line in a file is easily overlooked. */
+		if (json_get(request->keys, key) && str_equal(before, setting->strong_text))
+			strv_addf(&wanted->losses, "%s: %s -> %s: %s", key, before, after, setting->weakening);
 	}
 }

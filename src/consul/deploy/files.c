@@ -1,6 +1,11 @@
 /* Objects from files, for `deploy -f`. */
 
-#include "consul/deploy/deploy.h"
+#include "consul/deploy/files.h"
+
+#include <inttypes.h>
+
+#include "consul/model/labels.h"
+#include "kube/objects/secret.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/json.h"
@@ -20,7 +25,8 @@ static char *source_name(const char *path, size_t document, size_t item)
 	return xasprintf("%s, document %zu", shown, document);
 }
 
-/* What Kubernetes and kubectl have added to an exported object. An apply with it is refused, or is for another object.
+/*
+ * What Kubernetes and kubectl have added to an exported object. An apply with it is refused, or is for another object.
  */
 static void drop_added(cJSON *json)
 {
@@ -213,4 +219,122 @@ int deploy_files_read(const struct strv *given, bool recursive, const char *name
 	if (ret_objects->count == 0)
 		return err_set(err, ERR_CONFIG, "no objects passed to apply");
 	return 0;
+}
+
+/* ------------------------------------------------------------------------------------- the live objects */
+
+static int complete_set(struct apply_object *object, struct command_target target, struct deploy_files *files,
+                        struct err *err)
+{
+	cJSON *spec = json_member(object->json, "spec");
+	const int64_t wanted = json_int_at(spec, "replicas", 0), live = json_int_at(object->live, "spec.replicas", 1);
+
+	target.set_name = json_string_at(object->json, "metadata.name");
+	if (manifest_runs_consul(object->json))
+		strv_add(&files->sets, target.set_name);
+	if (!object->live || !cJSON_IsObject(spec))
+		return 0;
+	if (json_get(spec, "template") && json_at(object->live, "metadata.annotations|" MANIFEST_ANNOTATION_VALUES) &&
+	    !json_at(object->json, "metadata.annotations|" MANIFEST_ANNOTATION_VALUES))
+		strv_addf(&files->losses, "%s: the values that `deploy --values` has set", object->resource);
+	apply_take_defaults(object->json, object->live);
+	object->is_part = !json_get(spec, "template");
+	if (!json_get(spec, "replicas"))
+		json_set(spec, "replicas", json_int(live));
+	if (json_int_at(spec, "replicas", 0) == live)
+		return 0;
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s has %" PRId64 " replicas, not %" PRId64
+	        "; applying files does not change the number of servers",
+	        target.set_name, live, wanted);
+	return printed_hint(err, target, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
+}
+
+int deploy_files_locate(struct kube_client *client, const char *namespace_name, const struct apply_list *objects,
+                        int64_t deadline_ms, struct deploy_files *ret, struct err *err)
+{
+	struct apply_list *list = &ret->objects.applied;
+
+	apply_list_copy(list, objects);
+	if (apply_locate(client, MANIFEST_MANAGED_BY, list, namespace_name, deadline_ms, err) < 0 ||
+	    apply_read(client, list, deadline_ms, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (object, list->items, list->count)
+		if (apply_is_kind(object, "StatefulSet") &&
+		    complete_set(object, kube_client_target(client, namespace_name, NULL), ret, err) < 0)
+			return err_wrap(err, "%s", object->source);
+	return 0;
+}
+
+void deploy_files_release(struct deploy_files *files)
+{
+	deploy_objects_release(&files->objects);
+	strv_release(&files->sets);
+	strv_release(&files->warnings);
+	strv_release(&files->losses);
+}
+
+/* ---------------------------------------------------------------------------- values in the user's files */
+
+/* An entry that also owns the labels has created the object, and has not necessarily changed the key. */
+static bool was_replaced(const cJSON *live, const char *key)
+{
+	_cleanup_free_ char *field = xasprintf("f:%s", key);
+
+	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields"))
+		if (str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
+		    str_equal(json_string_at(entry, "operation"), "Update") &&
+		    json_get(json_at(entry, "fieldsV1.f:data"), field) &&
+		    !json_at(entry, "fieldsV1.f:metadata.f:labels|f:app.kubernetes.io/managed-by"))
+			return true;
+	return false;
+}
+
+/* Returns the text of a key of a Secret or ConfigMap, to be freed by free_secret, or NULL if it cannot be read. */
+static char *live_text(const cJSON *live, bool is_secret, const char *key)
+{
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	char *text = NULL;
+
+	if (!is_secret)
+		return xstrdup_null(cJSON_GetStringValue(json_get(json_get(live, "data"), key)));
+	return secret_text(live, key, &text, &unreadable) == 0 ? text : NULL;
+}
+
+static void keep_replaced(struct apply_object *object, struct strv *warnings)
+{
+	const bool is_secret = str_equal(json_string_at(object->json, "kind"), "Secret");
+	cJSON *values = json_member(object->json, is_secret ? "stringData" : "data");
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	JSON_FOR_EACH (item, json_get(object->live, "data")) {
+		const char *in_file = cJSON_GetStringValue(json_get(values, item->string));
+		_cleanup_secret_ char *text = live_text(object->live, is_secret, item->string);
+
+		if (!in_file || !text || str_equal(in_file, text) || !was_replaced(object->live, item->string))
+			continue;
+		/* The unchanged value in "data" conflicts with no field manager. */
+		json_set(values, item->string, NULL);
+		if (!json_member(object->json, "data"))
+			json_set(object->json, "data", cJSON_CreateObject());
+		json_set(json_member(object->json, "data"), item->string, cJSON_Duplicate(item, true));
+		strv_take(&keys, str_visible(item->string, 0));
+	}
+	if (keys.count == 0)
+		return;
+	if (is_secret && !values->child)
+		json_set(object->json, "stringData", NULL);
+	list = strv_join(&keys, ", ", " and ");
+	strv_addf(warnings,
+	          "%s keeps its current %s, which the plugin has changed. To apply the file's "
+	          "values, add --force-conflicts",
+	          object->resource, list);
+}
+
+void deploy_files_keep_replaced(struct deploy_files *files)
+{
+	ARRAY_FOR_EACH (object, files->objects.applied.items, files->objects.applied.count)
+		if (manifest_is_ours(object->live))
+			keep_replaced(object, &files->warnings);
 }

@@ -4,24 +4,11 @@
 #include "consul/manifest/user_config.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/model/labels.h"
-#include "existing.h"
+#include "consul/model/parse.h"
+#include "parts.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-struct command_target deploy_target(const struct deploy_request *request)
-{
-	return (struct command_target){ request->connection, request->namespace_name, request->name };
-}
-
-int deploy_refuse_scaling(struct command_target target, int64_t wanted, int64_t live, struct err *err)
-{
-	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s has %" PRId64 " replicas, not %" PRId64
-	        "; applying files does not change the number of servers",
-	        target.set_name, live, wanted);
-	return printed_hint(err, target, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
-}
 
 int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *err)
 {
@@ -33,7 +20,7 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 	return err_hint(err, "choose another name with --name, or apply your own files with -f");
 }
 
-int deploy_refuse_other_cluster(const char *resource, const char *cluster, struct err *err)
+static int refuse_other_cluster(const char *resource, const char *cluster, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(cluster, 64);
 
@@ -171,13 +158,13 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 {
 	_cleanup_free_ char *word = NULL, *words = NULL;
 
-	if (!request->cluster_domain || !existing->certified_domain || existing->renewer ||
-	    certificate_same_domain(request->cluster_domain, existing->certified_domain))
+	if (!request->given.cluster_domain || !existing->certified_domain || existing->renewer ||
+	    certificate_same_domain(request->given.cluster_domain, existing->certified_domain))
 		return 0;
-	word = shell_quote(request->cluster_domain);
+	word = shell_quote(request->given.cluster_domain);
 	err_set(err, ERR_REFUSED,
 	        "the certificate in secret/%s-tls has the names of the cluster domain %s, not those of %s",
-	        request->name, existing->certified_domain, request->cluster_domain);
+	        request->name, existing->certified_domain, request->given.cluster_domain);
 	err_set_cause(err, ERR_CAUSE_OPTION, "cluster-domain");
 	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
 		err_hint(err, "first deploy the servers with TLS, and without --cluster-domain");
@@ -188,11 +175,7 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 /* Without TLS nothing would be signed, and the CA would be forgotten. */
 static int check_signs(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
-	const char *goal = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
-	bool stays_off = existing->set && request->tls == TRISTATE_UNSET &&
-	                 manifest_tls_named(goal, manifest_tls_of(existing->config)) == MANIFEST_TLS_OFF;
-
-	if (!request->authority || !(stays_off || request->tls == DEPLOY_NO))
+	if (!request->authority || deploy_definition(request, existing).tls == TRISTATE_YES)
 		return 0;
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has no TLS: --tls-ca-cert would sign nothing", request->name);
 	err_set_cause(err, ERR_CAUSE_OPTION, "tls");
@@ -224,12 +207,59 @@ int deploy_check_license(const struct deploy_existing *existing, const struct ma
 
 /* -------------------------------------------------------------------------------------------- all */
 
+/* The cluster that an object belongs to; NULL: unknown. */
+static const char *instance_of(const cJSON *object)
+{
+	return json_string_at(object, "metadata.labels|app.kubernetes.io/instance");
+}
+
+/* Another tool may have created the ServiceAccount. (deploy_check_existing checks the Secrets.) */
+static int check_owners(const struct apply_list *list, struct err *err)
+{
+	ARRAY_FOR_EACH (object, list->items, list->count) {
+		const char *instance = instance_of(object->live);
+
+		if (!object->live || apply_is_kind(object, "ServiceAccount") || apply_is_kind(object, "Secret"))
+			continue;
+		if (!manifest_is_ours(object->live))
+			return deploy_refuse_foreign(object->resource, object->live, err);
+		/* "x" and "x-client" both have a Service of the second name. */
+		if (instance && !str_equal(instance, instance_of(object->json)))
+			return refuse_other_cluster(object->resource, instance, err);
+	}
+	return 0;
+}
+
+/* Kubernetes would refuse the Service, when other objects are changed already. */
+static int check_address(const struct deploy_request *request, const struct apply_list *list, struct err *err)
+{
+	ARRAY_FOR_EACH (object, list->items, list->count) {
+		const char *wanted = json_string_at(object->json, "spec.clusterIP");
+		const char *live = json_string_at(object->live, "spec.clusterIP");
+
+		if (!wanted || !live || !parse_is_ip(wanted) || !parse_is_ip(live) || str_equal(wanted, live))
+			continue;
+		err_set(err, ERR_REFUSED, "%s has the clusterIP %s, which cannot be changed to %s", object->resource,
+		        live, wanted);
+		return printed_hint(err, deploy_target(request),
+		                    "write that address in the values; or deploy again after this command, which cuts "
+		                    "off its clients until then: kubectl delete service %s-client {namespace}",
+		                    request->name);
+	}
+	return 0;
+}
+
+int deploy_check_objects(const struct deploy_request *request, const struct apply_list *objects, struct err *err)
+{
+	return check_owners(objects, err) < 0 ? -1 : check_address(request, objects, err);
+}
+
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->name);
 	const char *datacenter = json_string_at(existing->config, "datacenter");
-	bool has_acls = existing->set ? manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF
-	                              : request->acls != DEPLOY_ACLS_AS_IS && request->acls != DEPLOY_ACLS_OFF;
+	const bool has_acls = existing->set ? manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF
+	                                    : deploy_definition(request, existing).acls == TRISTATE_YES;
 
 	if (check_signs(request, existing, err) < 0 || check_authority(request, existing, err) < 0 ||
 	    check_domain(request, existing, err) < 0)
@@ -240,11 +270,11 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 		return 0;
 	if (!manifest_is_ours(existing->set))
 		return deploy_refuse_foreign(resource, existing->set, err);
-	if (request->datacenter && datacenter && !str_equal(request->datacenter, datacenter))
+	if (request->given.datacenter && datacenter && !str_equal(request->given.datacenter, datacenter))
 		return refuse_datacenter(request, existing, datacenter, err);
 	if (!existing->config)
 		return refuse_unknown_config(request, err);
-	if (request->acls == DEPLOY_ACLS_OFF && has_acls)
+	if (request->given.acls == TRISTATE_NO && has_acls)
 		return refuse_open(request, err);
 	if (request->has_blank_file && json_first(existing->values)) {
 		err_set(err, ERR_CONFIG, "--values: the file is empty, and would remove all values of %s", resource);

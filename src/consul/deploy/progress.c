@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "consul/deploy/deploy.h"
+#include "consul/deploy/progress.h"
 #include "consul/model/labels.h"
 #include "consul/observe/not_ready_reason.h"
 #include "util/buf.h"

@@ -68,26 +68,32 @@ bool record_is_current(const cJSON *config_map, const cJSON *set)
 	return str_equal(json_string_at(config_map, "data|" RECORD_KEY), text) && record_stopped_s(config_map) == 0;
 }
 
-/* With the labels of the StatefulSet: a policy may ask for them on every object. */
-static int write_record(struct kube_client *client, const char *path, const char *name, const cJSON *set,
-                        const char *stopped, int64_t deadline_ms, struct err *err)
+/* With the labels of the StatefulSet, because a policy may require them on every object. */
+cJSON *record_render(const cJSON *set, const char *stopped)
 {
 	_cleanup_free_ char *text = record_text(set);
+	cJSON *name = json_stringf("%s" RECORD_SUFFIX, json_string_at(set, "metadata.name"));
+
+	return json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
+	                   json_object("name", name, "labels", copy_at(set, "metadata.labels"), NULL), "data",
+	                   json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL),
+	                   NULL);
+}
+
+static int write_record(struct kube_client *client, const char *path, const cJSON *set, const char *stopped,
+                        int64_t deadline_ms, struct err *err)
+{
 	const struct kube_patch patch = { .path = path,
 		                          .type = KUBE_PATCH_APPLY,
 		                          .manager = MANIFEST_MANAGED_BY,
 		                          .force = true,
 		                          .deadline_ms = deadline_ms };
-	cJSON *body =
-	    json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
-	                json_object("name", json_string(name), "labels", copy_at(set, "metadata.labels"), NULL), "data",
-	                json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL), NULL);
 
-	return kube_patch(client, &patch, body, NULL, err);
+	return kube_patch(client, &patch, record_render(set, stopped), NULL, err);
 }
 
 static int update_record(struct kube_batch *batch, const char *namespace_name, const char *name,
-                         const char *record_name, struct err *err)
+                         const char *record_name, enum apply_change *ret_change, struct err *err)
 {
 	struct kube_call *set = kube_batch_get(batch, kube_object_path(KUBE_STATEFULSETS, namespace_name, name));
 	struct kube_call *record =
@@ -101,16 +107,20 @@ static int update_record(struct kube_batch *batch, const char *namespace_name, c
 		return -1;
 	if (record->json && !manifest_is_ours(record->json))
 		return err_set(err, ERR_REFUSED, "it exists and was not created by kubectl consul");
-	return write_record(batch->client, record->path, record_name, set->json, NULL, batch->deadline_ms, err);
+	if (write_record(batch->client, record->path, set->json, NULL, batch->deadline_ms, err) < 0)
+		return -1;
+	if (ret_change)
+		*ret_change = record->json ? APPLY_CONFIGURED : APPLY_CREATED;
+	return 0;
 }
 
 int record_save(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
-                struct err *err)
+                enum apply_change *ret_change, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, name);
 
-	if (update_record(&batch, namespace_name, name, record_name, err) < 0)
+	if (update_record(&batch, namespace_name, name, record_name, ret_change, err) < 0)
 		return err_wrap(err, "cannot write configmap/%s", record_name);
 	return 0;
 }
@@ -122,7 +132,7 @@ int record_save_stopped(struct kube_client *client, const char *namespace_name, 
 	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, namespace_name, record_name);
 	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
 
-	if (write_record(client, path, record_name, set, now, deadline_ms, err) < 0)
+	if (write_record(client, path, set, now, deadline_ms, err) < 0)
 		return err_wrap(err, "cannot write configmap/%s", record_name);
 	return 0;
 }

@@ -2,9 +2,9 @@
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
-#include "existing.h"
+#include "parts.h"
 #include "kube/objects/objects.h"
-#include "kube/rest/batch.h"
+#include "kube/rest/resource.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -177,10 +177,10 @@ static void take_volumes(cJSON *set, const struct deploy_request *request)
 	    json_member(cJSON_GetArrayItem(json_member(json_member(set, "spec"), "volumeClaimTemplates"), 0), "spec");
 	cJSON *requests = json_member(json_member(spec, "resources"), "requests");
 
-	if (requests && request->storage_size)
-		json_set(requests, "storage", json_string(request->storage_size));
-	if (spec && request->storage_class)
-		json_set(spec, "storageClassName", json_string(request->storage_class));
+	if (requests && request->given.storage_size)
+		json_set(requests, "storage", json_string(request->given.storage_size));
+	if (spec && request->given.storage_class)
+		json_set(spec, "storageClassName", json_string(request->given.storage_class));
 }
 
 static void take_left(const struct left *left, const struct deploy_request *request, struct deploy_existing *existing)
@@ -211,10 +211,15 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 	existing->known_by_pod = !is_recorded && !left->revision;
 }
 
+static bool names_acls(const struct deploy_request *request)
+{
+	return request->given.acls != TRISTATE_UNSET || request->given.acl_policy != ACL_POLICY_UNSET;
+}
+
 /* An earlier release may have turned ACLs on after the record was written. */
 static int check_acls(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
-	if (existing->state != DEPLOY_STOPPED || !existing->acl.there || request->acls != DEPLOY_ACLS_AS_IS ||
+	if (existing->state != DEPLOY_STOPPED || !existing->acl.there || names_acls(request) ||
 	    manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF)
 		return 0;
 	err_set(err, ERR_REFUSED,
@@ -223,33 +228,26 @@ static int check_acls(const struct deploy_request *request, const struct deploy_
 	return err_hint(err, "give --acls, or --acls=false if that Secret is not in use");
 }
 
-int deploy_read_former(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+int deploy_read_former(const struct deploy_source *source, const struct deploy_request *request,
                        struct deploy_existing *existing, struct err *err)
 {
-	const char *namespace_name = request->namespace_name;
-	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, request->name);
+	enum { CLAIMS, PODS, REVISIONS };
 	_cleanup_free_ char *selector = xasprintf(SERVER_SELECTOR "%s", request->name);
-	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
-	const struct kube_call *record =
-	    kube_batch_get(&batch, kube_object_path(KUBE_CONFIGMAPS, namespace_name, record_name));
-	const struct kube_call *claims = kube_batch_get(&batch, kube_list_path(KUBE_CLAIMS, namespace_name, NULL));
-	const struct kube_call *pods = kube_batch_get(&batch, kube_selector_path(KUBE_PODS, namespace_name, selector));
-	const struct kube_call *revisions =
-	    kube_batch_get(&batch, kube_selector_path(KUBE_REVISIONS, namespace_name, selector));
+	_cleanup_(deploy_reads_release) struct deploy_reads reads = { 0 };
 	struct left left;
 
-	if (kube_batch_wait(&batch, err) < 0)
+	strv_take(&reads.paths, kube_list_path(KUBE_CLAIMS, request->namespace_name, NULL));
+	strv_take(&reads.paths, kube_selector_path(KUBE_PODS, request->namespace_name, selector));
+	strv_take(&reads.paths, kube_selector_path(KUBE_REVISIONS, request->namespace_name, selector));
+	if (deploy_reads_send(&reads, source, err) < 0)
 		return -1;
-	for (size_t i = 0; i < batch.count; i++) {
-		struct err *failure = &batch.calls[i]->err;
-
-		if (failure->kind != ERR_NOT_FOUND && failure->kind != ERR_FORBIDDEN && err_move(err, failure) < 0)
+	ARRAY_FOR_EACH (call, reads.calls, reads.paths.count)
+		if (call->err.kind != ERR_NOT_FOUND && call->err.kind != ERR_FORBIDDEN && err_move(err, &call->err) < 0)
 			return err_wrap(err, "cannot look for an earlier cluster \"%s\"", request->name);
-	}
-	left = find_left(record->json, pods->json, revisions->json, request->name);
-	existing->has_record = record->json != NULL;
-	existing->data.known = claims->err.kind != ERR_FORBIDDEN;
-	take_claims(claims->json, request->name, &existing->data);
+	left = find_left(existing->record, reads.calls[PODS].json, reads.calls[REVISIONS].json, request->name);
+	existing->data.known = reads.calls[CLAIMS].err.kind != ERR_FORBIDDEN;
+	existing->data.claims = TAKE(reads.calls[CLAIMS].json);
+	take_claims(existing->data.claims, request->name, &existing->data);
 	take_left(&left, request, existing);
 	if (!existing->set)
 		return 0;
@@ -268,9 +266,9 @@ static int refuse_unknown(const struct deploy_request *request, const struct dep
 	        "there %s data of an earlier cluster \"%s\"%s, but %sconfigmap/%s" RECORD_SUFFIX
 	        " %s: its %s %s unknown",
 	        is_seen ? "is" : "may be", request->name,
-	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", existing->has_record ? "" : "no ",
-	        request->name, existing->has_record ? "is damaged, or is not from deploy" : "that says what it was",
-	        what, unknown->count == 1 ? "is" : "are");
+	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", existing->record ? "" : "no ",
+	        request->name, existing->record ? "is damaged, or is not from deploy" : "that says what it was", what,
+	        unknown->count == 1 ? "is" : "are");
 	return printed_hint(err, deploy_target(request),
 	                    "give the options that it had, at least: %s\n"
 	                    "also --mesh, --metrics, --set-config and --values, if it had them\n"
@@ -285,10 +283,9 @@ static int check_given(const struct deploy_request *request, const struct deploy
 		bool is_known;
 		const char *what, *option;
 	} rows[] = {
-		{ request->image != NULL, "version of Consul", "--image IMAGE" },
-		{ request->datacenter || existing->certified_datacenter, "datacenter", "--datacenter NAME" },
-		{ request->acls != DEPLOY_ACLS_AS_IS || existing->acl.there ||
-		      (existing->acl.known && existing->gossip.there),
+		{ request->given.image != NULL, "version of Consul", "--image IMAGE" },
+		{ request->given.datacenter || existing->certified_datacenter, "datacenter", "--datacenter NAME" },
+		{ names_acls(request) || existing->acl.there || (existing->acl.known && existing->gossip.there),
 		  "use of ACLs", "--acls=true|false" },
 	};
 	_cleanup_strv_ struct strv unknown = STRV_INIT, options = STRV_INIT;
@@ -304,13 +301,13 @@ static int check_given(const struct deploy_request *request, const struct deploy
 static void add_unknown(const struct deploy_request *request, const struct deploy_existing *existing,
                         struct strv *losses)
 {
-	if (request->acls == DEPLOY_ACLS_AS_IS && existing->acl.there)
+	if (!names_acls(request) && existing->acl.there)
 		strv_add(losses, "the ACL default policy allow, if the cluster had it (give --acl-default-policy)");
-	if (request->tls == TRISTATE_UNSET && !existing->tls.known)
+	if (request->given.tls == TRISTATE_UNSET && !existing->tls.known)
 		strv_add(losses, "plain HTTP, if the cluster had no TLS (give --tls or --no-tls)");
-	if (!existing->data.known && !request->replicas)
+	if (!existing->data.known && !request->given.replicas)
 		strv_add(losses, "the number of servers, if it was not the default (give --replicas)");
-	if (request->mesh == TRISTATE_UNSET)
+	if (request->given.mesh == TRISTATE_UNSET)
 		strv_add(losses, "the service mesh, if the cluster had it (give --mesh or --mesh=false)");
 	if (!request->extra && !json_get(request->values, "config"))
 		strv_add(losses, "Consul settings, if the cluster had any (give --set-config FILE or '{}')");
@@ -318,9 +315,9 @@ static void add_unknown(const struct deploy_request *request, const struct deplo
 		strv_add(losses, "values, if the cluster had any (give --values FILE)");
 }
 
-int deploy_complete_request(const struct deploy_existing *existing, struct deploy_request *request,
-                            struct deploy_plan *plan, struct err *err)
+int deploy_complete_request(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 {
+	struct deploy_request *request = &wanted->request;
 	const struct deploy_data *data = &existing->data;
 	/* If the claims may not be listed, the Secrets are the only sign of data. */
 	bool has_some =
@@ -329,18 +326,19 @@ int deploy_complete_request(const struct deploy_existing *existing, struct deplo
 	if (has_some && check_given(request, existing, err) < 0)
 		return -1;
 	if (has_some)
-		add_unknown(request, existing, &plan->losses);
-	if ((has_some || !data->known) && request->acls == DEPLOY_ACLS_AS_IS && existing->acl.there) {
-		request->acls = DEPLOY_ACLS_ON;
-		strv_addf(&plan->warnings, "ACLs stay on, because secret/%s-acl exists", request->name);
+		add_unknown(request, existing, &wanted->losses);
+	if ((has_some || !data->known) && !names_acls(request) && existing->acl.there) {
+		request->given.acls = TRISTATE_YES;
+		strv_addf(&wanted->warnings, "ACLs stay on, because secret/%s-acl exists", request->name);
 	}
 	if (!has_some)
 		return 0;
-	if (request->tls == TRISTATE_UNSET && existing->tls.known && !existing->tls.there && existing->gossip.there)
-		request->tls = DEPLOY_NO;
-	request->datacenter = request->datacenter ? request->datacenter : existing->certified_datacenter;
-	request->replicas = request->replicas ? request->replicas : data->servers;
-	request->storage_size = request->storage_size ? request->storage_size : data->size;
-	request->storage_class = request->storage_class ? request->storage_class : data->class;
+	if (request->given.tls == TRISTATE_UNSET && existing->tls.known && !existing->tls.there &&
+	    existing->gossip.there)
+		request->given.tls = TRISTATE_NO;
+	settings_complete(&request->given, &(struct cluster_settings){ .datacenter = existing->certified_datacenter,
+	                                                               .replicas = data->servers,
+	                                                               .storage_size = data->size,
+	                                                               .storage_class = data->class });
 	return 0;
 }

@@ -4,7 +4,7 @@
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
-#include "existing.h"
+#include "parts.h"
 #include "kube/objects/revisions.h"
 #include "kube/rest/patch.h"
 #include "util/json.h"
@@ -39,94 +39,56 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 	return 0;
 }
 
-/* What to go back to; owned. */
-struct earlier {
-	cJSON *template;
-	cJSON *annotations; /* of the StatefulSet; NULL: none */
-};
-
-/* Objects of the earlier configuration, and the StatefulSet with the earlier template itself. */
-static int plan_back(struct kube_client *client, const struct deploy_request *request,
-                     const struct deploy_existing *existing, const struct earlier *earlier, int64_t deadline_ms,
-                     struct deploy_plan *plan, struct err *err)
+int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 {
-	struct manifest_settings settings = deploy_resolve(request, existing);
-	_cleanup_json_ cJSON *server = NULL, *extra = NULL, *values_then = NULL, *values = NULL;
-	cJSON *spec;
+	struct manifest_settings *settings = &wanted->settings;
+	_cleanup_json_ cJSON *values_then = NULL;
+	_cleanup_strv_ struct strv losses = STRV_INIT; /* the user asks for exactly the earlier template */
+	struct apply_object *set;
 
-	if (manifest_configuration(earlier->template, &server, &extra, err) < 0 ||
-	    values_stored(earlier->annotations, &values_then, err) < 0)
+	if (manifest_configuration(existing->earlier.template, &wanted->config, &wanted->extra, err) < 0 ||
+	    values_stored(existing->earlier.annotations, &values_then, err) < 0)
 		return -1;
-	values = values_going_back(values_then, existing->values);
-	settings.values = values;
-	/* Templates of earlier versions have no annotations; their servers read the ConfigMap. */
-	settings.server_config = server ? server : existing->config;
-	settings.extra = extra;
-	settings.shared_config = server ? settings.shared_config : existing->config;
-	settings.tls = settings.tls_wanted = plan->tls = manifest_tls_of(settings.server_config);
-	settings.acls = plan->acls_after = manifest_acls_of(settings.server_config);
-	plan->acls = settings.acls != MANIFEST_ACLS_OFF;
-	settings.mesh = manifest_mesh_of(settings.server_config);
-	settings.going_back_to = plan->going_back_to;
-	if (check_modes(request, existing, &settings, err) < 0 ||
-	    user_config_check_backend(existing->extra, extra, err) < 0)
+	settings->values = wanted->values = values_going_back(values_then, existing->values);
+	settings->extra = wanted->extra;
+	settings->server_config = wanted->config;
+	/* Templates of earlier releases have no annotations, and their servers read the ConfigMap. */
+	if (!wanted->config)
+		settings->server_config = settings->shared_config = existing->config;
+	settings->tls = settings->tls_wanted = manifest_tls_of(settings->server_config);
+	settings->acls = manifest_acls_of(settings->server_config);
+	settings->mesh = manifest_mesh_of(settings->server_config);
+	settings->going_back_to = existing->earlier.name;
+	if (check_modes(&wanted->request, existing, settings, err) < 0 ||
+	    user_config_check_backend(existing->extra, settings->extra, err) < 0)
 		return -1;
-	plan->exists = true;
-	plan->tls_secret = values_tls_secret(values, settings.name);
-	deploy_add_objects(&settings, existing, &plan->objects);
-	if (deploy_locate(client, &settings, deadline_ms, plan, err) < 0)
-		return -1;
-	deploy_merge(request, existing, &settings, plan);
-	strv_release(&plan->losses); /* the user asks for exactly the earlier template */
-	spec = json_member(deploy_plan_set(plan)->json, "spec");
-	json_set(spec, "template", cJSON_Duplicate(earlier->template, true));
-	return 0;
+	wanted->tls_secret = values_tls_secret(settings->values, settings->name);
+	deploy_render(&wanted->request, existing, *settings, &wanted->objects, &losses, &wanted->kept);
+	set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL);
+	json_set(json_member(set->json, "spec"), "template", cJSON_Duplicate(existing->earlier.template, true));
+	return deploy_check_objects(&wanted->request, &wanted->objects.applied, err);
 }
 
-/*
- * Which template to restore. An interrupted rollback continues to its own revision: otherwise a second rollback would
- * go forward again.
- */
-static int find_earlier(struct kube_client *client, const struct deploy_existing *existing, int64_t deadline_ms,
-                        struct earlier *ret, char **ret_name, struct err *err)
+/* An interrupted rollback continues to its own revision, because a second rollback would go forward again. */
+int deploy_read_earlier(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
 {
-	const cJSON *name = json_get(json_at(existing->set, "metadata.annotations"), MANIFEST_ANNOTATION_BACK);
+	const char *name = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_BACK);
+	cJSON **template = &existing->earlier.template, **annotations = &existing->earlier.annotations;
 
-	if (!cJSON_IsString(name))
-		return kube_revision_previous(client, existing->set, deadline_ms, &ret->template, &ret->annotations,
-		                              ret_name, err);
-	if (kube_revision_named(client, existing->set, name->valuestring, deadline_ms, &ret->template,
-	                        &ret->annotations, err) < 0) {
-		if (err->kind != ERR_NOT_FOUND)
-			return -1;
-		/* Kubernetes has deleted the revision: use what was applied of it. */
-		err_release(err);
-		ret->template = cJSON_Duplicate(json_at(existing->set, "spec.template"), true);
-		ret->annotations = cJSON_Duplicate(json_at(existing->set, "metadata.annotations"), true);
-	}
-	*ret_name = xstrdup(name->valuestring);
+	if (!name)
+		return kube_revision_previous(source->client, existing->set, source->deadline_ms, template, annotations,
+		                              &existing->earlier.name, err);
+	existing->earlier.name = xstrdup(name);
+	if (kube_revision_named(source->client, existing->set, name, source->deadline_ms, template, annotations, err) ==
+	    0)
+		return 0;
+	if (err->kind != ERR_NOT_FOUND)
+		return -1;
+	/* Kubernetes has deleted the revision, so use what was applied of it. */
+	err_release(err);
+	*template = cJSON_Duplicate(json_at(existing->set, "spec.template"), true);
+	*annotations = cJSON_Duplicate(json_at(existing->set, "metadata.annotations"), true);
 	return 0;
-}
-
-int deploy_plan_rollback(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                         struct deploy_plan *ret_plan, struct err *err)
-{
-	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
-	struct earlier earlier = { 0 };
-	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
-
-	if (status == 0 && !existing.set)
-		status = err_set(err, ERR_NOT_FOUND,
-		                 "statefulset.apps/%s does not exist: there is nothing to go back to", request->name);
-	if (status == 0)
-		status = deploy_check_existing(request, &existing, err);
-	if (status == 0)
-		status = find_earlier(client, &existing, deadline_ms, &earlier, &ret_plan->going_back_to, err);
-	if (status == 0)
-		status = plan_back(client, request, &existing, &earlier, deadline_ms, ret_plan, err);
-	cJSON_Delete(earlier.template);
-	cJSON_Delete(earlier.annotations);
-	return status;
 }
 
 /* The controller writes the status at any time: only a change of the specification stays a conflict. */

@@ -4,7 +4,7 @@
 #include "consul/agent/gossip_keys.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
-#include "existing.h"
+#include "parts.h"
 #include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -20,7 +20,7 @@ void deploy_secrets_release(struct deploy_secrets *secrets)
 	free_secret(secrets->tokens.management);
 	free_secret(secrets->tokens.recovery);
 	free(secrets->license_secret);
-	*secrets = (struct deploy_secrets)DEPLOY_SECRETS_INIT;
+	*secrets = (struct deploy_secrets){ 0 };
 }
 
 static int must_be_readable(const struct deploy_request *request, const struct deploy_secret *secret, const char *name,
@@ -149,79 +149,12 @@ static int make_tokens(const struct deploy_request *request, const struct deploy
 	return 0;
 }
 
-/* ---------------------------------------------------------------------------- values in the user's files */
-
-/* An entry that also owns the labels has created the object, and has not necessarily changed the key. */
-static bool was_replaced(const cJSON *live, const char *key)
-{
-	_cleanup_free_ char *field = xasprintf("f:%s", key);
-
-	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields"))
-		if (str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
-		    str_equal(json_string_at(entry, "operation"), "Update") &&
-		    json_get(json_at(entry, "fieldsV1.f:data"), field) &&
-		    !json_at(entry, "fieldsV1.f:metadata.f:labels|f:app.kubernetes.io/managed-by"))
-			return true;
-	return false;
-}
-
-/* Returns the text of a key of a Secret or ConfigMap, to be freed by free_secret, or NULL if it cannot be read. */
-static char *live_text(const cJSON *live, bool is_secret, const char *key)
-{
-	_cleanup_err_ struct err unreadable = ERR_INIT;
-	char *text = NULL;
-
-	if (!is_secret)
-		return xstrdup_null(cJSON_GetStringValue(json_get(json_get(live, "data"), key)));
-	return secret_text(live, key, &text, &unreadable) == 0 ? text : NULL;
-}
-
-static void keep_replaced(struct apply_object *object, struct strv *warnings)
-{
-	const bool is_secret = str_equal(json_string_at(object->json, "kind"), "Secret");
-	cJSON *values = json_member(object->json, is_secret ? "stringData" : "data");
-	_cleanup_strv_ struct strv keys = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
-	JSON_FOR_EACH (item, json_get(object->live, "data")) {
-		const char *in_file = cJSON_GetStringValue(json_get(values, item->string));
-		_cleanup_secret_ char *text = live_text(object->live, is_secret, item->string);
-
-		if (!in_file || !text || str_equal(in_file, text) || !was_replaced(object->live, item->string))
-			continue;
-		/* The unchanged value in "data" conflicts with no field manager. */
-		json_set(values, item->string, NULL);
-		if (!json_member(object->json, "data"))
-			json_set(object->json, "data", cJSON_CreateObject());
-		json_set(json_member(object->json, "data"), item->string, cJSON_Duplicate(item, true));
-		strv_take(&keys, str_visible(item->string, 0));
-	}
-	if (keys.count == 0)
-		return;
-	if (is_secret && !values->child)
-		json_set(object->json, "stringData", NULL);
-	list = strv_join(&keys, ", ", " and ");
-	strv_addf(warnings,
-	          "%s keeps its current %s, which the plugin has changed. To apply the file's "
-	          "values, add --force-conflicts",
-	          object->resource, list);
-}
-
-void deploy_keep_replaced_values(struct deploy_plan *plan)
-{
-	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count)
-		if (manifest_is_ours(object->live))
-			keep_replaced(object, &plan->warnings);
-}
-
 /* ----------------------------------------------------------------------------------------- licence */
 
 /* A file's is kept in NAME-license. */
-static void set_license(const struct deploy_request *request, const struct deploy_existing *existing,
-                        struct manifest_settings *settings, struct deploy_secrets *secrets)
+static void set_license(const struct deploy_request *request, struct manifest_settings *settings,
+                        struct deploy_secrets *secrets)
 {
-	settings->license_secret =
-	    request->license_secret ? request->license_secret : manifest_license_secret_of(existing->set);
 	if (!request->license)
 		return;
 	secrets->license_secret = xasprintf("%s-license", request->name);
@@ -229,8 +162,8 @@ static void set_license(const struct deploy_request *request, const struct deplo
 	settings->secrets.license = request->license;
 }
 
-int deploy_update_license(struct kube_client *client, const struct deploy_request *request, bool as_test,
-                          int64_t deadline_ms, bool *ret_changed, struct err *err)
+int deploy_update_license(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                          bool *ret_changed, struct err *err)
 {
 	const struct secret_change change = { MANIFEST_KEY_LICENSE, request->license };
 	_cleanup_free_ char *name = xasprintf("%s-license", request->name);
@@ -246,7 +179,7 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 	}
 	status = secret_text(secret, MANIFEST_KEY_LICENSE, &present, err);
 	*ret_changed = status == 0 && !str_equal(present, request->license);
-	if (*ret_changed && !as_test)
+	if (*ret_changed)
 		return secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err);
 	return status;
 }
@@ -254,7 +187,7 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
                         struct manifest_settings *settings, struct deploy_secrets *ret, struct err *err)
 {
-	set_license(request, existing, settings, ret);
+	set_license(request, settings, ret);
 	if (deploy_check_license(existing, settings, err) < 0)
 		return -1;
 	if (!existing->gossip.there && !(existing->set && !existing->gossip.known)) {

@@ -1,7 +1,7 @@
 /*
  * What users have set for a cluster, and what another deploy makes of it.
  */
-#include "existing.h"
+#include "parts.h"
 
 #include "consul/manifest/merge.h"
 #include "consul/manifest/network_policy.h"
@@ -11,13 +11,6 @@
 #include "util/json.h"
 
 /* ----------------------------------------------------------------------------------------- values */
-
-void deploy_values_release(struct deploy_values *values)
-{
-	cJSON_Delete(values->values);
-	cJSON_Delete(values->extra);
-	*values = (struct deploy_values){ 0 };
-}
 
 /* Without Consul's settings, which have two ways to be written. New. */
 static cJSON *without_config(const cJSON *values)
@@ -41,9 +34,10 @@ static void list_changed(const cJSON *before, const cJSON *values, struct strv *
 }
 
 /* A file that defines the cluster, and has settings, has all of them: also those that --set-config has given. */
-static void take_file(const struct deploy_request *request, const struct deploy_existing *existing,
-                      struct manifest_settings *settings, struct deploy_values *ret, struct deploy_plan *plan)
+static void take_file(const struct deploy_existing *existing, struct deploy_wanted *wanted)
 {
+	const struct deploy_request *request = &wanted->request;
+	struct manifest_settings *settings = &wanted->settings;
 	const bool has_config = json_get(request->values, "config");
 	_cleanup_json_ cJSON *before =
 	    existing->values ? cJSON_Duplicate(existing->values, true) : cJSON_CreateObject();
@@ -53,41 +47,42 @@ static void take_file(const struct deploy_request *request, const struct deploy_
 		json_set(before, "config", cJSON_Duplicate(existing->extra, true));
 	values_list_removed(before, request->values, &removed);
 	for (size_t i = 0; i < removed.count; i++)
-		strv_addf(&plan->losses, "values: %s", removed.items[i]);
+		strv_addf(&wanted->losses, "values: %s", removed.items[i]);
 	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
 	    !json_get(before, VALUES_NETWORK_POLICY))
-		strv_add(&plan->losses, VALUES_NETWORK_POLICY
+		strv_add(&wanted->losses, VALUES_NETWORK_POLICY
 		         ": only the connections that it or another NetworkPolicy allows go on working");
-	network_policies_warn(request->values, &plan->warnings);
+	network_policies_warn(request->values, &wanted->warnings);
 	if (!request->extra)
-		settings->extra = ret->extra = values_config(before, request->values, existing->extra);
+		settings->extra = wanted->extra = values_config(before, request->values, existing->extra);
 	if (!has_config && !request->extra && settings->extra)
-		strv_add(&plan->kept, "config: the settings that --set-config has given");
+		strv_add(&wanted->kept, "config: the settings that --set-config has given");
 	list_changed(before, request->values, &changes);
 	if ((settings->extra || existing->extra) && !user_config_is_same(settings->extra, existing->extra))
 		strv_add(&changes, "config: changed");
 	for (size_t i = 0; existing->set && i < changes.count; i++)
-		strv_add(&plan->changes, changes.items[i]);
+		strv_add(&wanted->changes, changes.items[i]);
 	/* The same values in another order or form are no change of their annotation. */
 	if (!request->keys || changes.count > 0)
 		settings->values = request->values;
 }
 
-void deploy_take_values(const struct deploy_request *request, const struct deploy_existing *existing,
-                        struct manifest_settings *settings, struct deploy_values *ret, struct deploy_plan *plan)
+void deploy_take_values(const struct deploy_existing *existing, struct deploy_wanted *wanted)
 {
+	const struct deploy_request *request = &wanted->request;
+	struct manifest_settings *settings = &wanted->settings;
 	const cJSON *before = existing->values;
 
 	/* No server restarts for another way to write the same settings. */
 	if (existing->set && user_config_is_same(request->extra, existing->extra))
 		settings->extra = existing->extra;
 	if (request->values) {
-		take_file(request, existing, settings, ret, plan);
+		take_file(existing, wanted);
 	} else if (request->extra && json_get(before, "config")) {
 		/* --set-config replaces them. */
-		ret->values = cJSON_Duplicate(before, true);
-		json_set(ret->values, "config", cJSON_Duplicate(request->extra, true));
-		settings->values = ret->values;
+		wanted->values = cJSON_Duplicate(before, true);
+		json_set(wanted->values, "config", cJSON_Duplicate(request->extra, true));
+		settings->values = wanted->values;
 	}
 }
 
@@ -122,7 +117,6 @@ static struct manifest_settings present_settings(const struct deploy_request *re
 
 	settings.tls = settings.tls_wanted = manifest_tls_of(existing->config);
 	settings.acls = manifest_acls_of(existing->config);
-	settings.license_secret = manifest_license_secret_of(existing->set);
 	settings.probe = manifest_earlier_probe(existing->set);
 	settings.names_recovery = names_recovery(existing->set);
 	settings.names = names_of(existing->config, settings.names_recovery);
@@ -152,124 +146,99 @@ static const cJSON *find(const cJSON *objects, const cJSON *wanted)
 	return NULL;
 }
 
-int deploy_plan_removed(struct kube_client *client, const struct deploy_request *request,
-                        const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
-                        struct err *err)
+cJSON *deploy_render_present(const struct deploy_request *request, const struct deploy_existing *existing)
 {
-	static const char *const optional[] = { "NetworkPolicy", "Certificate", NULL };
 	const struct manifest_settings present = present_settings(request, existing);
-	_cleanup_json_ cJSON *before = existing->values ? render(&present, existing) : NULL;
 
-	JSON_FOR_EACH (object, before)
-		if (str_is_one_of(json_string_at(object, "kind"), optional) &&
-		    !deploy_plan_object(plan, json_string_at(object, "kind")))
-			apply_list_add(&plan->removed, cJSON_Duplicate(object, true));
-	if (plan->removed.count == 0)
-		return 0;
-	if (apply_locate(NULL, MANIFEST_MANAGED_BY, &plan->removed, request->namespace_name, deadline_ms, err) < 0 ||
-	    apply_read(client, &plan->removed, deadline_ms, err) < 0)
-		return -1;
-	ARRAY_FOR_EACH (object, plan->removed.items, plan->removed.count)
-		if (manifest_is_ours(object->live))
-			strv_addf(&plan->changes, "%s: deleted", object->resource);
-	return 0;
+	return render(&present, existing);
 }
 
 /* ---------------------------------------------------------------------------------------- merging */
 
-/* What the plan's objects are compared with; owned. Empty: pod templates of earlier versions have no configuration. */
-struct versions {
-	cJSON *before;
-	cJSON *plain;
-};
-
-static void make_versions(const struct deploy_request *request, const struct deploy_existing *existing,
-                          const struct manifest_settings *settings, struct versions *ret)
+/* Replaces *json. present and plain are the arrays in which struct merge finds its before and plain. */
+static void merge_object(struct merge *merge, const cJSON *present, const cJSON *plain, const char *resource,
+                         cJSON **json, const cJSON *live)
 {
-	struct manifest_settings present = present_settings(request, existing), plain = *settings;
+	_cleanup_json_ cJSON *wanted = *json;
 
-	plain.values = NULL;
-	ret->before = render(&present, existing);
-	ret->plain = request->values ? render(&plain, existing) : NULL;
+	merge->before = find(present, wanted);
+	merge->plain = find(plain, wanted);
+	*json = merge_user_fields(merge, resource, wanted, live);
 }
 
-static void release_versions(struct versions *versions)
+/* Returns the objects without the values of this request, or NULL if it has none. */
+static cJSON *render_plain(const struct deploy_request *request, const struct deploy_existing *existing,
+                           struct manifest_settings settings)
 {
-	cJSON_Delete(versions->before);
-	cJSON_Delete(versions->plain);
+	settings.values = NULL;
+	return request->values ? render(&settings, existing) : NULL;
 }
 
-/* wanted is replaced. */
-static void merge(const struct versions *versions, const struct deploy_request *request, const char *resource,
-                  cJSON **wanted, const cJSON *live, struct deploy_plan *plan)
-{
-	struct merge merge = {
-		.before = find(versions->before, *wanted),
-		.plain = find(versions->plain, *wanted),
-		.overwrites = request->overwrites,
-		.losses = &plan->losses,
-		.kept = &plan->kept,
-	};
-	cJSON *merged = merge_user_fields(&merge, resource, *wanted, live);
-
-	cJSON_Delete(*wanted);
-	*wanted = merged;
-	plan->takes_over |= merge.takes_over;
-}
-
-void deploy_merge(const struct deploy_request *request, const struct deploy_existing *existing,
-                  const struct manifest_settings *settings, struct deploy_plan *plan)
-{
-	_cleanup_(release_versions) struct versions versions = { 0 };
-
-	if (!existing->set || !existing->annotated)
-		return;
-	make_versions(request, existing, settings, &versions);
-	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count) {
-		const cJSON *live = !object->live && object == deploy_plan_set(plan) ? existing->set : object->live;
-		const char *bundle = json_string_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
-
-		/* The ConfigMap NAME-ca follows the Secret, also after an edit. */
-		if (live && bundle)
-			plan->takes_over |= !str_equal(bundle, json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY));
-		else if (live && !object->create_only)
-			merge(&versions, request, object->resource, &object->json, live, plan);
-	}
-}
-
-/* Whether the servers' template would stay as it is. */
+/* Returns whether the servers' template would stay as it is. present is NULL if the template has no configuration. */
 static bool stays(const struct deploy_request *request, const struct deploy_existing *existing,
-                  const struct manifest_settings *settings)
+                  const struct manifest_settings *settings, const cJSON *present)
 {
-	_cleanup_(deploy_plan_release) struct deploy_plan ignored = DEPLOY_PLAN_INIT;
-	_cleanup_(release_versions) struct versions versions = { 0 };
-	_cleanup_json_ cJSON *set = manifest_statefulset(settings);
+	_cleanup_strv_ struct strv ignored = STRV_INIT;
+	struct merge merge = { .overwrites = request->overwrites, .losses = &ignored };
+	_cleanup_json_ cJSON *set = NULL, *plain = NULL;
 
+	if (settings->tls != manifest_tls_of(existing->config) || settings->acls != manifest_acls_of(existing->config))
+		return false;
+	set = manifest_statefulset(settings);
 	values_add(settings->values, settings->name, set);
 	manifest_keep_immutable(set, existing->set);
-	if (existing->annotated) {
-		make_versions(request, existing, settings, &versions);
-		merge(&versions, request, "", &set, existing->set, &ignored);
+	if (present) {
+		plain = render_plain(request, existing, *settings);
+		merge_object(&merge, present, plain, "", &set, existing->set);
 	}
 	return !merge_replaces_pods(set, existing->set);
 }
 
-void deploy_set_names(const struct deploy_request *request, const struct deploy_existing *existing,
-                      struct manifest_settings *settings)
+static void choose_names(const struct deploy_request *request, const struct deploy_existing *existing,
+                         const cJSON *present, struct manifest_settings *settings)
 {
-	enum manifest_names newest = manifest_names_of_image(settings->image);
-	bool has_recovery = existing->acl.there ? existing->acl_names_recovery : settings->secrets.tokens != NULL;
+	const enum manifest_names newest = manifest_names_of_image(settings->image);
+	bool has_token_file = settings->secrets.tokens != NULL;
 
-	if (existing->set) {
-		struct manifest_settings present = present_settings(request, existing);
-
-		settings->probe = present.probe;
-		settings->names = present.names;
-		settings->names_recovery = present.names_recovery;
-		if (stays(request, existing, settings))
-			return;
-	}
+	settings->probe = manifest_earlier_probe(existing->set);
+	settings->names_recovery = names_recovery(existing->set);
+	settings->names = names_of(existing->config, settings->names_recovery);
+	if (existing->set && stays(request, existing, settings, present))
+		return;
+	if (existing->acl.there)
+		has_token_file = existing->has_token_file || existing->gets_token_file;
+	else if (!existing->acl.known)
+		has_token_file = settings->names_recovery;
 	settings->probe = NULL;
 	settings->names = newest;
-	settings->names_recovery = settings->acls && has_recovery && newest >= MANIFEST_NAMES_1_11;
+	settings->names_recovery = settings->acls && has_token_file && newest >= MANIFEST_NAMES_1_11;
+}
+
+void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
+                   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses,
+                   struct strv *kept)
+{
+	struct merge merge = { .overwrites = request->overwrites, .losses = losses, .kept = kept };
+	_cleanup_json_ cJSON *present =
+	    existing->set && existing->annotated ? deploy_render_present(request, existing) : NULL;
+	_cleanup_json_ cJSON *plain = NULL;
+
+	if (!request->rollback)
+		choose_names(request, existing, present, &settings);
+	deploy_add_objects(&settings, existing, &ret->applied);
+	if (!present)
+		return;
+	plain = render_plain(request, existing, settings);
+	ARRAY_FOR_EACH (object, ret->applied.items, ret->applied.count) {
+		const cJSON *live =
+		    !object->live && apply_is_kind(object, "StatefulSet") ? existing->set : object->live;
+		const char *bundle = json_string_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
+
+		/* The ConfigMap NAME-ca follows the Secret, also after an edit. */
+		if (live && bundle)
+			ret->takes_over |= !str_equal(bundle, json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY));
+		else if (live && !object->create_only)
+			merge_object(&merge, present, plain, object->resource, &object->json, live);
+	}
+	ret->takes_over |= merge.takes_over;
 }

@@ -246,7 +246,8 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 
 /* ------------------------------------------------------------------------------------------- result */
 
-/* "failed to parse FILE: 1 error occurred:" and lines that begin with "*": the errors, without the file of the check.
+/*
+ * "failed to parse FILE: 1 error occurred:" and lines that begin with "*": the errors, without the file of the check.
  */
 char *validate_message(const char *text)
 {
@@ -284,7 +285,8 @@ static const cJSON *command_of(const cJSON *pod)
 	return json_get(json_named(json_at(pod, "spec.containers"), CHECK_CONTAINER), "command");
 }
 
-/* The shell of the pod's command, if the container runtime did not find it: NULL if that is not the reason. Borrowed.
+/*
+ * The shell of the pod's command, if the container runtime did not find it: NULL if that is not the reason. Borrowed.
  */
 static const char *missing_shell(const cJSON *pod, const char *message)
 {

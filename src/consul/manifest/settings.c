@@ -1,15 +1,80 @@
 #include "consul/manifest/settings.h"
 
+#include <assert.h>
+#include <string.h>
+
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/snapshot_resources.h"
 #include "consul/manifest/values.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
+
+static const char *const policies[] = { "allow", "deny", NULL };
+
+/* The key of a setting, and the option that stores it in a member of struct cluster_settings. */
+#define WITH_OPTION(key_, member_, kind_, option_, ...)                                                                \
+	.field = { .name = (key_),                                                                                     \
+		   .kind = VALUES_OPTION,                                                                              \
+		   .option = &(const struct option)OPTION(struct cluster_settings, member_, kind_, option_,            \
+		                                          .key = (key_), __VA_ARGS__) },                               \
+	.merge = SETTING_CUSTOM
 
 /* Each row has the key and its type, then the help, then where the value applies. */
 /* clang-format off */
 const struct setting settings_table[] = {
+	{ WITH_OPTION("replicas", replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
+	              .help = "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled after all "
+	                      "other changes, as by `kubectl consul scale`."),
+	  .default_text = "3" },
+	{ WITH_OPTION("image", image, OPTION_STRING, "image", .value_name = "IMAGE",
+	              .help = "Container image of the servers, or only a version such as 1.21. Defaults to " MANIFEST_IMAGE
+	                      " for a new cluster."),
+	  .default_text = MANIFEST_IMAGE, .targets = SETTING_CONTAINER | SETTING_JOBS | SETTING_AGENTS },
+	{ WITH_OPTION("datacenter", datacenter, OPTION_STRING, "datacenter", .value_name = "NAME",
+	              .help = "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
+	  .default_text = MANIFEST_DATACENTER, .targets = SETTING_SERVER_POD | SETTING_AGENTS },
+	{ WITH_OPTION("tls", tls, OPTION_FLAG, "tls",
+	              .help = "Encrypt RPC and the HTTP API (the default for a new cluster). Enabling TLS in an existing "
+	                      "cluster restarts each server three times."),
+	  .default_text = "true", .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS,
+	  .strong_text = "true", .weakening = "RPC and the HTTP API are no longer encrypted" },
+	{ WITH_OPTION("acls", acls, OPTION_FLAG, "acls",
+	              .help = "Enable ACLs. The management token is stored in the Secret NAME-acl-bootstrap, where other "
+	                      "commands read it. An existing cluster allows requests without a token until you set "
+	                      "--acl-default-policy deny."),
+	  .default_text = "false", .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS },
+	{ WITH_OPTION("aclDefaultPolicy", acl_policy, OPTION_CHOICE, "acl-default-policy", .choices = policies,
+	              .first_choice = ACL_POLICY_ALLOW,
+	              .help = "Policy for requests that no ACL rule covers: deny (the default for a new cluster) or allow. "
+	                      "Implies --acls. A change restarts the servers."),
+	  .targets = SETTING_SERVER_POD | SETTING_AGENTS,
+	  .strong_text = "deny", .weakening = "requests without a token may read and write" },
+	{ WITH_OPTION("mesh", mesh, OPTION_FLAG, "mesh",
+	              .help = "Enable the service mesh: Consul's CA for services and client agents, and gRPC ports for "
+	                      "consul-dataplane. A change restarts the servers."),
+	  .default_text = "false", .targets = SETTING_SERVER_POD | SETTING_AGENTS,
+	  .strong_text = "true", .weakening = "services get no more certificates" },
+	{ WITH_OPTION("metrics", metrics, OPTION_FLAG, "metrics",
+	              .help = "Enable metrics for Prometheus. A change restarts the servers. See `kubectl consul explain "
+	                      "monitoring`."),
+	  .default_text = "false", .targets = SETTING_SERVER_POD,
+	  .strong_text = "true", .weakening = "Prometheus gets no more metrics" },
+	{ WITH_OPTION("storageSize", storage_size, OPTION_STRING, "storage-size", .value_name = "SIZE",
+	              .help = "Size of each server's volume, " MANIFEST_STORAGE_SIZE " by default. Existing volumes are "
+	                      "expanded if possible, or else replaced. Volumes cannot shrink."),
+	  .default_text = MANIFEST_STORAGE_SIZE },
+	{ WITH_OPTION("storageClass", storage_class, OPTION_STRING, "storage-class", .value_name = "NAME",
+	              .help = "StorageClass of the volumes. Defaults to the default StorageClass. A change replaces the "
+	                      "existing volumes, one at a time.") },
+	{ WITH_OPTION("clusterDomain", cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
+	              .help = "Kubernetes DNS domain for the names in the server certificate, " CERTIFICATE_DOMAIN " by "
+	                      "default. To change it later, use `rotate certs`.") },
+	{ WITH_OPTION("licenseSecret", license_secret, OPTION_STRING, "license-secret", .value_name = "NAME",
+	              .help = "Existing Secret with the Enterprise license in the key \"" MANIFEST_KEY_LICENSE "\"."),
+	  .targets = SETTING_SERVER_POD },
+
 	{ .field = { .name = "resources", .kind = VALUES_OBJECT, .fields = values_resources,
 	             .help = "CPU and memory of each server." },
 	  .targets = SETTING_CONTAINER | SETTING_IMAGE_CHECK, .path = "resources" },
@@ -109,6 +174,53 @@ const struct setting settings_table[] = {
 };
 /* clang-format on */
 
+struct cluster_settings settings_defaults(void)
+{
+	struct cluster_settings defaults = { 0 };
+
+	FOR_EACH_OPTION_SETTING (setting) {
+		_cleanup_err_ struct err invalid = ERR_INIT;
+
+		if (setting->default_text &&
+		    option_store(setting->field.option, &defaults, setting->default_text, &invalid) < 0)
+			assert(!"the table has an invalid default");
+	}
+	return defaults;
+}
+
+static bool is_omitted(const struct option *option, const struct cluster_settings *settings)
+{
+	static const struct cluster_settings none;
+
+	return memcmp((const char *)settings + option->offset, (const char *)&none + option->offset, option->size) == 0;
+}
+
+void settings_complete(struct cluster_settings *settings, const struct cluster_settings *other)
+{
+	FOR_EACH_OPTION_SETTING (setting) {
+		const struct option *option = setting->field.option;
+
+		if (is_omitted(option, settings))
+			memcpy((char *)settings + option->offset, (const char *)other + option->offset, option->size);
+	}
+}
+
+cJSON *setting_value(const struct setting *setting, const struct cluster_settings *settings)
+{
+	const struct option *option = setting->field.option;
+	const void *member = (const char *)settings + option->offset;
+
+	if (is_omitted(option, settings))
+		return NULL;
+	if (option->kind == OPTION_FLAG)
+		return json_bool(*(const enum tristate *)member == TRISTATE_YES);
+	if (option->kind == OPTION_INT)
+		return json_int(*(const int64_t *)member);
+	if (option->kind == OPTION_CHOICE)
+		return json_string(option->choices[*(const int *)member - option->first_choice]);
+	return json_string(*(const char *const *)member);
+}
+
 const struct setting *settings_find(const char *key)
 {
 	FOR_EACH_SETTING (setting)
@@ -130,9 +242,8 @@ static size_t add_options(const struct option *table, struct values_field *field
 
 	for (const struct option *option = table; option->name; option++)
 		if (option->key)
-			fields[count++] = (struct values_field){
-				.name = option->key, .kind = VALUES_OPTION, .option = option, .help = option->help
-			};
+			fields[count++] =
+			    (struct values_field){ .name = option->key, .kind = VALUES_OPTION, .option = option };
 	return count;
 }
 
@@ -148,17 +259,13 @@ struct values_field *values_all_fields(const struct values_options *options)
 			most++;
 	fields = xcalloc(2 * most, sizeof(*fields));
 	group = fields + most;
+	FOR_EACH_SETTING (setting)
+		fields[count++] = setting->field;
 	for (const struct values_options *set = options; set && set->table; set++) {
-		if (!set->group) {
-			count += add_options(set->table, fields + count);
-			continue;
-		}
 		fields[count++] = (struct values_field){
 			.name = set->group, .kind = VALUES_OBJECT, .fields = group, .help = set->help
 		};
 		group += add_options(set->table, group) + 1;
 	}
-	FOR_EACH_SETTING (setting)
-		fields[count++] = setting->field;
 	return fields;
 }

@@ -447,8 +447,10 @@ static cJSON *take_keys(cJSON *file)
 	cJSON *keys = NULL, *next;
 
 	for (cJSON *item = file->child; item; item = next) {
+		const struct setting *setting = settings_find(item->string);
+
 		next = item->next;
-		if (settings_find(item->string))
+		if (setting && !setting->field.option)
 			continue;
 		if (!keys)
 			keys = cJSON_CreateObject();

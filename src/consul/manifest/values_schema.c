@@ -77,8 +77,7 @@ static cJSON *schema_of_fields(const struct values_field *fields, bool with_null
 			value = json_object("type", json_string("array"), "items", value, NULL);
 		if (with_null)
 			value = json_object("anyOf", json_array(value, type("null")), NULL);
-		if (field->help)
-			json_set(value, "description", json_string(field->help));
+		json_set(value, "description", json_string(field->option ? field->option->help : field->help));
 		json_set(properties, field->name, value);
 		if (field->is_required)
 			cJSON_AddItemToArray(required, json_string(field->name));

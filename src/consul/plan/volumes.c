@@ -4,7 +4,6 @@
 #include "consul/model/settings/data_volume.h"
 #include "consul/plan/plan.h"
 #include "kube/objects/quota.h"
-#include "util/format.h"
 #include "util/mem.h"
 
 static bool is_less(const char *a, const char *b)
@@ -116,6 +115,15 @@ void volumes_plan_replace(struct volumes_plan *plan, size_t index)
 	*from = rest;
 }
 
+void volumes_plan_uids(const struct volumes_plan *plan, const struct cluster_state *state, struct strv *uids)
+{
+	for (size_t i = 0; i < plan->replaced.count; i++) {
+		const char *uid = cluster_state_claim_by_name(state, plan->replaced.items[i])->uid;
+
+		strv_add(uids, uid ? uid : "");
+	}
+}
+
 const char *volumes_plan_claim(const struct volumes_plan *plan)
 {
 	const struct strv *lists[] = { &plan->replaced, &plan->expanded, &plan->growing };
@@ -130,41 +138,6 @@ bool volumes_plan_is_empty(const struct volumes_plan *plan)
 {
 	return !plan->template_changes && !plan->has_former_id && !plan->has_registrations && plan->sealed.count == 0 &&
 	       !volumes_plan_claim(plan);
-}
-
-void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
-                        struct strv *lines)
-{
-	_cleanup_free_ char *expanded = list_names(&plan->expanded), *growing = list_names(&plan->growing);
-	_cleanup_free_ char *replaced = list_names(&plan->replaced), *unused = list_names(&plan->unused);
-	_cleanup_free_ char *sealed = list_names(&plan->sealed);
-	_cleanup_free_ char *spec =
-	    xasprintf("%s%s%s", wanted->size, wanted->class ? " of class " : "", wanted->class ? wanted->class : "");
-
-	if (plan->expanded.count > 0)
-		strv_addf(lines, "expand %s to %s; no data moves", expanded, wanted->size);
-	if (plan->growing.count > 0)
-		strv_addf(lines, "wait for the expansion of %s", growing);
-	if (plan->template_changes)
-		strv_addf(lines,
-		          "create statefulset.apps/%s again, with %s in its claim template; its pods keep running",
-		          set_name, spec);
-	if (plan->replaced.count > 0)
-		strv_addf(lines,
-		          "delete %s, one at a time; each server gets a new volume with %s, and copies the data from "
-		          "the leader",
-		          replaced, spec);
-	if (plan->sealed.count > 0 && plan->replaced.count == 0)
-		strv_addf(lines, "restart %s: after a full volume the write-ahead log stores nothing until then",
-		          sealed);
-	if (plan->has_former_id)
-		strv_add(lines,
-		         "remove a raft peer that belongs to no server; a server with a new volume has a new id");
-	if (plan->has_registrations)
-		strv_add(lines, "give a server the services and checks that an unfinished run has copied");
-	if (plan->unused.count > 0)
-		strv_addf(lines, "keep %s unchanged: no server uses %s", unused,
-		          plan->unused.count == 1 ? "it" : "them");
 }
 
 void volumes_plan_release(struct volumes_plan *plan)

@@ -112,7 +112,7 @@ static bool makes_new(const struct preflight_input *input, const struct apply_ob
 	const struct apply_list *objects = input->request->objects;
 
 	ARRAY_FOR_EACH (object, objects->items, objects->count)
-		if (preflight_is_kind(object, "Secret") && object->create_only && !object->live &&
+		if (apply_is_kind(object, "Secret") && object->create_only && !object->live &&
 		    str_equal(json_string_at(object->json, "metadata.name"), name))
 			return rights_may_get(input, "secrets", name);
 	return false;
@@ -263,7 +263,7 @@ void check_leftover_claims(const struct preflight_input *input, struct preflight
 		return;
 	}
 	for (size_t i = 0; i < objects->count; i++)
-		if (preflight_is_kind(&objects->items[i], "StatefulSet"))
+		if (apply_is_kind(&objects->items[i], "StatefulSet"))
 			judge_leftovers(input, &objects->items[i], claims.items, check);
 	if (claims.is_cut || pods.is_cut)
 		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many claims or pods to check all");

@@ -51,8 +51,6 @@ const char *preflight_name(const struct apply_object *object);
 char *preflight_claim_name(const struct apply_object *set, const cJSON *template, int64_t ordinal)
 	__attribute__((warn_unused_result));
 
-bool preflight_is_kind(const struct apply_object *object, const char *kind);
-
 /* Returns the Certificate that deploy renders for certificateIssuer, or NULL. */
 const struct apply_object *preflight_certificate(const struct preflight_request *request);
 

@@ -6,7 +6,7 @@
 const struct apply_object *preflight_certificate(const struct preflight_request *request)
 {
 	ARRAY_FOR_EACH (object, request->objects->items, request->objects->count)
-		if (!object->source && preflight_is_kind(object, "Certificate"))
+		if (!object->source && apply_is_kind(object, "Certificate"))
 			return object;
 	return NULL;
 }

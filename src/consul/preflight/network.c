@@ -8,7 +8,7 @@
 static const struct apply_object *find(const struct apply_list *list, const char *kind, const char *name)
 {
 	for (size_t i = 0; list && i < list->count; i++)
-		if (preflight_is_kind(&list->items[i], kind) && str_equal(preflight_name(&list->items[i]), name))
+		if (apply_is_kind(&list->items[i], kind) && str_equal(preflight_name(&list->items[i]), name))
 			return &list->items[i];
 	return NULL;
 }
@@ -24,7 +24,7 @@ static cJSON *policies_after(const struct preflight_request *request, const cJSO
 			cJSON_AddItemToArray(policies, cJSON_Duplicate(policy, true));
 	}
 	ARRAY_FOR_EACH (object, request->objects->items, request->objects->count)
-		if (preflight_is_kind(object, "NetworkPolicy"))
+		if (apply_is_kind(object, "NetworkPolicy"))
 			cJSON_AddItemToArray(policies, cJSON_Duplicate(object->json, true));
 	return policies;
 }

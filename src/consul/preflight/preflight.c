@@ -191,16 +191,11 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 
 /* ------------------------------------------------------------------------------------------- objects */
 
-bool preflight_is_kind(const struct apply_object *object, const char *kind)
-{
-	return str_equal(json_string_at(object->json, "kind"), kind);
-}
-
 const cJSON *preflight_template(const struct apply_object *object)
 {
 	const cJSON *of_cron_job = json_at(object->json, "spec.jobTemplate.spec.template");
 
-	if (preflight_is_kind(object, "Pod"))
+	if (apply_is_kind(object, "Pod"))
 		return object->json;
 	return of_cron_job ? of_cron_job : json_at(object->json, "spec.template");
 }
@@ -306,8 +301,8 @@ static void add_managers(const cJSON *live, struct strv *managers)
  */
 static bool must_be_ours(const struct apply_object *object)
 {
-	return !object->source && !preflight_is_kind(object, "ServiceAccount") &&
-	       !preflight_is_kind(object, "Secret") && !preflight_is_kind(object, "PersistentVolumeClaim");
+	return !object->source && !apply_is_kind(object, "ServiceAccount") && !apply_is_kind(object, "Secret") &&
+	       !apply_is_kind(object, "PersistentVolumeClaim");
 }
 
 static void judge_owner(const struct apply_object *object, struct preflight_check *check)

@@ -32,16 +32,14 @@ struct right {
 	const struct kube_call *review;
 };
 
+/* When a row applies, in addition to enum preflight_need. */
 enum {
-	ALWAYS = 1,
-	RESTARTS = 2,
-	SCALES = 4,
-	EXISTS = 8,
-	REPEATED = 16,
-	SCHEDULES = 32,
-	ISSUES = 64,
-	UNSCHEDULES = 128,
-	REVOKES = 256
+	ALWAYS = NEED_LAST << 1,
+	EXISTS = NEED_LAST << 2,
+	REPEATED = NEED_LAST << 3,
+	SCHEDULES = NEED_LAST << 4,
+	ISSUES = NEED_LAST << 5,
+	REVOKES = NEED_LAST << 6,
 };
 
 enum { OF_CLUSTER = 1, NAMED = 2, NAMESPACE_ITSELF = 4 };
@@ -60,12 +58,16 @@ static const struct row {
 	{ ALWAYS, "list", "", "pods", 0, PERMISSION_NEEDED, NULL },
 	{ ALWAYS, "get create", "", "pods/portforward", 0, PERMISSION_TRANSPORT, NULL },
 	{ ALWAYS, "get create", "", "pods/exec", 0, PERMISSION_TRANSPORT, NULL },
-	{ RESTARTS, "delete", "", "pods", 0, PERMISSION_NEEDED, NULL },
+	{ NEED_RESTART, "delete", "", "pods", 0, PERMISSION_NEEDED, NULL },
 	{ EXISTS, "get create update", "coordination.k8s.io", "leases", 0, PERMISSION_NEEDED, NULL },
-	{ SCALES, "patch", "apps", "statefulsets/scale", NAMED, PERMISSION_NEEDED, NULL },
+	{ NEED_SCALE, "patch", "apps", "statefulsets/scale", NAMED, PERMISSION_NEEDED, NULL },
+	{ NEED_EXPAND, "patch", "", "persistentvolumeclaims", 0, PERMISSION_NEEDED, NULL },
+	{ NEED_RECREATE, "create delete", "apps", "statefulsets", NAMED, PERMISSION_NEEDED, NULL },
+	{ NEED_NEW_VOLUMES, "delete", "", "persistentvolumeclaims", 0, PERMISSION_NEEDED, NULL },
 	{ ALWAYS, "delete", "", "pods", 0, PERMISSION_OPTIONAL, "pods whose image cannot be pulled are not replaced" },
 	{ ALWAYS, "get create", "", "pods", 0, PERMISSION_OPTIONAL, "Consul does not check settings and images first" },
-	{ RESTARTS, "list", "apps", "controllerrevisions", 0, PERMISSION_OPTIONAL, "upgrade --rollback does not work" },
+	{ NEED_RESTART, "list", "apps", "controllerrevisions", 0, PERMISSION_OPTIONAL,
+	  "upgrade --rollback does not work" },
 	{ ALWAYS, "list", "", "events", 0, PERMISSION_OPTIONAL, "the reason why a pod does not start is not shown" },
 	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, PERMISSION_OPTIONAL, "existing data is not found" },
 	{ ALWAYS, "list", "policy", "poddisruptionbudgets", 0, PERMISSION_OPTIONAL,
@@ -74,11 +76,11 @@ static const struct row {
 	{ ALWAYS, "list", "storage.k8s.io", "storageclasses", OF_CLUSTER, PERMISSION_OPTIONAL,
 	  "StorageClasses are not checked" },
 	{ ALWAYS, "list", "", "nodes", OF_CLUSTER, PERMISSION_OPTIONAL, "nodes are not checked" },
-	{ UNSCHEDULES, "get delete", "batch", "cronjobs", 0, PERMISSION_NEEDED, NULL },
+	{ NEED_UNSCHEDULE, "get delete", "batch", "cronjobs", 0, PERMISSION_NEEDED, NULL },
 	{ REVOKES, "get delete", "", "secrets", 0, PERMISSION_NEEDED, NULL },
 	{ SCHEDULES, "create delete", "batch", "jobs", 0, PERMISSION_LATER, NULL },
-	{ SCHEDULES | UNSCHEDULES, "delete", "", "configmaps", 0, PERMISSION_LATER, NULL },
-	{ SCHEDULES | ISSUES, "delete", "", "secrets", 0, PERMISSION_LATER, NULL },
+	{ SCHEDULES | NEED_UNSCHEDULE, "delete", "", "configmaps", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "delete", "", "secrets", 0, PERMISSION_LATER, NULL },
 	{ ISSUES, "get", "cert-manager.io", "issuers", 0, PERMISSION_LATER, NULL },
 	{ ISSUES, "list", "cert-manager.io", "certificaterequests", 0, PERMISSION_LATER, NULL },
 	{ SCHEDULES, "list", "", "limitranges", 0, PERMISSION_LATER, NULL },
@@ -87,6 +89,8 @@ static const struct row {
 	{ REPEATED, "get create", "", "pods/exec", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "get", "", "pods/log", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "patch", "apps", "statefulsets/scale", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "delete", "apps", "statefulsets", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "patch delete", "", "persistentvolumeclaims", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "list", "apps", "controllerrevisions", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "list", "", "resourcequotas", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "list", "networking.k8s.io", "networkpolicies", 0, PERMISSION_LATER, NULL },
@@ -152,8 +156,10 @@ static void add_object(const struct preflight_request *request, const struct app
                        struct rights *rights)
 {
 	struct right right = { .weight = PERMISSION_NEEDED }, wish;
+	const char *name = preflight_name(object);
 	const bool is_changed =
-	    request->acls && preflight_is_kind(object, "Secret") && !str_ends_with(preflight_name(object), "-snapshot");
+	    apply_is_kind(object, "Secret") && ((request->acls && !str_ends_with(name, "-snapshot")) ||
+	                                        (request->needs & NEED_CERTIFICATE && str_ends_with(name, "-tls")));
 
 	parse_collection(rights, object->collection, &right);
 	right.name = json_string_at(object->json, "metadata.name");
@@ -170,8 +176,8 @@ static void add_object(const struct preflight_request *request, const struct app
 	if (request->is_repeated)
 		add_verbs(rights, "get patch create", &right, false);
 	/* A later file may take these back. */
-	if (request->is_repeated && (preflight_is_kind(object, "NetworkPolicy") ||
-	                             preflight_is_kind(object, "Certificate") || preflight_is_kind(object, "CronJob")))
+	if (request->is_repeated && (apply_is_kind(object, "NetworkPolicy") || apply_is_kind(object, "Certificate") ||
+	                             apply_is_kind(object, "CronJob")))
 		add_verbs(rights, "delete", &right, false);
 }
 
@@ -180,22 +186,21 @@ static void add_removed(const struct apply_object *object, struct rights *rights
 	struct right right = { .name = preflight_name(object), .weight = PERMISSION_NEEDED };
 
 	parse_collection(rights, object->collection, &right);
-	add_verbs(rights, object->live ? "get delete" : "get", &right, true);
+	add_verbs(rights, "get delete", &right, true);
 }
 
 static void collect(const struct preflight_request *request, struct rights *rights)
 {
-	unsigned when = ALWAYS;
+	unsigned when = ALWAYS | request->needs | (request->exists ? EXISTS : 0u);
 
-	when |= (request->restarts ? RESTARTS : 0u) | (request->scales ? SCALES : 0u) | (request->exists ? EXISTS : 0u);
-	if (request->ends_schedule)
-		when |= UNSCHEDULES | (request->acls ? REVOKES : 0u);
+	if (request->needs & NEED_UNSCHEDULE && request->acls)
+		when |= REVOKES;
 	ARRAY_FOR_EACH (object, request->objects->items, request->objects->count) {
 		add_object(request, object, rights);
 		if (!request->is_repeated)
 			continue;
-		when |= REPEATED | (preflight_is_kind(object, "CronJob") ? SCHEDULES : 0u) |
-		        (preflight_is_kind(object, "Certificate") ? ISSUES : 0u);
+		when |= REPEATED | (apply_is_kind(object, "CronJob") ? SCHEDULES : 0u) |
+		        (apply_is_kind(object, "Certificate") ? ISSUES : 0u);
 	}
 	for (size_t i = 0; request->removed && i < request->removed->count; i++)
 		add_removed(&request->removed->items[i], rights);

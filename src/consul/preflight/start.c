@@ -126,10 +126,9 @@ static void say_no_class(const struct wanted *wanted, const cJSON *classes, stru
 		           "set it in spec.volumeClaimTemplates in %s; `kubectl get storageclass {context}` lists them",
 		           wanted->set->source);
 	else
-		check_hint(check, PREFLIGHT_PROBLEM,
-		           "choose one with %s; `kubectl get storageclass {context}` lists them",
-		           preflight_is_kind(wanted->set, "StatefulSet") ? "--storage-class"
-		                                                         : "snapshotSchedule.storageClass");
+		check_hint(
+		    check, PREFLIGHT_PROBLEM, "choose one with %s; `kubectl get storageclass {context}` lists them",
+		    apply_is_kind(wanted->set, "StatefulSet") ? "--storage-class" : "snapshotSchedule.storageClass");
 }
 
 static void judge_class(const struct preflight_input *input, const struct wanted *wanted, struct preflight_check *check)
@@ -171,12 +170,12 @@ void check_storage_class(const struct preflight_input *input, struct preflight_c
 	const struct apply_list *objects = input->request->objects;
 
 	ARRAY_FOR_EACH (object, objects->items, objects->count) {
-		if (preflight_is_kind(object, "PersistentVolumeClaim") && !object->live && !object->source)
+		if (apply_is_kind(object, "PersistentVolumeClaim") && !object->live && !object->source)
 			judge_class(input,
 			            &(struct wanted){ object, object->json, preflight_name(object),
 			                              json_string_at(object->json, "spec.storageClassName"), 1 },
 			            check);
-		if (!preflight_is_kind(object, "StatefulSet"))
+		if (!apply_is_kind(object, "StatefulSet"))
 			continue;
 		JSON_FOR_EACH (template, json_at(object->json, "spec.volumeClaimTemplates")) {
 			const char *name = json_string_at(template, "metadata.name");
@@ -213,7 +212,7 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 	if (!name)
 		name = json_string_at(preflight_template(object), "spec.serviceAccount");
 	for (size_t i = 0; i < objects->count; i++)
-		if (preflight_is_kind(&objects->items[i], "ServiceAccount") && !objects->items[i].live &&
+		if (apply_is_kind(&objects->items[i], "ServiceAccount") && !objects->items[i].live &&
 		    str_equal(preflight_name(&objects->items[i]), name))
 			return name;
 	return NULL;
@@ -308,7 +307,7 @@ static bool hint_webhook(const struct trial *trial, struct preflight_check *chec
 	if (!rejection.name)
 		return false;
 	advice = webhook_advice_for(&rejection, check->target,
-	                            !object->source && preflight_is_kind(object, "StatefulSet") &&
+	                            !object->source && apply_is_kind(object, "StatefulSet") &&
 	                                manifest_is_ours(object->live));
 	check_hint(check, PREFLIGHT_PROBLEM, "%s:", advice.text);
 	if (!check->paste || !strstr(check->paste, advice.command))
@@ -449,7 +448,7 @@ void check_nodes(const struct preflight_input *input, struct preflight_check *ch
 		return;
 	}
 	for (size_t i = 0; i < objects->count; i++)
-		if (preflight_is_kind(&objects->items[i], "StatefulSet"))
+		if (apply_is_kind(&objects->items[i], "StatefulSet"))
 			judge_set(input, &objects->items[i], nodes, check);
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "no servers are deployed");

@@ -267,9 +267,7 @@ static int take_live(struct apply_object *object, struct kube_call *call, struct
 	return 0;
 }
 
-/* lenient: an object that cannot be read is skipped. */
-static int read_all(struct kube_client *client, struct apply_list *list, bool lenient, int64_t deadline_ms,
-                    struct err *err)
+int apply_read(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 
@@ -278,20 +276,9 @@ static int read_all(struct kube_client *client, struct apply_list *list, bool le
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
 	for (size_t i = 0; i < list->count; i++)
-		if (!(lenient && err_is_set(&batch.calls[i]->err)) &&
-		    take_live(&list->items[i], batch.calls[i], err) < 0)
+		if (take_live(&list->items[i], batch.calls[i], err) < 0)
 			return -1;
 	return 0;
-}
-
-int apply_read(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
-{
-	return read_all(client, list, false, deadline_ms, err);
-}
-
-int apply_read_what_may_be(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
-{
-	return read_all(client, list, true, deadline_ms, err);
 }
 
 /* ------------------------------------------------------------------------------------ field managers */
@@ -411,6 +398,43 @@ struct apply_object *apply_list_add(struct apply_list *list, cJSON *json)
 
 	object->json = json;
 	return object;
+}
+
+struct apply_object *apply_list_add_like(struct apply_list *list, cJSON *json, const struct apply_object *like)
+{
+	struct apply_object *object = apply_list_add(list, json);
+
+	object->manager = like->manager;
+	object->resource = xstrdup_null(like->resource);
+	object->collection = xstrdup_null(like->collection);
+	object->path = xstrdup_null(like->path);
+	object->rank = like->rank;
+	object->live = cJSON_Duplicate(like->live, true);
+	return object;
+}
+
+void apply_list_copy(struct apply_list *to, const struct apply_list *from)
+{
+	ARRAY_FOR_EACH (original, from->items, from->count) {
+		struct apply_object *copy = apply_list_add_like(to, cJSON_Duplicate(original->json, true), original);
+
+		copy->source = xstrdup_null(original->source);
+		copy->create_only = original->create_only;
+		copy->must_be_new = original->must_be_new;
+		copy->is_part = original->is_part;
+		copy->takes_strategy = original->takes_strategy;
+		copy->change = original->change;
+		copy->result = cJSON_Duplicate(original->result, true);
+	}
+}
+
+struct apply_object *apply_list_find(const struct apply_list *list, const char *kind, const char *name)
+{
+	ARRAY_FOR_EACH (object, list->items, list->count)
+		if (apply_is_kind(object, kind) &&
+		    (!name || str_equal(json_string_at(object->json, "metadata.name"), name)))
+			return object;
+	return NULL;
 }
 
 void apply_list_move(struct apply_list *to, struct apply_list *from)

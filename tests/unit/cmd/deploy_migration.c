@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "support/cluster.h"
-#include "cmd/deploy/run.h"
+#include "cmd/deploy/migration.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/loop.h"

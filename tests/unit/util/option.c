@@ -330,14 +330,15 @@ Test(option, reports_each_repeated_single_valued_option_once)
 	release(&parsed);
 }
 
-Test(option, keeps_only_the_last_value_for_printed_commands)
+Test(option, keeps_only_the_last_value_that_is_given)
 {
 	static const struct option keyed = OPTION(struct values, name, OPTION_STRING, "name", .key = "name");
 	struct parsed parsed = { 0 };
 
 	cr_assert_eq(option_give(&keyed, &parsed.values, "a", &parsed.words, &parsed.err), 0);
 	cr_assert_eq(option_give(&keyed, &parsed.values, "b", &parsed.words, &parsed.err), 0);
-	cr_assert_eq(parsed.words.typed.count, 1);
-	cr_expect_str_eq(parsed.words.typed.items[0], "--name=b");
+	cr_expect_eq(parsed.words.given.count, 1);
+	cr_expect(strv_contains(&parsed.words.repeated, "name"));
+	cr_expect_str_eq(parsed.values.name, "b");
 	release(&parsed);
 }

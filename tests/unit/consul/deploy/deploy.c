@@ -3,14 +3,13 @@
 
 #include "consul/startcheck/storage.h"
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "consul/agent/gossip_keys.h"
 #include "util/random.h"
 #include "util/json.h"
 #include "util/mem.h"
 
 static const struct deploy_request usual = {
-	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = 1700000000
+	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = 1700000000
 };
 
 static void expect_refused(struct fixture *fixture, const struct deploy_request *request, const char *text)
@@ -39,12 +38,12 @@ Test(deploy, a_new_cluster_is_made_in_order)
 
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture.plan.objects.count, ARRAY_SIZE(order));
+	cr_assert_eq(fixture.objects->count, ARRAY_SIZE(order));
 	for (size_t i = 0; i < ARRAY_SIZE(order); i++)
-		cr_expect_str_eq(fixture.plan.objects.items[i].resource, order[i]);
+		cr_expect_str_eq(fixture.objects->items[i].resource, order[i]);
 	fixture_expect_all(&fixture, "created");
-	cr_assert_str_eq(fixture.plan.sets.items[0], "consul");
-	cr_assert(fixture.plan.new_secrets);
+	cr_assert_str_eq(json_string_at(fixture_set(&fixture)->json, "metadata.name"), "consul");
+	cr_assert(fixture.round.wanted.secrets.any);
 	cr_assert_eq(json_int_at(fixture_kept(&fixture, SET_PATH), "spec.replicas", 0), 3);
 	cr_assert_eq(apiserver_count(fixture.server, "POST", "/api/v1/namespaces/ns/secrets"), 3);
 	fixture_stop(&fixture);
@@ -61,7 +60,7 @@ Test(deploy, again_changes_nothing_and_makes_no_new_key)
 	fixture_deploy(&fixture, &usual);
 	fixture_expect_all(&fixture, "unchanged");
 	cr_assert(cJSON_Compare(before, fixture.store.objects, true));
-	cr_assert_not(fixture.plan.new_secrets);
+	cr_assert_not(fixture.round.wanted.secrets.any);
 	cr_assert_eq(apiserver_count(fixture.server, "POST", "*"), 3);
 	fixture_stop(&fixture);
 }
@@ -72,12 +71,12 @@ Test(deploy, omitted_options_keep_their_values)
 	struct fixture fixture;
 	_cleanup_free_ char *config = NULL;
 
-	request.replicas = 5;
-	request.image = "mine/consul:1.8.7";
-	request.datacenter = "east";
-	request.storage_size = "1Gi";
-	request.storage_class = "fast";
-	image.image = "mine/consul:1.9.0";
+	request.given.replicas = 5;
+	request.given.image = "mine/consul:1.8.7";
+	request.given.datacenter = "east";
+	request.given.storage_size = "1Gi";
+	request.given.storage_class = "fast";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	fixture_deploy(&fixture, &usual);
@@ -113,7 +112,7 @@ Test(deploy, scaling_between_reading_and_sending_is_not_undone)
 		struct deploy_request image = usual;
 		struct fixture fixture;
 
-		image.image = "mine/consul:1.9.0";
+		image.given.image = "mine/consul:1.9.0";
 		fixture_start(&fixture);
 		fixture_deploy(&fixture, &usual);
 		fixture.store.race_replicas = 2;
@@ -141,7 +140,7 @@ Test(deploy, an_object_that_always_changes_is_an_error)
 
 static struct volume_spec first_claim(const struct fixture *fixture)
 {
-	return volume_spec_of(json_at(deploy_plan_set(&fixture->plan)->json, "spec.volumeClaimTemplates")->child);
+	return volume_spec_of(json_at(fixture_set(fixture)->json, "spec.volumeClaimTemplates")->child);
 }
 
 Test(deploy, what_a_deploy_never_changes_is_refused)
@@ -149,18 +148,18 @@ Test(deploy, what_a_deploy_never_changes_is_refused)
 	struct deploy_request replicas = usual, size = usual, class = usual, datacenter = usual, same = usual;
 	struct fixture fixture;
 
-	replicas.replicas = 5;
-	size.storage_size = "20Gi";
-	class.storage_class = "other";
-	datacenter.datacenter = "dc2";
-	same.replicas = 3;
-	same.storage_size = "10240Mi";
-	same.datacenter = "dc1";
+	replicas.given.replicas = 5;
+	size.given.storage_size = "20Gi";
+	class.given.storage_class = "other";
+	datacenter.given.datacenter = "dc2";
+	same.given.replicas = 3;
+	same.given.storage_size = "10240Mi";
+	same.given.datacenter = "dc1";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	/* The number of servers is the engine's to change, after all else. */
 	cr_assert_eq(fixture_plan(&fixture, &replicas), 0);
-	cr_expect_eq(json_int_at(deploy_plan_set(&fixture.plan)->json, "spec.replicas", 0), 3);
+	cr_expect_eq(json_int_at(fixture_set(&fixture)->json, "spec.replicas", 0), 3);
 	/* So are the volumes: no apply can change a claim template. */
 	cr_assert_eq(fixture_plan(&fixture, &size), 0);
 	cr_expect_str_eq(first_claim(&fixture).size, "10Gi");
@@ -271,7 +270,7 @@ Test(deploy, a_secret_that_may_not_be_read_is_made_or_left)
 	struct deploy_request plain = usual;
 	struct fixture fixture;
 
-	plain.tls = DEPLOY_NO;
+	plain.given.tls = TRISTATE_NO;
 	fixture_start(&fixture);
 	fixture.store.refuse_path = "/secrets/";
 	fixture.store.refuse_method = "GET";
@@ -285,11 +284,10 @@ Test(deploy, a_secret_that_may_not_be_read_is_made_or_left)
 	cr_expect_str_eq(fixture_outcome(&fixture, "secret/consul-gossip"), "created");
 	/* Nobody who pipes it anywhere gets a key that was made up. */
 	fixture_deploy(&fixture, &usual);
-	{
-		char *text = deploy_plan_yaml(&fixture.plan);
+	ARRAY_FOR_EACH (object, fixture.objects->items, fixture.objects->count) {
+		_cleanup_secret_ char *text = json_text(object->json);
 
-		cr_expect_null(strstr(text, "encrypt"));
-		free_secret(text);
+		cr_expect_null(strstr(text, "encrypt"), "%s", object->resource);
 	}
 	cr_assert_eq(apiserver_count(fixture.server, "POST", "*"), 1);
 	fixture_stop(&fixture);
@@ -335,7 +333,7 @@ Test(deploy, dry_runs_tell_and_change_nothing)
 	static const enum apply_mode modes[] = { APPLY_ON_CLIENT, APPLY_ON_SERVER };
 	struct deploy_request image = usual;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
 		struct fixture fixture;
 
@@ -356,9 +354,9 @@ Test(deploy, dry_runs_tell_and_change_nothing)
 
 static const struct apply_object *planned(const struct fixture *fixture, const char *resource)
 {
-	for (size_t i = 0; i < fixture->plan.objects.count; i++)
-		if (str_equal(fixture->plan.objects.items[i].resource, resource))
-			return &fixture->plan.objects.items[i];
+	for (size_t i = 0; i < fixture->objects->count; i++)
+		if (str_equal(fixture->objects->items[i].resource, resource))
+			return &fixture->objects->items[i];
 	cr_assert_fail("%s is not planned", resource);
 	return NULL;
 }
@@ -374,7 +372,7 @@ Test(deploy, the_servers_version_of_an_object_is_kept)
 	static const enum apply_mode modes[] = { APPLY_ON_SERVER, APPLY_FOR_REAL };
 	struct deploy_request image = usual;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	for (size_t i = 0; i < ARRAY_SIZE(modes); i++) {
 		struct fixture fixture;
 		const struct apply_object *set;
@@ -475,32 +473,6 @@ Test(deploy, budgets_are_of_the_version_that_the_server_has)
 	fixture.store.old_policy = true;
 	fixture_deploy(&fixture, &usual);
 	fixture_kept(&fixture, "/apis/policy/v1beta1/namespaces/ns/poddisruptionbudgets/consul");
-	fixture_stop(&fixture);
-}
-
-Test(deploy, text_of_a_plan_is_what_is_applied_and_no_key_that_is_in_use)
-{
-	struct fixture fixture;
-	char *yaml, *json;
-
-	fixture_start(&fixture);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	yaml = deploy_plan_yaml(&fixture.plan);
-	cr_expect_not_null(strstr(yaml, "kind: Secret"));
-	cr_expect_not_null(strstr(yaml, "encrypt"));
-	cr_expect(str_starts_with(yaml, "---\n"));
-	free_secret(yaml);
-	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	yaml = deploy_plan_yaml(&fixture.plan);
-	json = deploy_plan_json(&fixture.plan);
-	cr_expect_null(strstr(yaml, "kind: Secret"));
-	cr_expect_null(strstr(yaml, "encrypt"));
-	cr_expect_null(strstr(json, "encrypt"));
-	cr_expect_not_null(strstr(json, "\"kind\": \"List\""));
-	cr_expect_not_null(strstr(json, "\"StatefulSet\""));
-	free_secret(yaml);
-	free_secret(json);
 	fixture_stop(&fixture);
 }
 

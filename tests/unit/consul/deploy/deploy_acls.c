@@ -3,23 +3,23 @@
 #include <string.h>
 
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "util/json.h"
 #include "util/mem.h"
 
 static const struct deploy_request usual = {
-	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = 1700000000
+	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = 1700000000
 };
 
 static const char acl_path[] = "/api/v1/namespaces/ns/secrets/consul-acl";
 static const char bootstrap_path[] = "/api/v1/namespaces/ns/secrets/consul-acl-bootstrap";
 static const char service_path[] = "/api/v1/namespaces/ns/services/consul-client";
 
-static struct deploy_request with_acls(enum deploy_acls acls)
+static struct deploy_request with_acls(enum tristate acls, enum acl_policy policy)
 {
 	struct deploy_request request = usual;
 
-	request.acls = acls;
+	request.given.acls = acls;
+	request.given.acl_policy = policy;
 	return request;
 }
 
@@ -56,16 +56,17 @@ static bool template_has(struct fixture *fixture, const char *part)
 
 Test(deploy_acls, a_running_cluster_allows_requests_without_a_token_at_first)
 {
-	struct deploy_request on = with_acls(DEPLOY_ACLS_ON), deny = with_acls(DEPLOY_ACLS_DENY);
+	struct deploy_request on = with_acls(TRISTATE_YES, ACL_POLICY_UNSET),
+	                      deny = with_acls(TRISTATE_UNSET, ACL_POLICY_DENY);
 	struct fixture fixture;
 
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
-	cr_assert_eq(fixture.plan.acls_after, MANIFEST_ACLS_OFF);
+	cr_assert_eq(fixture.stage->step.acls, MANIFEST_ACLS_OFF);
 	fixture_deploy(&fixture, &on);
 	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_ALLOW);
-	cr_assert(fixture.plan.sets_up_acls);
-	cr_assert_not(fixture.plan.unfinished);
+	cr_assert(fixture.round.wanted.sets_up_acls);
+	cr_assert(fixture.stage->is_final);
 	cr_assert(template_has(&fixture, ASKS_THE_LEADER));
 	cr_assert_not_null(fixture_kept(&fixture, acl_path));
 	cr_assert_not_null(fixture_kept(&fixture, bootstrap_path));
@@ -83,17 +84,17 @@ Test(deploy_acls, a_running_cluster_allows_requests_without_a_token_at_first)
 
 Test(deploy_acls, denying_at_once_takes_two_rounds)
 {
-	struct deploy_request deny = with_acls(DEPLOY_ACLS_DENY);
+	struct deploy_request deny = with_acls(TRISTATE_UNSET, ACL_POLICY_DENY);
 	struct fixture fixture;
 
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	fixture_deploy(&fixture, &deny);
-	cr_assert(fixture.plan.unfinished);
+	cr_assert_not(fixture.stage->is_final);
 	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_ALLOW);
 	fixture_deploy(&fixture, &deny);
-	cr_assert_not(fixture.plan.unfinished);
-	cr_assert_eq(fixture.plan.acls_before, MANIFEST_ACLS_ALLOW);
+	cr_assert(fixture.stage->is_final);
+	cr_assert_eq(manifest_acls_of(fixture.round.observed.existing.config), MANIFEST_ACLS_ALLOW);
 	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_DENY);
 	fixture_stop(&fixture);
 }
@@ -101,21 +102,22 @@ Test(deploy_acls, denying_at_once_takes_two_rounds)
 Test(deploy_acls, a_new_cluster_has_the_policy_that_was_asked_for)
 {
 	static const struct {
-		enum deploy_acls wish;
+		enum tristate acls;
+		enum acl_policy policy;
 		enum manifest_acls mode;
-	} cases[] = { { DEPLOY_ACLS_AS_IS, MANIFEST_ACLS_OFF },
-		      { DEPLOY_ACLS_ON, MANIFEST_ACLS_DENY },
-		      { DEPLOY_ACLS_DENY, MANIFEST_ACLS_DENY },
-		      { DEPLOY_ACLS_ALLOW, MANIFEST_ACLS_ALLOW } };
+	} cases[] = { { TRISTATE_UNSET, ACL_POLICY_UNSET, MANIFEST_ACLS_OFF },
+		      { TRISTATE_YES, ACL_POLICY_UNSET, MANIFEST_ACLS_DENY },
+		      { TRISTATE_UNSET, ACL_POLICY_DENY, MANIFEST_ACLS_DENY },
+		      { TRISTATE_UNSET, ACL_POLICY_ALLOW, MANIFEST_ACLS_ALLOW } };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct deploy_request request = with_acls(cases[i].wish);
+		struct deploy_request request = with_acls(cases[i].acls, cases[i].policy);
 		struct fixture fixture;
 
 		fixture_start(&fixture);
 		fixture_deploy(&fixture, &request);
 		cr_expect_eq(kept_acls(&fixture), cases[i].mode, "%zu", i);
-		cr_expect_not(fixture.plan.unfinished);
+		cr_expect(fixture.stage->is_final);
 		fixture_stop(&fixture);
 	}
 }
@@ -138,8 +140,8 @@ Test(deploy_mesh, one_option_turns_it_on_and_it_stays)
 	_cleanup_json_ cJSON *config = NULL;
 	struct fixture fixture;
 
-	mesh.mesh = DEPLOY_YES;
-	off.mesh = DEPLOY_NO;
+	mesh.given.mesh = TRISTATE_YES;
+	off.given.mesh = TRISTATE_NO;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	cr_assert_not(service_has_port(&fixture, "grpc-tls"));
@@ -164,25 +166,25 @@ Test(deploy_mesh, the_ports_depend_on_tls_and_version)
 		const char *image;
 		enum tristate tls;
 		int64_t grpc, grpc_tls; /* 0: not set */
-	} cases[] = { { "hashicorp/consul:1.14.11", DEPLOY_YES, -1, 8503 },
-		      { "hashicorp/consul:1.14.11", DEPLOY_NO, 8502, -1 },
-		      { "hashicorp/consul:1.13.9", DEPLOY_YES, 8502, 0 },
-		      { "hashicorp/consul:1.8.7", DEPLOY_NO, 8502, 0 } };
+	} cases[] = { { "hashicorp/consul:1.14.11", TRISTATE_YES, -1, 8503 },
+		      { "hashicorp/consul:1.14.11", TRISTATE_NO, 8502, -1 },
+		      { "hashicorp/consul:1.13.9", TRISTATE_YES, 8502, 0 },
+		      { "hashicorp/consul:1.8.7", TRISTATE_NO, 8502, 0 } };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		struct deploy_request request = usual;
 		_cleanup_json_ cJSON *config = NULL;
 		struct fixture fixture;
 
-		request.image = cases[i].image;
-		request.tls = cases[i].tls;
-		request.mesh = DEPLOY_YES;
+		request.given.image = cases[i].image;
+		request.given.tls = cases[i].tls;
+		request.given.mesh = TRISTATE_YES;
 		fixture_start(&fixture);
 		fixture_deploy(&fixture, &request);
 		config = kept_config(&fixture);
 		cr_expect_eq(json_int_at(config, "ports.grpc", 0), cases[i].grpc, "%zu", i);
 		cr_expect_eq(json_int_at(config, "ports.grpc_tls", 0), cases[i].grpc_tls, "%zu", i);
-		cr_expect_eq(json_get(config, "auto_encrypt") != NULL, cases[i].tls == DEPLOY_YES, "%zu", i);
+		cr_expect_eq(json_get(config, "auto_encrypt") != NULL, cases[i].tls == TRISTATE_YES, "%zu", i);
 		fixture_stop(&fixture);
 	}
 }

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "consul/model/labels.h"
 #include "util/base64.h"
 #include "util/clock.h"
@@ -15,8 +14,8 @@
 
 static const struct deploy_request usual = { .namespace_name = "ns",
 	                                     .name = "consul",
-	                                     .image = ENTERPRISE,
-	                                     .cluster_domain = "cluster.local",
+	                                     .given.image = ENTERPRISE,
+	                                     .given.cluster_domain = "cluster.local",
 	                                     .now_s = 1700000000 };
 
 Test(deploy_license, the_image_tells_whether_one_is_needed)
@@ -85,8 +84,8 @@ Test(deploy_license, a_file_is_kept_in_a_secret_and_renewed_without_a_restart)
 	fixture_expect_all(&fixture, "unchanged");
 	for (int i = 0; i < 2; i++) {
 		request.license = "02MV4UU-second";
-		cr_assert_eq(deploy_update_license(fixture.client, &request, false, clock_monotonic_ms() + 10000,
-		                                   &changed, &fixture.err),
+		cr_assert_eq(deploy_update_license(fixture.client, &request, clock_monotonic_ms() + 10000, &changed,
+		                                   &fixture.err),
 		             0, "%s", fixture.err.message);
 		cr_expect_eq(changed, i == 0);
 	}
@@ -101,7 +100,7 @@ Test(deploy_license, the_users_own_secret_is_only_mounted)
 	struct deploy_request request = usual;
 	struct fixture fixture;
 
-	request.license_secret = "ibm";
+	request.given.license_secret = "ibm";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	expect_mounted(&fixture, "ibm");
@@ -121,7 +120,7 @@ Test(deploy_license, without_a_license_nothing_is_deployed)
 	cr_expect(strstr(fixture.err.message, ENTERPRISE " is Consul Enterprise"), "%s", fixture.err.message);
 	cr_expect(strstr(fixture.err.hint, "--license-file FILE"), "%s", fixture.err.hint);
 	/* Given by `kubectl set env`. */
-	request.image = "hashicorp/consul:1.18.3";
+	request.given.image = "hashicorp/consul:1.18.3";
 	fixture_deploy(&fixture, &request);
 	container = cJSON_GetArrayItem(json_at(fixture_kept(&fixture, SET_PATH), "spec.template.spec.containers"), 0);
 	cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(container, "env"),

@@ -4,7 +4,6 @@
 
 #include "unit/consul/fixture.h"
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -15,7 +14,7 @@
 static const char acl_path[] = "/api/v1/namespaces/ns/secrets/consul-acl";
 
 static const struct deploy_request usual = {
-	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = 1700000000
+	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = 1700000000
 };
 
 Test(deploy_names, the_tag_tells_the_newest_names)
@@ -97,8 +96,8 @@ Test(deploy_names, servers_of_an_earlier_deploy_are_not_restarted)
 	_cleanup_free_ char *text = fixture_read("deployed/pod-template.json", &length);
 	cJSON *set;
 
-	request.acls = true;
-	request.image = NEWER;
+	request.given.acls = TRISTATE_YES;
+	request.given.image = NEWER;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	expect_template(&fixture, true);
@@ -127,8 +126,8 @@ Test(deploy_names, the_probe_of_an_earlier_deploy_goes_with_the_next_rollout)
 	_cleanup_free_ char *text = fixture_read("deployed/pod-template.json", &length);
 	cJSON *set;
 
-	request.acls = true;
-	request.image = NEWER;
+	request.given.acls = TRISTATE_YES;
+	request.given.image = NEWER;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	cr_expect(has_present_probe(&fixture));
@@ -136,7 +135,7 @@ Test(deploy_names, the_probe_of_an_earlier_deploy_goes_with_the_next_rollout)
 	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template", cJSON_Parse(text));
 	fixture_deploy(&fixture, &usual);
 	cr_expect_not(has_present_probe(&fixture));
-	request.image = "hashicorp/consul:1.16.6";
+	request.given.image = "hashicorp/consul:1.16.6";
 	fixture_deploy(&fixture, &request);
 	cr_expect(has_present_probe(&fixture));
 	fixture_stop(&fixture);
@@ -147,8 +146,8 @@ Test(deploy_names, a_running_cluster_keeps_its_names_until_its_servers_are_repla
 	struct deploy_request request = usual;
 	struct fixture fixture;
 
-	request.acls = true;
-	request.image = OLDEST;
+	request.given.acls = TRISTATE_YES;
+	request.given.image = OLDEST;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	expect_template(&fixture, false);
@@ -156,13 +155,13 @@ Test(deploy_names, a_running_cluster_keeps_its_names_until_its_servers_are_repla
 	fixture_deploy(&fixture, &usual);
 	fixture_expect_all(&fixture, "unchanged");
 	expect_template(&fixture, false);
-	request.image = "hashicorp/consul:1.16.6";
+	request.given.image = "hashicorp/consul:1.16.6";
 	fixture_deploy(&fixture, &request);
 	expect_template(&fixture, true);
 	fixture_deploy(&fixture, &usual);
 	fixture_expect_all(&fixture, "unchanged");
 	/* A version that does not know them gets the older ones back. */
-	request.image = OLDEST;
+	request.given.image = OLDEST;
 	fixture_deploy(&fixture, &request);
 	expect_template(&fixture, false);
 	fixture_stop(&fixture);
@@ -175,12 +174,12 @@ Test(deploy_names, the_servers_tokens_keep_their_file_where_the_secret_has_no_ot
 	struct fixture fixture;
 	_cleanup_free_ char *text = NULL;
 
-	request.acls = true;
-	request.image = OLDEST;
+	request.given.acls = TRISTATE_YES;
+	request.given.image = OLDEST;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	remove_newer_file(&fixture);
-	request.image = NEWER;
+	request.given.image = NEWER;
 	fixture_deploy(&fixture, &request);
 	text = json_text(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"));
 	cr_expect_not_null(strstr(text, "\\\"tls\\\":{"));

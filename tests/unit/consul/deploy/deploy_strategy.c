@@ -1,7 +1,6 @@
 /* What somebody has set in the updateStrategy of a StatefulSet of ours, and the next deploy. */
 #include <criterion/criterion.h>
 
-#include "consul/deploy/deploy.h"
 #include "keeping_server.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -17,7 +16,7 @@
 
 static const struct deploy_request usual = { .namespace_name = "ns",
 	                                     .name = "consul",
-	                                     .cluster_domain = "cluster.local" };
+	                                     .given.cluster_domain = "cluster.local" };
 
 /* kubectl patch statefulset consul -p … */
 static void patch_strategy(struct fixture *fixture, const char *rolling_update)
@@ -44,10 +43,10 @@ Test(deploy_strategy, settings_of_other_managers_are_taken_over)
 	patch_strategy(&fixture, "{\"maxUnavailable\":2}");
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
 	cr_expect(
-	    strv_contains(&fixture.plan.warnings,
+	    strv_contains(&fixture.round.wanted.warnings,
 	                  "the updateStrategy of statefulset.apps/consul has maxUnavailable 2: deploy resets it, so "
 	                  "that every server is updated, one at a time"));
-	cr_expect_not(deploy_would_restart(&fixture.plan));
+	cr_expect_not(fixture_restarts(&fixture));
 
 	/* A dry run leaves it, and tells that it changes. */
 	cr_assert_eq(fixture_apply(&fixture, APPLY_ON_SERVER, false), 0, "%s", fixture.err.message);
@@ -86,7 +85,7 @@ Test(deploy_strategy, servers_are_replaced_with_a_shared_strategy)
 	fixture_deploy(&fixture, &usual);
 	patch_strategy(&fixture, "{\"partition\":2,\"maxUnavailable\":2}");
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	set = deploy_plan_set(&fixture.plan);
+	set = fixture_set(&fixture);
 	manifest_set_rolling(set->json, false);
 	cr_assert(apply_is_shared(set));
 	cr_assert_eq(apply_take_strategy(fixture.client, set, clock_monotonic_ms() + 20000, &fixture.err), 0, "%s",

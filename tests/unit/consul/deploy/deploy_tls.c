@@ -4,7 +4,6 @@
 
 #include "consul/model/tls/certificate.h"
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "util/base64.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -12,7 +11,7 @@
 #define NOW 1700000000
 
 static const struct deploy_request usual = {
-	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = NOW
+	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = NOW
 };
 
 static const char ca_path[] = "/api/v1/namespaces/ns/secrets/consul-ca";
@@ -24,7 +23,7 @@ static struct deploy_request with_tls(enum tristate tls)
 {
 	struct deploy_request request = usual;
 
-	request.tls = tls;
+	request.given.tls = tls;
 	return request;
 }
 
@@ -68,8 +67,8 @@ static void encode_secret(struct fixture *fixture, const char *path)
 
 static bool has_warning(const struct fixture *fixture, const char *part)
 {
-	for (size_t i = 0; i < fixture->plan.warnings.count; i++)
-		if (strstr(fixture->plan.warnings.items[i], part))
+	for (size_t i = 0; i < fixture->round.wanted.warnings.count; i++)
+		if (strstr(fixture->round.wanted.warnings.items[i], part))
 			return true;
 	return false;
 }
@@ -85,7 +84,7 @@ Test(deploy_tls, a_new_cluster_has_it_and_its_certificate_is_good)
 
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
-	cr_assert_not(fixture.plan.unfinished);
+	cr_assert(fixture.stage->is_final);
 	cr_assert_eq(kept_tls(&fixture), MANIFEST_TLS_ON);
 	bundle = json_get(json_get(fixture_kept(&fixture, tls_path), "data"), "ca.crt")->valuestring;
 	certificate = json_get(json_get(fixture_kept(&fixture, tls_path), "data"), "tls.crt")->valuestring;
@@ -116,7 +115,7 @@ Test(deploy_tls, the_key_of_the_authority_is_in_no_pod)
 
 Test(deploy_tls, a_plain_cluster_stays_plain_and_is_warned_of)
 {
-	struct deploy_request plain = with_tls(DEPLOY_NO);
+	struct deploy_request plain = with_tls(TRISTATE_NO);
 	struct fixture fixture;
 
 	fixture_start(&fixture);
@@ -134,7 +133,7 @@ Test(deploy_tls, it_is_turned_on_and_off_mode_by_mode)
 {
 	static const enum manifest_tls up[] = { MANIFEST_TLS_ACCEPTED, MANIFEST_TLS_SPOKEN, MANIFEST_TLS_ON };
 	static const enum manifest_tls down[] = { MANIFEST_TLS_SPOKEN, MANIFEST_TLS_ACCEPTED, MANIFEST_TLS_OFF };
-	struct deploy_request plain = with_tls(DEPLOY_NO), tls = with_tls(DEPLOY_YES);
+	struct deploy_request plain = with_tls(TRISTATE_NO), tls = with_tls(TRISTATE_YES);
 	struct fixture fixture;
 
 	fixture_start(&fixture);
@@ -143,12 +142,12 @@ Test(deploy_tls, it_is_turned_on_and_off_mode_by_mode)
 		/* What was begun goes on without being asked for again. */
 		fixture_deploy(&fixture, i == 0 ? &tls : &usual);
 		cr_expect_eq(kept_tls(&fixture), up[i]);
-		cr_expect_eq(fixture.plan.unfinished, i < 2);
+		cr_expect_eq(fixture.stage->is_final, i == 2);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(down); i++) {
 		fixture_deploy(&fixture, &plain);
 		cr_expect_eq(kept_tls(&fixture), down[i]);
-		cr_expect_eq(fixture.plan.unfinished, i < 2);
+		cr_expect_eq(fixture.stage->is_final, i == 2);
 	}
 	fixture_stop(&fixture);
 }
@@ -156,7 +155,7 @@ Test(deploy_tls, it_is_turned_on_and_off_mode_by_mode)
 /* Pods of the mode before may be there still: all of them come to this one first. */
 Test(deploy_tls, all_servers_have_a_mode_before_the_next_one)
 {
-	struct deploy_request plain = with_tls(DEPLOY_NO), tls = with_tls(DEPLOY_YES);
+	struct deploy_request plain = with_tls(TRISTATE_NO), tls = with_tls(TRISTATE_YES);
 	struct fixture fixture;
 	cJSON *set;
 
@@ -166,27 +165,27 @@ Test(deploy_tls, all_servers_have_a_mode_before_the_next_one)
 	set = cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH);
 	manifest_set_rolling(set, false);
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.plan.tls, MANIFEST_TLS_ACCEPTED);
-	cr_expect(fixture.plan.unfinished);
+	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_ACCEPTED);
+	cr_expect_not(fixture.stage->is_final);
 	cr_assert_eq(fixture_plan(&fixture, &plain), 0);
-	cr_expect_eq(fixture.plan.tls, MANIFEST_TLS_ACCEPTED);
-	cr_expect(fixture.plan.unfinished);
+	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_ACCEPTED);
+	cr_expect_not(fixture.stage->is_final);
 	manifest_set_rolling(set, true);
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.plan.tls, MANIFEST_TLS_SPOKEN);
+	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_SPOKEN);
 	/* By the controller's status, too. */
 	json_set(set, "status",
 	         json_object("replicas", json_int(3), "updatedReplicas", json_int(1), "currentRevision",
 	                     json_string("a"), "updateRevision", json_string("b"), NULL));
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.plan.tls, MANIFEST_TLS_ACCEPTED);
+	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_ACCEPTED);
 	/* A partition that keeps them of two templates does not stay. */
 	json_set(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set, "spec"), "updateStrategy"),
 	         "rollingUpdate", json_object("partition", json_int(2), NULL));
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect(deploy_would_restart(&fixture.plan));
+	cr_expect(fixture_restarts(&fixture));
 	cr_expect(
-	    strv_contains(&fixture.plan.warnings,
+	    strv_contains(&fixture.round.wanted.warnings,
 	                  "the updateStrategy of statefulset.apps/consul has partition 2: deploy resets it, so that "
 	                  "every server is updated, one at a time"));
 	fixture_stop(&fixture);
@@ -195,7 +194,7 @@ Test(deploy_tls, all_servers_have_a_mode_before_the_next_one)
 /* --no-tls that was stopped is not turned round by a deploy that does not name it. */
 Test(deploy_tls, the_goal_is_remembered)
 {
-	struct deploy_request plain = with_tls(DEPLOY_NO);
+	struct deploy_request plain = with_tls(TRISTATE_NO);
 	struct fixture fixture;
 
 	fixture_start(&fixture);
@@ -212,7 +211,7 @@ Test(deploy_tls, the_goal_is_remembered)
 /* --rollback in the middle of --no-tls leaves them there: the next deploy goes back all the way. */
 Test(deploy_tls, an_interrupted_change_of_tls_continues)
 {
-	struct deploy_request plain = with_tls(DEPLOY_NO);
+	struct deploy_request plain = with_tls(TRISTATE_NO);
 	struct fixture fixture;
 	cJSON *metadata;
 
@@ -379,7 +378,7 @@ Test(deploy_tls, acls_are_there_from_the_start_with_tokens_made_once)
 	_cleanup_free_ char *token = NULL;
 	const cJSON *data;
 
-	request.acls = true;
+	request.given.acls = TRISTATE_YES;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &request);
 	config = kept_config(&fixture);
@@ -392,8 +391,8 @@ Test(deploy_tls, acls_are_there_from_the_start_with_tokens_made_once)
 	cr_assert_eq(strlen(token), 36);
 	/* They stay, whether asked for again or not. */
 	fixture_deploy(&fixture, &usual);
-	cr_assert(fixture.plan.acls);
-	cr_assert(fixture.plan.sets_up_acls);
+	cr_assert_eq(fixture.stage->step.acls, MANIFEST_ACLS_DENY);
+	cr_assert(fixture.round.wanted.sets_up_acls);
 	fixture_deploy(&fixture, &request);
 	cr_assert_str_eq(json_get(json_get(fixture_kept(&fixture, bootstrap_path), "data"), "token")->valuestring,
 	                 token);
@@ -401,18 +400,18 @@ Test(deploy_tls, acls_are_there_from_the_start_with_tokens_made_once)
 	json_set(fixture.store.objects, bootstrap_path, NULL);
 	fixture_deploy(&fixture, &usual);
 	cr_assert_null(json_get(fixture.store.objects, bootstrap_path));
-	cr_assert_not(fixture.plan.sets_up_acls);
+	cr_assert_not(fixture.round.wanted.sets_up_acls);
 	/* Unless it was lost, and is to be made anew. */
 	request.reset_acls = true;
 	fixture_deploy(&fixture, &request);
 	cr_assert_not_null(json_get(fixture.store.objects, bootstrap_path));
-	cr_assert(fixture.plan.sets_up_acls);
+	cr_assert(fixture.round.wanted.sets_up_acls);
 	/* The servers' tokens are gone, too: those that are made up now are told to Consul. */
 	json_set(fixture.store.objects, bootstrap_path, NULL);
 	json_set(fixture.store.objects, acl_path, NULL);
 	fixture_deploy(&fixture, &usual);
 	cr_assert_not_null(json_get(fixture.store.objects, acl_path));
-	cr_assert(fixture.plan.sets_up_acls);
+	cr_assert(fixture.round.wanted.sets_up_acls);
 	fixture_stop(&fixture);
 }
 
@@ -424,7 +423,7 @@ Test(deploy_tls, the_template_tells_the_configuration_but_not_the_number_of_serv
 	struct fixture fixture;
 	_cleanup_json_ cJSON *server = NULL, *extra = NULL, *config = NULL;
 
-	five.replicas = 5;
+	five.given.replicas = 5;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &five);
 	cr_assert_eq(manifest_configuration(kept_template(&fixture), &server, &extra, &fixture.err), 0);
@@ -463,8 +462,8 @@ static bool restarts_by_test(struct fixture *fixture)
 {
 	const struct apply_options options = { .mode = APPLY_ON_SERVER, .deadline_ms = INT64_MAX };
 
-	cr_assert_eq(apply_send(fixture->client, deploy_plan_set(&fixture->plan), &options, &fixture->err), 0);
-	return deploy_would_restart(&fixture->plan);
+	cr_assert_eq(apply_send(fixture->client, fixture_set(fixture), &options, &fixture->err), 0);
+	return fixture_restarts(fixture);
 }
 
 Test(deploy_tls, the_server_tells_whether_servers_are_replaced)
@@ -472,7 +471,7 @@ Test(deploy_tls, the_server_tells_whether_servers_are_replaced)
 	struct deploy_request image = usual;
 	struct fixture fixture;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
 	cr_expect_not(restarts_by_test(&fixture), "there are none yet");

@@ -7,7 +7,6 @@
 
 #include "support/patience.h"
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -119,16 +118,16 @@ Test(deploy_files, directories_give_their_manifests_in_order)
 	rmdir(directory);
 }
 
-static void plan_files(struct fixture *fixture, const char *text)
+static int locate(struct fixture *fixture, const char *text)
 {
-	deploy_plan_release(&fixture->plan);
-	err_release(&fixture->err);
-	cr_assert_eq(read_text(text, &fixture->plan.objects, &fixture->err), 0, "%s", fixture->err.message);
-}
+	_cleanup_(apply_list_release) struct apply_list objects = APPLY_LIST_INIT;
 
-static int plan_loaded(struct fixture *fixture)
-{
-	return deploy_plan_files(fixture->client, "ns", clock_monotonic_ms() + LONG_MS, &fixture->plan, &fixture->err);
+	deploy_files_release(&fixture->files);
+	err_release(&fixture->err);
+	fixture->objects = &fixture->files.objects.applied;
+	cr_assert_eq(read_text(text, &objects, &fixture->err), 0, "%s", fixture->err.message);
+	return deploy_files_locate(fixture->client, "ns", &objects, clock_monotonic_ms() + LONG_MS, &fixture->files,
+	                           &fixture->err);
 }
 
 Test(deploy_files, objects_are_sorted_completed_and_their_consul_is_waited_for)
@@ -137,16 +136,17 @@ Test(deploy_files, objects_are_sorted_completed_and_their_consul_is_waited_for)
 	const cJSON *port;
 
 	fixture_start(&fixture);
-	plan_files(&fixture, FILE_SET "---\n{kind: Thing, apiVersion: example.com/v1, metadata: {name: t}}\n---\n"
-	                              "{kind: ConfigMap, apiVersion: v1, metadata: {name: c}}\n");
-	cr_assert_eq(plan_loaded(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.plan.objects.items[0].path, "/api/v1/namespaces/ns/configmaps/c");
-	cr_expect_str_eq(fixture.plan.objects.items[1].path, "/apis/example.com/v1/things/t");
-	cr_expect_str_eq(fixture.plan.objects.items[1].resource, "thing.example.com/t");
-	cr_expect_str_eq(fixture.plan.objects.items[2].path, SET_PATH);
-	cr_assert_eq(fixture.plan.sets.count, 1);
-	port = json_get(json_at(fixture.plan.objects.items[2].json, "spec.template.spec.containers")->child, "ports")
-	           ->child;
+	cr_assert_eq(locate(&fixture,
+	                    FILE_SET "---\n{kind: Thing, apiVersion: example.com/v1, metadata: {name: t}}\n---\n"
+	                             "{kind: ConfigMap, apiVersion: v1, metadata: {name: c}}\n"),
+	             0, "%s", fixture.err.message);
+	cr_expect_str_eq(fixture.objects->items[0].path, "/api/v1/namespaces/ns/configmaps/c");
+	cr_expect_str_eq(fixture.objects->items[1].path, "/apis/example.com/v1/things/t");
+	cr_expect_str_eq(fixture.objects->items[1].resource, "thing.example.com/t");
+	cr_expect_str_eq(fixture.objects->items[2].path, SET_PATH);
+	cr_assert_eq(fixture.files.sets.count, 1);
+	port =
+	    json_get(json_at(fixture.objects->items[2].json, "spec.template.spec.containers")->child, "ports")->child;
 	cr_expect_str_eq(json_string_at(port, "protocol"), "TCP");
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0, "%s", fixture.err.message);
 	fixture_expect_all(&fixture, "created");
@@ -158,8 +158,7 @@ Test(deploy_files, unknown_kinds_are_told_with_their_place)
 	struct fixture fixture;
 
 	fixture_start(&fixture);
-	plan_files(&fixture, "{kind: Nothing, apiVersion: example.com/v1, metadata: {name: t}}");
-	cr_assert_eq(plan_loaded(&fixture), -1);
+	cr_assert_eq(locate(&fixture, "{kind: Nothing, apiVersion: example.com/v1, metadata: {name: t}}"), -1);
 	cr_expect_not_null(
 	    strstr(fixture.err.message, "document 1: no matches for kind \"Nothing\" in version \"example.com/v1\""));
 	fixture_stop(&fixture);
@@ -170,17 +169,15 @@ Test(deploy_files, other_replicas_than_the_live_ones_are_refused)
 	struct fixture fixture;
 
 	fixture_start(&fixture);
-	plan_files(&fixture, FILE_SET);
-	cr_assert_eq(plan_loaded(&fixture), 0);
+	cr_assert_eq(locate(&fixture, FILE_SET), 0);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0);
 	store_scale_up(&fixture.store, SET_PATH);
-	plan_files(&fixture, FILE_SET);
-	cr_assert_eq(plan_loaded(&fixture), -1);
+	cr_assert_eq(locate(&fixture, FILE_SET), -1);
 	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
 	cr_expect_not_null(strstr(fixture.err.message, "has 4 replicas, not 3"));
-	plan_files(&fixture, "kind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: consul}\nspec: {}\n");
-	cr_assert_eq(plan_loaded(&fixture), 0);
-	cr_expect_eq(json_int_at(fixture.plan.objects.items[0].json, "spec.replicas", 0), 4);
+	cr_assert_eq(locate(&fixture, "kind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: consul}\nspec: {}\n"),
+	             0);
+	cr_expect_eq(json_int_at(fixture.objects->items[0].json, "spec.replicas", 0), 4);
 	fixture_stop(&fixture);
 }
 
@@ -199,8 +196,7 @@ Test(deploy_files, what_is_equal_but_for_defaults_is_sent_as_it_is_there)
 	const cJSON *sent;
 
 	fixture_start(&fixture);
-	plan_files(&fixture, text);
-	cr_assert_eq(plan_loaded(&fixture), 0);
+	cr_assert_eq(locate(&fixture, text), 0);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, false), 0, "%s", fixture.err.message);
 	live = cJSON_GetObjectItemCaseSensitive(
 	    cJSON_GetObjectItemCaseSensitive(fixture_kept(&fixture, SET_PATH), "spec"), "volumeClaimTemplates");
@@ -215,11 +211,10 @@ Test(deploy_files, what_is_equal_but_for_defaults_is_sent_as_it_is_there)
 	cJSON_AddItemToArray(containers, cJSON_DetachItemFromArray(containers, 0));
 	sent = json_at(json_get(containers->child, "env")->child, "valueFrom.fieldRef");
 	cJSON_AddStringToObject((cJSON *)(uintptr_t)sent, "apiVersion", "v1");
-	plan_files(&fixture, text);
-	cr_assert_eq(plan_loaded(&fixture), 0);
-	cr_expect_str_eq(json_string_at(json_at(fixture.plan.objects.items[0].json, "spec.volumeClaimTemplates")->child,
-	                                "status.phase"),
-	                 "Pending");
+	cr_assert_eq(locate(&fixture, text), 0);
+	cr_expect_str_eq(
+	    json_string_at(json_at(fixture.objects->items[0].json, "spec.volumeClaimTemplates")->child, "status.phase"),
+	    "Pending");
 	fixture_stop(&fixture);
 }
 
@@ -260,8 +255,7 @@ Test(deploy_files, names_are_escaped_in_paths)
 	struct fixture fixture;
 
 	fixture_start(&fixture);
-	plan_files(&fixture, "{kind: ConfigMap, apiVersion: v1, metadata: {name: \"../secrets/x?a\"}}");
-	cr_assert_eq(plan_loaded(&fixture), 0);
-	cr_expect_str_eq(fixture.plan.objects.items[0].path, "/api/v1/namespaces/ns/configmaps/..%2Fsecrets%2Fx%3Fa");
+	cr_assert_eq(locate(&fixture, "{kind: ConfigMap, apiVersion: v1, metadata: {name: \"../secrets/x?a\"}}"), 0);
+	cr_expect_str_eq(fixture.objects->items[0].path, "/api/v1/namespaces/ns/configmaps/..%2Fsecrets%2Fx%3Fa");
 	fixture_stop(&fixture);
 }

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "support/patience.h"
-#include "consul/deploy/deploy.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -229,7 +228,7 @@ void fixture_start(struct fixture *fixture)
 {
 	struct apiserver_options how = { .routes = fixture->routes };
 
-	*fixture = (struct fixture){ .store = { .objects = cJSON_CreateObject() }, .plan = DEPLOY_PLAN_INIT };
+	*fixture = (struct fixture){ .store = { .objects = cJSON_CreateObject() } };
 	fixture->routes[0] = (struct apiserver_route){ .path = "*", .make = answer_any, .context = &fixture->store };
 	fixture->server = apiserver_start(&how);
 	fixture->loop = loop_new();
@@ -241,7 +240,8 @@ void fixture_start(struct fixture *fixture)
 
 void fixture_stop(struct fixture *fixture)
 {
-	deploy_plan_release(&fixture->plan);
+	deploy_round_release(&fixture->round);
+	deploy_files_release(&fixture->files);
 	kube_client_free(fixture->client);
 	loop_free(fixture->loop);
 	apiserver_stop(fixture->server);
@@ -252,9 +252,37 @@ void fixture_stop(struct fixture *fixture)
 
 int fixture_plan(struct fixture *fixture, const struct deploy_request *request)
 {
-	deploy_plan_release(&fixture->plan);
+	const struct deploy_source source = deploy_source_kube(fixture->client, clock_monotonic_ms() + LONG_MS);
+	const struct deploy_history history = { 0 };
+	struct deploy_round *round = &fixture->round;
+
+	deploy_round_release(round);
 	err_release(&fixture->err);
-	return deploy_plan(fixture->client, request, clock_monotonic_ms() + LONG_MS, &fixture->plan, &fixture->err);
+	fixture->stage = NULL;
+	fixture->objects = NULL;
+	if (deploy_read_cluster(&source, request, &round->observed.existing, &fixture->err) < 0 ||
+	    deploy_want(request, &round->observed.existing, &round->wanted, &fixture->err) < 0 ||
+	    deploy_plan(&round->wanted, &round->observed, &history, &round->plan, &fixture->err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count)
+		if (!fixture->stage && stage->objects.applied.count > 0)
+			fixture->stage = stage;
+	cr_assert_not_null(fixture->stage, "no stage has objects");
+	fixture->objects = &fixture->stage->objects.applied;
+	return 0;
+}
+
+struct apply_object *fixture_set(const struct fixture *fixture)
+{
+	struct apply_object *set = apply_list_find(fixture->objects, "StatefulSet", NULL);
+
+	cr_assert_not_null(set);
+	return set;
+}
+
+bool fixture_restarts(const struct fixture *fixture)
+{
+	return deploy_would_restart(&fixture->stage->objects, &fixture->round.observed.existing);
 }
 
 int fixture_apply(struct fixture *fixture, enum apply_mode mode, bool force)
@@ -263,8 +291,8 @@ int fixture_apply(struct fixture *fixture, enum apply_mode mode, bool force)
 		                         .force_conflicts = force,
 		                         .deadline_ms = clock_monotonic_ms() + LONG_MS };
 
-	for (size_t i = 0; i < fixture->plan.objects.count; i++)
-		if (apply_send(fixture->client, &fixture->plan.objects.items[i], &options, &fixture->err) < 0)
+	for (size_t i = 0; i < fixture->objects->count; i++)
+		if (apply_send(fixture->client, &fixture->objects->items[i], &options, &fixture->err) < 0)
 			return -1;
 	return 0;
 }
@@ -272,22 +300,23 @@ int fixture_apply(struct fixture *fixture, enum apply_mode mode, bool force)
 void fixture_deploy(struct fixture *fixture, const struct deploy_request *request)
 {
 	cr_assert_eq(fixture_plan(fixture, request), 0, "%s", fixture->err.message);
+	cr_assert_eq(deploy_refuse(&fixture->round.plan, &fixture->err), 0, "%s", fixture->err.message);
 	cr_assert_eq(fixture_apply(fixture, APPLY_FOR_REAL, false), 0, "%s", fixture->err.message);
 }
 
 const char *fixture_outcome(const struct fixture *fixture, const char *resource)
 {
-	for (size_t i = 0; i < fixture->plan.objects.count; i++)
-		if (str_equal(fixture->plan.objects.items[i].resource, resource))
-			return apply_change_name(fixture->plan.objects.items[i].change);
+	for (size_t i = 0; i < fixture->objects->count; i++)
+		if (str_equal(fixture->objects->items[i].resource, resource))
+			return apply_change_name(fixture->objects->items[i].change);
 	return "not planned";
 }
 
 void fixture_expect_all(const struct fixture *fixture, const char *what)
 {
-	for (size_t i = 0; i < fixture->plan.objects.count; i++)
-		cr_expect_str_eq(apply_change_name(fixture->plan.objects.items[i].change), what, "%s",
-		                 fixture->plan.objects.items[i].resource);
+	for (size_t i = 0; i < fixture->objects->count; i++)
+		cr_expect_str_eq(apply_change_name(fixture->objects->items[i].change), what, "%s",
+		                 fixture->objects->items[i].resource);
 }
 
 cJSON *fixture_kept(struct fixture *fixture, const char *path)
@@ -296,4 +325,33 @@ cJSON *fixture_kept(struct fixture *fixture, const char *path)
 
 	cr_assert_not_null(object, "%s", path);
 	return object;
+}
+
+static cJSON *revision(const char *name, int64_t number, const cJSON *pod_template)
+{
+	cJSON *template = cJSON_Duplicate(pod_template, true);
+
+	json_set(template, "$patch", json_string("replace"));
+	return json_object(
+	    "metadata",
+	    json_object("name", json_string(name), "ownerReferences",
+	                json_array(json_object("kind", json_string("StatefulSet"), "name", json_string("consul"), "uid",
+	                                       json_string("some-uid"), NULL)),
+	                NULL),
+	    "data", json_object("spec", json_object("template", template, NULL), NULL), "revision", json_int(number),
+	    NULL);
+}
+
+void fixture_keep_revisions(struct fixture *fixture, const cJSON *earlier)
+{
+	cJSON *set = cJSON_GetObjectItemCaseSensitive(fixture->store.objects, SET_PATH);
+	cJSON *items =
+	    json_array(revision("consul-a", 1, earlier), revision("consul-b", 2, json_at(set, "spec.template")));
+
+	json_set(fixture->store.objects, REVISIONS_PATH,
+	         json_object("kind", json_string("ControllerRevisionList"), "items", items, NULL));
+	json_set(set, "status",
+	         json_object("currentRevision", json_string("consul-b"), "updateRevision", json_string("consul-b"),
+	                     "replicas", json_int(3), "updatedReplicas", json_int(3), "currentReplicas", json_int(3),
+	                     NULL));
 }

@@ -4,7 +4,7 @@
 #include "keeping_server.h"
 #include "support/patience.h"
 #include "unit/consul/sample.h"
-#include "consul/deploy/deploy.h"
+#include "consul/deploy/progress.h"
 #include "consul/model/labels.h"
 #include "consul/model/errors/not_ready_reason.h"
 #include "util/json.h"

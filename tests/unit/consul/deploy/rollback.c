@@ -3,57 +3,25 @@
 #include <string.h>
 
 #include "keeping_server.h"
-#include "consul/deploy/deploy.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-#define REVISIONS_PATH "/apis/apps/v1/namespaces/ns/controllerrevisions"
-
 static const struct deploy_request usual = {
-	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = 1700000000
+	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = 1700000000
 };
-
-static cJSON *revision(const char *name, int64_t number, const cJSON *pod_template)
-{
-	cJSON *template = cJSON_Duplicate(pod_template, true);
-
-	json_set(template, "$patch", json_string("replace"));
-	return json_object(
-	    "metadata",
-	    json_object("name", json_string(name), "ownerReferences",
-	                json_array(json_object("kind", json_string("StatefulSet"), "name", json_string("consul"), "uid",
-	                                       json_string("some-uid"), NULL)),
-	                NULL),
-	    "data", json_object("spec", json_object("template", template, NULL), NULL), "revision", json_int(number),
-	    NULL);
-}
-
-/* The set as it is now becomes revision number, and what it was before too: as its controller tells. */
-static void keep_revisions(struct fixture *fixture, const cJSON *earlier)
-{
-	cJSON *set = cJSON_GetObjectItemCaseSensitive(fixture->store.objects, SET_PATH);
-	cJSON *items =
-	    json_array(revision("consul-a", 1, earlier), revision("consul-b", 2, json_at(set, "spec.template")));
-
-	json_set(fixture->store.objects, REVISIONS_PATH,
-	         json_object("kind", json_string("ControllerRevisionList"), "items", items, NULL));
-	json_set(set, "status",
-	         json_object("currentRevision", json_string("consul-b"), "updateRevision", json_string("consul-b"),
-	                     "replicas", json_int(3), "updatedReplicas", json_int(3), "currentReplicas", json_int(3),
-	                     NULL));
-}
 
 static int plan_back(struct fixture *fixture)
 {
-	deploy_plan_release(&fixture->plan);
-	err_release(&fixture->err);
-	return deploy_plan_rollback(fixture->client, &usual, INT64_MAX, &fixture->plan, &fixture->err);
+	struct deploy_request request = usual;
+
+	request.rollback = true;
+	return fixture_plan(fixture, &request);
 }
 
 static const cJSON *planned_template(struct fixture *fixture)
 {
-	return json_at(deploy_plan_set(&fixture->plan)->json, "spec.template");
+	return json_at(fixture_set(fixture)->json, "spec.template");
 }
 
 Test(deploy_back, the_template_and_its_configuration_come_back)
@@ -62,25 +30,25 @@ Test(deploy_back, the_template_and_its_configuration_come_back)
 	struct fixture fixture;
 	_cleanup_json_ cJSON *extra = json_object("log_level", json_string("DEBUG"), NULL), *earlier = NULL;
 
-	plain.tls = DEPLOY_NO;
-	image.image = "mine/consul:1.9.0";
+	plain.given.tls = TRISTATE_NO;
+	image.given.image = "mine/consul:1.9.0";
 	image.extra = extra;
-	image.tls = DEPLOY_YES;
+	image.given.tls = TRISTATE_YES;
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &plain);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(&fixture, &image);
-	keep_revisions(&fixture, earlier);
+	fixture_keep_revisions(&fixture, earlier);
 
 	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.plan.going_back_to, "consul-a");
+	cr_expect_str_eq(fixture.round.observed.existing.earlier.name, "consul-a");
 	cr_expect(cJSON_Compare(planned_template(&fixture), earlier, true), "settings of people's own included");
-	cr_expect_eq(fixture.plan.tls, MANIFEST_TLS_OFF);
-	cr_expect_not(fixture.plan.unfinished);
+	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_OFF);
+	cr_expect(fixture.stage->is_final);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
 	/* It stays there: what was wanted before has been given up. */
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_expect_eq(fixture.plan.tls, MANIFEST_TLS_OFF);
+	cr_expect_eq(fixture.stage->step.tls, MANIFEST_TLS_OFF);
 	fixture_stop(&fixture);
 }
 
@@ -91,23 +59,23 @@ Test(deploy_back, an_interrupted_rollback_continues)
 	struct fixture fixture;
 	_cleanup_json_ cJSON *earlier = NULL;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(&fixture, &image);
-	keep_revisions(&fixture, earlier);
+	fixture_keep_revisions(&fixture, earlier);
 	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	manifest_set_rolling(deploy_plan_set(&fixture.plan)->json, false);
+	manifest_set_rolling(fixture_set(&fixture)->json, false);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
 
 	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.plan.going_back_to, "consul-a");
+	cr_expect_str_eq(fixture.round.observed.existing.earlier.name, "consul-a");
 	cr_expect(cJSON_Compare(planned_template(&fixture), earlier, true));
 	/* At its end nothing tells of it any more. */
-	manifest_set_rolling(deploy_plan_set(&fixture.plan)->json, true);
+	manifest_set_rolling(fixture_set(&fixture)->json, true);
 	cr_expect_null(
-	    json_get(json_at(deploy_plan_set(&fixture.plan)->json, "metadata.annotations"), MANIFEST_ANNOTATION_BACK));
+	    json_get(json_at(fixture_set(&fixture)->json, "metadata.annotations"), MANIFEST_ANNOTATION_BACK));
 	fixture_stop(&fixture);
 }
 
@@ -119,14 +87,14 @@ Test(deploy_back, an_interrupted_rollback_continues_to_the_same_revision)
 	_cleanup_json_ cJSON *earlier = NULL;
 	cJSON *set;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(&fixture, &image);
-	keep_revisions(&fixture, earlier);
+	fixture_keep_revisions(&fixture, earlier);
 	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	manifest_set_rolling(deploy_plan_set(&fixture.plan)->json, false);
+	manifest_set_rolling(fixture_set(&fixture)->json, false);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
 
 	set = fixture_kept(&fixture, SET_PATH);
@@ -135,7 +103,7 @@ Test(deploy_back, an_interrupted_rollback_continues_to_the_same_revision)
 	        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template"), "spec"),
 	    "hostNetwork", json_bool(true));
 	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
-	cr_expect_str_eq(fixture.plan.going_back_to, "consul-a");
+	cr_expect_str_eq(fixture.round.observed.existing.earlier.name, "consul-a");
 	cr_expect(cJSON_Compare(planned_template(&fixture), earlier, true));
 
 	/* Kubernetes has thrown the revision away: what was applied of it is what is left. */
@@ -172,15 +140,15 @@ Test(deploy_back, additions_of_other_tools_are_removed)
 	_cleanup_free_ char *type = NULL;
 	cJSON *annotations;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(&fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(&fixture, &image);
-	keep_revisions(&fixture, earlier);
+	fixture_keep_revisions(&fixture, earlier);
 	cr_assert_eq(plan_back(&fixture), 0, "%s", fixture.err.message);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
-	set = deploy_plan_set(&fixture.plan);
+	set = fixture_set(&fixture);
 
 	size_t patches = apiserver_count(fixture.server, "PATCH", SET_PATH);
 	cr_assert_eq(deploy_restore_template(fixture.client, set, INT64_MAX, &fixture.err), 0);
@@ -212,15 +180,15 @@ static void apply_back_and_touch(struct fixture *fixture, int64_t generation)
 	struct apply_object *set;
 	cJSON *kept;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(fixture);
 	fixture_deploy(fixture, &usual);
 	earlier = cJSON_Duplicate(json_at(fixture_kept(fixture, SET_PATH), "spec.template"), true);
 	fixture_deploy(fixture, &image);
-	keep_revisions(fixture, earlier);
+	fixture_keep_revisions(fixture, earlier);
 	cr_assert_eq(plan_back(fixture), 0, "%s", fixture->err.message);
 	cr_assert_eq(fixture_apply(fixture, APPLY_FOR_REAL, true), 0);
-	set = deploy_plan_set(&fixture->plan);
+	set = fixture_set(fixture);
 	json_set(
 	    cJSON_GetObjectItemCaseSensitive(
 	        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set->result, "spec"), "template"),
@@ -240,8 +208,8 @@ Test(deploy_back, a_changed_status_is_no_conflict)
 
 	apply_back_and_touch(&fixture, 0);
 	patches = apiserver_count(fixture.server, "PATCH", SET_PATH);
-	cr_assert_eq(deploy_restore_template(fixture.client, deploy_plan_set(&fixture.plan), INT64_MAX, &fixture.err),
-	             0, "%s", fixture.err.message);
+	cr_assert_eq(deploy_restore_template(fixture.client, fixture_set(&fixture), INT64_MAX, &fixture.err), 0, "%s",
+	             fixture.err.message);
 	cr_expect_eq(apiserver_count(fixture.server, "PATCH", SET_PATH), patches + 2);
 	patch = apiserver_find(fixture.server, "PATCH", SET_PATH, patches + 1);
 	cr_assert_not_null(patch);
@@ -254,8 +222,7 @@ Test(deploy_back, a_changed_specification_is_a_conflict)
 	struct fixture fixture;
 
 	apply_back_and_touch(&fixture, 7);
-	cr_assert_eq(deploy_restore_template(fixture.client, deploy_plan_set(&fixture.plan), INT64_MAX, &fixture.err),
-	             -1);
+	cr_assert_eq(deploy_restore_template(fixture.client, fixture_set(&fixture), INT64_MAX, &fixture.err), -1);
 	cr_expect_eq(fixture.err.kind, ERR_CONFLICT);
 	fixture_stop(&fixture);
 }

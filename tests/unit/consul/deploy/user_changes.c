@@ -2,7 +2,6 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/deploy/deploy.h"
 #include "consul/model/labels.h"
 #include "keeping_server.h"
 #include "util/json.h"
@@ -15,7 +14,7 @@
 #define OTHERS "[{\"manager\":\"kubectl-edit\",\"operation\":\"Update\",\"fieldsV1\":{\"f:spec\":{}}}]"
 
 static const struct deploy_request usual = {
-	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = 1700000000
+	.namespace_name = "ns", .name = "consul", .given.cluster_domain = "cluster.local", .now_s = 1700000000
 };
 
 static cJSON *member(cJSON *object, const char *key)
@@ -53,11 +52,11 @@ static void plan(struct fixture *fixture, const struct deploy_request *request)
 
 static void expect_kept(struct fixture *fixture)
 {
-	const cJSON *pod = json_at(deploy_plan_set(&fixture->plan)->json, "spec.template.spec");
+	const cJSON *pod = json_at(fixture_set(fixture)->json, "spec.template.spec");
 
 	cr_expect_str_eq(json_string_at(pod, "nodeSelector.disk"), "ssd");
 	cr_expect_str_eq(json_string_at(json_get(pod, "containers")->child, "resources.requests.memory"), "1Gi");
-	cr_expect_eq(fixture->plan.losses.count, 0);
+	cr_expect_eq(fixture->round.wanted.losses.count, 0);
 }
 
 Test(deploy_merge, what_files_have_set_stays)
@@ -67,17 +66,17 @@ Test(deploy_merge, what_files_have_set_stays)
 	_cleanup_json_ cJSON *extra = json_object("log_level", json_string("debug"), NULL);
 
 	settings.extra = extra;
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	start(&fixture);
 	plan(&fixture, &usual);
 	expect_kept(&fixture);
-	cr_expect_not(deploy_would_restart(&fixture.plan));
+	cr_expect_not(fixture_restarts(&fixture));
 	plan(&fixture, &settings);
 	expect_kept(&fixture);
-	cr_expect(deploy_would_restart(&fixture.plan));
+	cr_expect(fixture_restarts(&fixture));
 	plan(&fixture, &image);
 	expect_kept(&fixture);
-	cr_expect(deploy_would_restart(&fixture.plan));
+	cr_expect(fixture_restarts(&fixture));
 	fixture_stop(&fixture);
 }
 
@@ -92,7 +91,7 @@ Test(deploy_merge, values_of_objects_restart_no_server_and_stay)
 	start(&fixture);
 	plan(&fixture, &request);
 	expect_kept(&fixture);
-	cr_expect_not(deploy_would_restart(&fixture.plan));
+	cr_expect_not(fixture_restarts(&fixture));
 	fixture_deploy(&fixture, &request);
 	fixture_deploy(&fixture, &usual);
 	fixture_expect_all(&fixture, "unchanged");
@@ -100,8 +99,8 @@ Test(deploy_merge, values_of_objects_restart_no_server_and_stay)
 
 	request.values = none;
 	plan(&fixture, &request);
-	cr_assert_eq(fixture.plan.losses.count, 1);
-	cr_expect_str_eq(fixture.plan.losses.items[0], "values: service");
+	cr_assert_eq(fixture.round.wanted.losses.count, 1);
+	cr_expect_str_eq(fixture.round.wanted.losses.items[0], "values: service");
 	fixture_deploy(&fixture, &request);
 	cr_expect_str_eq(json_string_at(fixture_kept(&fixture, SERVICE_PATH), "spec.type"), "ClusterIP");
 	cr_expect_null(
@@ -119,10 +118,10 @@ Test(deploy_merge, what_a_request_overwrites_is_told)
 	start(&fixture);
 	set_managers(&fixture, SET_PATH, OTHERS);
 	plan(&fixture, &request);
-	cr_assert_eq(fixture.plan.losses.count, 1);
-	cr_expect_str_eq(fixture.plan.losses.items[0],
+	cr_assert_eq(fixture.round.wanted.losses.count, 1);
+	cr_expect_str_eq(fixture.round.wanted.losses.items[0],
 	                 "statefulset.apps/consul: spec.template.spec.nodeSelector.disk \"ssd\"");
-	cr_expect(fixture.plan.takes_over);
+	cr_expect(fixture.stage->objects.takes_over);
 	fixture_stop(&fixture);
 }
 
@@ -137,7 +136,7 @@ Test(deploy_merge, values_that_are_there_restart_no_server)
 	start(&fixture);
 	plan(&fixture, &request);
 	expect_kept(&fixture);
-	cr_expect_not(deploy_would_restart(&fixture.plan));
+	cr_expect_not(fixture_restarts(&fixture));
 	fixture_stop(&fixture);
 }
 
@@ -159,8 +158,8 @@ Test(deploy_merge, set_config_replaces_the_settings_of_the_values)
 	cr_assert(cJSON_IsString(text));
 	cr_expect_str_eq(text->valuestring, "{\"config\":{\"b\":2}}");
 	plan(&fixture, &third);
-	cr_assert_eq(fixture.plan.losses.count, 1);
-	cr_expect_str_eq(fixture.plan.losses.items[0], "values: config");
+	cr_assert_eq(fixture.round.wanted.losses.count, 1);
+	cr_expect_str_eq(fixture.round.wanted.losses.items[0], "values: config");
 	fixture_stop(&fixture);
 }
 
@@ -170,7 +169,7 @@ Test(deploy_merge, only_new_clusters_have_topology_spread_constraints)
 	struct fixture fixture;
 	struct deploy_request image = usual;
 
-	image.image = "mine/consul:1.9.0";
+	image.given.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	cr_expect_eq(cJSON_GetArraySize(member(kept_pod(&fixture), "topologySpreadConstraints")), 2);
@@ -195,13 +194,13 @@ Test(deploy_merge, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
 	fixture_deploy(&fixture, &request);
 	request.extra = same;
 	plan(&fixture, &request);
-	cr_expect_not(deploy_would_restart(&fixture.plan));
+	cr_expect_not(fixture_restarts(&fixture));
 	request.extra = octal;
 	plan(&fixture, &request);
-	cr_expect(deploy_would_restart(&fixture.plan));
+	cr_expect(fixture_restarts(&fixture));
 	fixture_deploy(&fixture, &request);
 	plan(&fixture, &usual);
-	cr_expect_not(deploy_would_restart(&fixture.plan));
+	cr_expect_not(fixture_restarts(&fixture));
 	fixture_stop(&fixture);
 }
 

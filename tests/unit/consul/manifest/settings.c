@@ -17,6 +17,19 @@
 /* Each sample value contains this text. It is also the suffix of the Secret that certificateIssuer selects. */
 #define MARKER "issued-tls"
 
+/* The rows without an option, whose values are stored with the cluster. */
+#define FOR_EACH_STORED_SETTING(setting_)                                                                              \
+	for (const struct setting *setting_ = first_stored(); setting_->field.name; setting_++)
+
+static const struct setting *first_stored(void)
+{
+	const struct setting *setting = settings_table;
+
+	while (setting->field.option)
+		setting++;
+	return setting;
+}
+
 static cJSON *custom_sample(const char *key)
 {
 	_cleanup_json_ cJSON *samples = cJSON_Parse("{\"snapshotResources\": {\"limits\": {\"" MARKER "\": \"1\"}},"
@@ -132,7 +145,10 @@ Test(settings, every_row_is_consistent)
 		const char *key = setting->field.name;
 
 		cr_expect_eq(settings_find(key), setting, "%s has two rows", key);
-		cr_expect(setting->field.help, "%s has no help", key);
+		cr_expect(setting->field.option ? setting->field.option->help : setting->field.help, "%s has no help",
+		          key);
+		cr_expect_eq(setting->field.option != NULL, setting < first_stored(),
+		             "%s: rows with an option come first", key);
 		if (setting->merge == SETTING_CUSTOM)
 			continue;
 		cr_assert(setting->path && setting->targets, "%s needs a path and a target", key);
@@ -146,7 +162,8 @@ Test(settings, every_row_is_consistent)
 
 Test(settings, every_setting_reaches_exactly_the_pods_that_its_row_lists)
 {
-	FOR_EACH_SETTING (setting) {
+	FOR_EACH_STORED_SETTING(setting)
+	{
 		_cleanup_json_ cJSON *values = sample_values(setting);
 		_cleanup_(rendered_release) struct rendered all = render(values);
 		const cJSON *job = json_at(object_of(all.schedule, "CronJob"), SCHEDULE_TEMPLATE);
@@ -176,7 +193,8 @@ static void expect_in_metadata(const struct setting *setting, const cJSON *objec
 
 Test(settings, metadata_settings_reach_the_objects_that_their_row_lists)
 {
-	FOR_EACH_SETTING (setting) {
+	FOR_EACH_STORED_SETTING(setting)
+	{
 		_cleanup_json_ cJSON *values = sample_values(setting);
 		_cleanup_(rendered_release) struct rendered all = render(values);
 
@@ -189,7 +207,8 @@ Test(settings, metadata_settings_reach_the_objects_that_their_row_lists)
 
 Test(settings, a_rollback_reverts_exactly_the_settings_that_change_the_server_pods)
 {
-	FOR_EACH_SETTING (setting) {
+	FOR_EACH_STORED_SETTING(setting)
+	{
 		_cleanup_json_ cJSON *values = sample_values(setting);
 		_cleanup_json_ cJSON *restored = values_going_back(values, NULL),
 		                     *kept = values_going_back(NULL, values);
@@ -219,7 +238,8 @@ Test(settings, a_job_field_that_a_user_has_edited_is_not_applied)
 {
 	size_t checked = 0;
 
-	FOR_EACH_SETTING (setting) {
+	FOR_EACH_STORED_SETTING(setting)
+	{
 		_cleanup_json_ cJSON *values = sample_values(setting), *wanted = NULL, *ours = NULL, *edited = NULL;
 		_cleanup_(rendered_release) struct rendered all = render(values);
 
@@ -250,4 +270,54 @@ Test(settings, jobs_do_not_get_the_anti_affinity_or_the_injection_annotations_of
 	cr_expect(has_marker(json_at(object_of(all.cluster, "StatefulSet"), "spec.template")));
 	cr_expect_not(has_marker(all.schedule));
 	cr_expect_null(json_at(all.image_check, "spec.affinity"));
+}
+
+static void expect_values(const struct cluster_settings *settings, const char *expected)
+{
+	cJSON *values = cJSON_CreateObject();
+	_cleanup_free_ char *text = NULL;
+
+	FOR_EACH_OPTION_SETTING (setting)
+		json_set(values, setting->field.name, setting_value(setting, settings));
+	text = json_text_take(values);
+	cr_expect_str_eq(text, expected);
+}
+
+Test(settings, the_defaults_describe_a_new_cluster)
+{
+	const struct cluster_settings defaults = settings_defaults();
+
+	cr_expect_eq(defaults.replicas, MANIFEST_REPLICAS);
+	expect_values(&defaults, "{\"replicas\":3,\"image\":\"" MANIFEST_IMAGE "\",\"datacenter\":\"dc1\",\"tls\":true,"
+	                         "\"acls\":false,\"mesh\":false,\"metrics\":false,\"storageSize\":\"10Gi\"}");
+}
+
+Test(settings, completion_copies_only_the_omitted_settings)
+{
+	const struct cluster_settings other = { .replicas = 5,
+		                                .image = "i",
+		                                .datacenter = "d",
+		                                .storage_size = "1Gi",
+		                                .storage_class = "c",
+		                                .cluster_domain = "e",
+		                                .license_secret = "l",
+		                                .tls = TRISTATE_YES,
+		                                .acls = TRISTATE_YES,
+		                                .mesh = TRISTATE_YES,
+		                                .metrics = TRISTATE_NO,
+		                                .acl_policy = ACL_POLICY_DENY };
+	struct cluster_settings empty = { 0 };
+	struct cluster_settings given = {
+		.replicas = 7, .image = "mine", .tls = TRISTATE_NO, .acl_policy = ACL_POLICY_ALLOW
+	};
+
+	expect_values(&empty, "{}");
+	settings_complete(&empty, &other);
+	expect_values(&empty, "{\"replicas\":5,\"image\":\"i\",\"datacenter\":\"d\",\"tls\":true,\"acls\":true,"
+	                      "\"aclDefaultPolicy\":\"deny\",\"mesh\":true,\"metrics\":false,\"storageSize\":\"1Gi\","
+	                      "\"storageClass\":\"c\",\"clusterDomain\":\"e\",\"licenseSecret\":\"l\"}");
+	settings_complete(&given, &other);
+	expect_values(&given, "{\"replicas\":7,\"image\":\"mine\",\"datacenter\":\"d\",\"tls\":false,\"acls\":true,"
+	                      "\"aclDefaultPolicy\":\"allow\",\"mesh\":true,\"metrics\":false,\"storageSize\":\"1Gi\","
+	                      "\"storageClass\":\"c\",\"clusterDomain\":\"e\",\"licenseSecret\":\"l\"}");
 }

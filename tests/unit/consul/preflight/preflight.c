@@ -52,7 +52,7 @@ Test(preflight, a_new_cluster_without_a_problem)
 
 Test(preflight, writes_nothing_and_asks_for_each_right_once)
 {
-	static const struct preflight_case usual = { .acls = true, .restarts = true, .scales = true };
+	static const struct preflight_case usual = { .acls = true, .needs = NEED_RESTART | NEED_SCALE };
 	struct preflight_scene scene;
 	_cleanup_strv_ struct strv bodies = STRV_INIT;
 

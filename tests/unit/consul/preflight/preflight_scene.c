@@ -254,8 +254,7 @@ void scene_run(struct preflight_scene *scene, const struct preflight_case *how)
 		                             .objects = &scene->objects,
 		                             .acls = how->acls,
 		                             .exists = how->exists,
-		                             .restarts = how->restarts,
-		                             .scales = how->scales,
+		                             .needs = how->needs,
 		                             .blind = how->blind,
 		                             .stopped_s = how->stopped_hours
 		                                              ? clock_wall_s() - (int64_t)how->stopped_hours * 3600

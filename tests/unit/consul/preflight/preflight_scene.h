@@ -33,7 +33,8 @@ struct preflight_case {
 	bool all_exists;        /* everything is as rendered already */
 	bool gossip_exists;
 	bool from_file;         /* objects have a source */
-	bool acls, exists, restarts, scales, blind;
+	bool acls, exists, blind;
+	unsigned needs;         /* a set of enum preflight_need */
 	int stopped_hours;      /* ago; 0: unknown */
 	int rejoin_hours;       /* server_rejoin_age_max; 0: not set */
 	bool cut;               /* lists say that they go on */

@@ -69,7 +69,7 @@ static const struct {
 	  { .denied = "delete pods" },
 	  { "permissions", NOTE, "but these are missing: delete pods", "are not replaced", "kind: Role\n" } },
 	{ "but not when they are restarted",
-	  { .denied = "delete pods", .restarts = true },
+	  { .denied = "delete pods", .needs = NEED_RESTART },
 	  { "permissions", PROBLEM, "missing: delete pods", "", "" } },
 	{ "the Lease",
 	  { .denied = "update leases", .exists = true },
@@ -78,10 +78,10 @@ static const struct {
 	  { .denied = "update leases" },
 	  { "permissions", FINE, "", NULL, NULL } },
 	{ "scaling",
-	  { .denied = "patch statefulsets/scale", .scales = true },
+	  { .denied = "patch statefulsets/scale", .needs = NEED_SCALE },
 	  { "permissions", PROBLEM, "patch statefulsets/scale.apps", "", "" } },
 	{ "rolling back",
-	  { .denied = "list controllerrevisions", .restarts = true },
+	  { .denied = "list controllerrevisions", .needs = NEED_RESTART },
 	  { "permissions", NOTE, "list controllerrevisions.apps", "--rollback", "" } },
 	{ "the cluster's own",
 	  { .denied = "list nodes, list storageclasses" },
@@ -165,7 +165,7 @@ Test(preflight_rights, the_role_has_all_that_is_needed_and_no_more)
 		{ "delete", "", "services" }, { "get", "", "pods" },      { "patch", "apps", "statefulsets/scale" },
 	};
 	static const struct preflight_case how = {
-		.denied = "list pods", .exists = true, .restarts = true, .user = "jane"
+		.denied = "list pods", .exists = true, .needs = NEED_RESTART, .user = "jane"
 	};
 	struct preflight_scene scene;
 	_cleanup_json_ cJSON *documents = NULL;
@@ -249,7 +249,7 @@ static const cJSON *find_review(struct preflight_scene *scene, const char *verb,
 
 Test(preflight_rights, reviews_say_group_subresource_name_and_namespace)
 {
-	static const struct preflight_case how = { .scales = true };
+	static const struct preflight_case how = { .needs = NEED_SCALE };
 	struct preflight_scene scene;
 	cJSON *scale_body = NULL, *nodes_body = NULL, *exec_body = NULL;
 	const cJSON *scale, *nodes, *exec;

@@ -1,0 +1,13 @@
+/* The last lines of a deploy, which tell how clients reach the cluster. */
+#ifndef CMD_DEPLOY_CLIENTS_H
+#define CMD_DEPLOY_CLIENTS_H
+
+#include "run.h"
+
+/* Prints the address, the CA, the token and the next commands on context->output. */
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wanted *wanted);
+
+/* Warns if requests need no token. */
+void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls);
+
+#endif

@@ -1,0 +1,242 @@
+/* `deploy -f`: applies the user's own objects. There are no stages, because Kubernetes replaces the servers. */
+#include "consul/deploy/files.h"
+
+#include "apply.h"
+#include "check.h"
+#include "consul/manifest/diff.h"
+#include "diff.h"
+#include "modes.h"
+#include "render.h"
+#include "servers.h"
+#include "upgrade.h"
+#include "validate.h"
+
+/* The files, compared with the cluster at one moment. With --via-versions, there is one pass for each version. */
+struct pass {
+	struct deploy_files files;
+	struct upgrade upgrade; /* with several clusters: the first refusal, or else the first upgrade */
+	struct strv steps;      /* the intermediate images that this pass applies */
+};
+
+static void pass_release(struct pass *pass)
+{
+	deploy_files_release(&pass->files);
+	upgrade_release(&pass->upgrade);
+	strv_release(&pass->steps);
+}
+
+/* Several files may contain the same StatefulSet, and each occurrence is checked. */
+static bool has_servers(const struct apply_object *object)
+{
+	return apply_is_kind(object, "StatefulSet") && manifest_runs_consul(object->json);
+}
+
+static bool set_exists(const struct pass *pass, const char *name)
+{
+	return apply_list_find(&pass->files.objects.applied, "StatefulSet", name)->live != NULL;
+}
+
+static int judge_image(struct deploy_run *run, struct pass *pass, struct apply_object *set, struct err *err)
+{
+	const char *name = json_string_at(set->json, "metadata.name");
+	const char *image = json_string_at(manifest_consul_container(set->json), "image");
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
+
+	if (!set->live || !image || str_equal(image, json_string_at(manifest_consul_container(set->live), "image")))
+		return 0;
+	if (cluster_observe(deploy_cluster(run, name), OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, err) < 0) {
+		if (err->kind == ERR_INTERRUPTED || run->options->via_versions)
+			return -1;
+		strv_addf(&pass->files.warnings, "the servers' versions are unknown: %s", err->message);
+		err_release(err);
+		return 0;
+	}
+	if (deploy_judge_image(&run->request, &state, NULL, image, &run->history, &upgrade, &pass->files.warnings,
+	                       err) < 0)
+		return -1;
+	if (run->options->via_versions && upgrade.images.count > 1) {
+		strv_addf(&pass->steps, "%s %s", set->resource, upgrade.images.items[0]);
+		manifest_set_image(set->json, upgrade.images.items[0]);
+	}
+	if (!pass->upgrade.refusal && (upgrade.refusal || !pass->upgrade.from)) {
+		upgrade_release(&pass->upgrade);
+		pass->upgrade = upgrade;
+		upgrade = (struct upgrade)UPGRADE_INIT;
+	}
+	return 0;
+}
+
+static int read_pass(struct deploy_run *run, struct pass *pass, struct err *err)
+{
+	struct deploy_files *files = &pass->files;
+
+	pass_release(pass);
+	if (deploy_check_not_reverted(run, NULL, err) < 0 ||
+	    deploy_files_locate(run->cluster->client, run->request.namespace_name, &run->files, deploy_deadline_ms(run),
+	                        files, err) < 0)
+		return -1;
+	if (!run->options->force_conflicts && run->options->mode != DEPLOY_PRINT)
+		deploy_files_keep_replaced(files);
+	strv_add_except(&run->sets, &files->sets, &run->sets);
+	ARRAY_FOR_EACH (object, files->objects.applied.items, files->objects.applied.count)
+		if (has_servers(object) && judge_image(run, pass, object, err) < 0)
+			return -1;
+	if (!run->has_applied)
+		deploy_warn(run, &files->warnings);
+	deploy_print_losses(run, &files->losses);
+	return 0;
+}
+
+static int validate(struct deploy_run *run, const struct pass *pass, bool in_pod, struct err *err)
+{
+	const struct apply_list *objects = &pass->files.objects.applied;
+
+	ARRAY_FOR_EACH (object, objects->items, objects->count)
+		if (has_servers(object) && deploy_validate(run, objects, object, object->live, in_pod, err) < 0)
+			return -1;
+	return 0;
+}
+
+static int refuse_image(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err)
+{
+	if (!upgrade->refusal)
+		return 0;
+	err_set(err, ERR_REFUSED, "%s", upgrade->refusal);
+	return deploy_hint_versions(run, upgrade, err);
+}
+
+static int check(struct deploy_run *run, const struct pass *pass, struct err *err)
+{
+	const struct preflight_request request = { .objects = &pass->files.objects.applied };
+
+	if (validate(run, pass, false, err) < 0 || deploy_preflight(run, request, &pass->upgrade, err) < 0 ||
+	    refuse_image(run, &pass->upgrade, err) < 0)
+		return -1;
+	return validate(run, pass, true, err);
+}
+
+static int show_difference(struct deploy_run *run, struct pass *pass, struct err *err)
+{
+	struct deploy_objects *objects = &pass->files.objects;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	bool differs = false;
+
+	if (run->options->is_diff && refuse_image(run, &pass->upgrade, err) < 0)
+		return -1;
+	deploy_warn_of_image(run, &pass->upgrade);
+	deploy_print_upgrade_path(run, &pass->upgrade);
+	if (deploy_add_differences(run, objects, &objects->applied, &out, &differs, err) < 0)
+		return -1;
+	if (!differs)
+		buf_adds(&out, "no object would change\n");
+	ARRAY_FOR_EACH (set, objects->applied.items, objects->applied.count) {
+		if (!has_servers(set))
+			continue;
+		if (difference_restarts(set->live, set->result))
+			buf_addf(&out,
+			         "%s gets another pod template; its updateStrategy decides how servers are replaced\n",
+			         set->resource);
+		else if (set->live)
+			buf_adds(&out, "no server is restarted\n");
+	}
+	deploy_print_differences(run, &out, differs, "");
+	return 0;
+}
+
+static int show(struct deploy_run *run, struct pass *pass, struct err *err)
+{
+	if (run->options->mode == DEPLOY_DIFF)
+		return show_difference(run, pass, err);
+	if (run->options->mode == DEPLOY_PRINT) {
+		deploy_warn_of_image(run, &pass->upgrade);
+		return deploy_print_objects(run, &pass->files.objects, err);
+	}
+	if (check(run, pass, err) < 0)
+		return -1;
+	if (run->options->mode == DEPLOY_PREFLIGHT) {
+		deploy_print_no_problem(run);
+		return 0;
+	}
+	deploy_print_upgrade_path(run, &pass->upgrade);
+	deploy_warn(run, &run->unchecked);
+	return deploy_apply(run, &pass->files.objects, err);
+}
+
+/* Returns with a pass that was read with the Leases held, and after the last question. */
+static int approve(struct deploy_run *run, struct pass *pass, struct err *err)
+{
+	for (bool is_stale = true; is_stale;) {
+		if (read_pass(run, pass, err) < 0 || check(run, pass, err) < 0 ||
+		    deploy_confirm(run, &pass->files.losses, &pass->upgrade, &is_stale, err) < 0)
+			return -1;
+		/* Users who may apply files need not be allowed to use Leases. */
+		for (size_t i = 0; i < run->sets.count && !run->has_tried_lock; i++) {
+			is_stale |= set_exists(pass, run->sets.items[i]);
+			if (set_exists(pass, run->sets.items[i]) &&
+			    deploy_lock(run, deploy_cluster(run, run->sets.items[i]), true, err) < 0)
+				return -1;
+		}
+		run->has_tried_lock = true;
+	}
+	return 0;
+}
+
+static int save_snapshots(struct deploy_run *run, const struct pass *pass, struct err *err)
+{
+	if (deploy_has_started(&run->history, STAGE_SNAPSHOT) ||
+	    !(run->options->snapshot_path || (run->options->via_versions && pass->upgrade.from)))
+		return 0;
+	run->history.kinds |= 1u << STAGE_SNAPSHOT;
+	for (size_t i = 0; i < run->sets.count; i++)
+		if (set_exists(pass, run->sets.items[i]) &&
+		    deploy_save_snapshot(run, run->sets.items[i], &pass->upgrade, err) < 0)
+			return -1;
+	return 0;
+}
+
+static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err)
+{
+	const bool has_next = pass->steps.count > 0;
+
+	/* Otherwise the same step would be repeated forever. */
+	if (has_next && strv_contains(&run->history.steps, pass->steps.items[0])) {
+		err_set(err, ERR_FAILED, "the servers still report Consul %s after the update of %s",
+		        pass->upgrade.from, pass->steps.items[0]);
+		return err_hint(err, "check which version your registry has under this tag");
+	}
+	if (save_snapshots(run, pass, err) < 0)
+		return -1;
+	deploy_print_upgrade_path(run, &pass->upgrade);
+	strv_add_all(&run->history.steps, &pass->steps);
+	run->history.has_upgraded |= has_next;
+	if (deploy_apply(run, &pass->files.objects, err) < 0 || deploy_record(run, false, err) < 0)
+		return -1;
+	deploy_warn(run, &run->unchecked);
+	if (!run->options->wait) {
+		deploy_print_wait_commands(run);
+		return 0;
+	}
+	if (deploy_await_servers(run, (struct deploy_wait_options){ 0 }, has_next, err) < 0)
+		return -1;
+	return deploy_check_not_reverted(run, NULL, err);
+}
+
+int deploy_run_files(struct deploy_run *run, struct err *err)
+{
+	_cleanup_(pass_release) struct pass pass = { 0 };
+	_cleanup_free_ char *again = NULL;
+
+	if (deploy_files_read(&run->options->files, run->options->recursive, run->request.namespace_name, &run->files,
+	                      err) < 0)
+		return -1;
+	if (deploy_only_shows(run->options))
+		return read_pass(run, &pass, err) < 0 ? -1 : show(run, &pass, err);
+	while (approve(run, &pass, err) == 0 && apply_pass(run, &pass, err) == 0)
+		if (pass.steps.count == 0)
+			return 0;
+	again = deploy_resume_arguments(run);
+	return run->history.has_upgraded
+	           ? printed_hint_command(err, cluster_target(run->cluster), "to go on from here", again)
+	           : -1;
+}

@@ -1,0 +1,155 @@
+#include "render.h"
+
+#include "apply.h"
+#include "check.h"
+#include "consul/model/labels.h"
+#include "kube/objects/sync_marks.h"
+#include "modes.h"
+#include "observe.h"
+#include "upgrade.h"
+#include "util/yaml.h"
+
+static bool stays_out_of_git(const struct apply_object *object)
+{
+	return apply_is_kind(object, "Secret") || apply_is_kind(object, "PersistentVolumeClaim") ||
+	       json_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
+}
+
+void deploy_keep_part(struct deploy_objects *objects, enum deploy_secrets_part part)
+{
+	struct apply_list kept = APPLY_LIST_INIT;
+
+	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
+		if (stays_out_of_git(object) != (part == DEPLOY_SECRETS_ONLY))
+			continue;
+		*apply_list_add(&kept, NULL) = *object;
+		*object = (struct apply_object){ 0 };
+	}
+	deploy_objects_release(objects);
+	objects->applied = kept;
+}
+
+int deploy_print_objects(struct deploy_run *run, struct deploy_objects *objects, struct err *err)
+{
+	const enum deploy_output format = run->options->output;
+	FILE *output = run->context->output;
+	cJSON *items = cJSON_CreateArray();
+	_cleanup_json_ cJSON *list =
+	    json_object("apiVersion", json_string("v1"), "kind", json_string("List"), "items", items, NULL);
+	_cleanup_secret_ char *json = NULL;
+
+	if (run->options->dry_run == CMD_DRY_RUN_SERVER && deploy_apply(run, objects, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
+		/* Existing Secrets are not applied, and their content is not shown. */
+		const bool is_applied = !(object->create_only && object->live);
+		_cleanup_secret_ char *yaml = yaml_text(object->json);
+
+		if (format == DEPLOY_OUTPUT_NAME)
+			fprintf(output, "%s\n", object->resource);
+		else if (is_applied && format == DEPLOY_OUTPUT_YAML)
+			fprintf(output, "---\n%s", yaml);
+		else if (is_applied)
+			cJSON_AddItemReferenceToArray(items, object->json);
+	}
+	if (format == DEPLOY_OUTPUT_JSON) {
+		json = json_text_pretty(list);
+		fputs(json, output);
+	}
+	return 0;
+}
+
+static void warn_of_render(const struct deploy_run *run, const struct deploy_round *round)
+{
+	const struct cmd_context *context = run->context;
+	const bool has_keys = round->wanted.secrets.any;
+
+	if (run->options->secrets == DEPLOY_SECRETS_NONE) {
+		if (!run->request.given.image)
+			cmd_notify(
+			    context,
+			    "Warning: no image is given, so another version of this plugin may print another one");
+		return;
+	}
+	if (has_keys)
+		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
+	if (round->wanted.sets_up_acls && round->observed.existing.state != DEPLOY_LIVE)
+		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
+	cmd_notify(context, "Warning: %s. For GitOps, use --secrets=none: kubectl consul explain gitops",
+	           has_keys ? "each render has other keys, so a second sync would replace them"
+	                    : "existing Secrets are left out, so a sync that prunes may delete them");
+}
+
+static int prepare(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	const struct deploy_ops ops = deploy_reading_ops(run);
+	const bool is_connected = run->cluster->client != NULL, may_assume = deploy_prints_on_client(run->options);
+
+	if (is_connected && deploy_prepare(&ops, &run->request, &run->history, false, round, err) == 0)
+		return 0;
+	/* An API server that does not respond may have a cluster, whose keys these objects would replace. */
+	if (may_assume && err->kind == ERR_UNREACHABLE)
+		return err_add_hint(err, "to print the objects of a new cluster", "add --kubeconfig /dev/null");
+	if (is_connected && !(may_assume && err->kind == ERR_NOT_FOUND && str_starts_with(err->message, "namespaces ")))
+		return deploy_explain_failure(run, round, err);
+	err_release(err);
+	if (run->options->secrets != DEPLOY_SECRETS_NONE)
+		cmd_notify(run->context, "Warning: there is no %s, so these are the objects of a new cluster",
+		           is_connected ? "such namespace" : "kubeconfig");
+	return deploy_read_wanted(run, true, round, err);
+}
+
+static int check_volumes(const struct deploy_round *round, struct err *err)
+{
+	const struct cluster_settings *definition = &round->wanted.definition;
+	const struct volume_spec template = volume_spec_of(deploy_live_claim(round->observed.existing.set));
+
+	if (!template.size ||
+	    !volumes_differ(&template, &(struct volume_spec){ definition->storage_size, definition->storage_class }))
+		return 0;
+	err_set(err, ERR_REFUSED, "statefulset.apps/%s has other volumes, and no apply can change its claim template",
+	        round->wanted.request.name);
+	return err_hint(err, "omit -o, and deploy changes the volumes in several steps; --dry-run shows them");
+}
+
+static bool has_later_change(const struct deploy_plan *plan, const struct deploy_stage *stage)
+{
+	while (++stage < plan->stages + plan->count)
+		if (!stage->is_routine && stage->kind <= STAGE_SCALE)
+			return true;
+	return false;
+}
+
+/* Running servers cannot skip a stage, so another tool may apply only the objects of the first one. */
+static struct deploy_objects *first_objects(struct deploy_round *round)
+{
+	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count) {
+		if (stage->objects.applied.count == 0)
+			continue;
+		if (!stage->is_final && has_later_change(&round->plan, stage))
+			strv_addf(&round->plan.warnings, "these are the objects of the first of several stages, to %s",
+			          stage->title);
+		return &stage->objects;
+	}
+	return &round->wanted.objects;
+}
+
+int deploy_print_render(struct deploy_run *run, struct err *err)
+{
+	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
+	struct deploy_objects *objects;
+
+	if (prepare(run, &round, err) < 0 || check_volumes(&round, err) < 0)
+		return -1;
+	objects = first_objects(&round);
+	deploy_print_warnings(run, &round);
+	deploy_warn_of_image(run, &round.plan.upgrade);
+	apply_list_move(&objects->applied, &round.wanted.schedule);
+	if (run->options->secrets == DEPLOY_SECRETS_NONE)
+		deploy_keep_part(objects, DEPLOY_SECRETS_NONE);
+	if (run->options->output != DEPLOY_OUTPUT_NAME)
+		warn_of_render(run, &round);
+	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count)
+		sync_marks_disable_substitution(object->json);
+	return deploy_print_objects(run, objects, err);
+}

@@ -1,0 +1,16 @@
+/* The operations of consul/deploy/execute.h that replace, add and remove servers. Their context is the run. */
+#ifndef CMD_DEPLOY_ROLLOUT_H
+#define CMD_DEPLOY_ROLLOUT_H
+
+#include "run.h"
+
+int deploy_apply_stage(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err)
+	__attribute__((warn_unused_result));
+int deploy_apply_set(void *context, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
+int deploy_replace_pods(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Runs the loop of cmd/common/change.h without a question. With --dry-run, only prints its steps. */
+int deploy_pursue(void *context, const struct goal *goal, struct err *err) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,84 @@
+#include "servers.h"
+
+#include "cmd/common/live_progress.h"
+#include "consul/run/poller.h"
+#include "consul/security/acl.h"
+
+/* How long to wait, unless --timeout is given. */
+#define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
+
+/* One attempt to create the tokens, and all of them: the servers may have no leader for a moment. */
+#define SETUP_TIMEOUT_MS  ((int64_t)30 * 1000)
+#define SETUP_GRACE_MS    ((int64_t)60 * 1000)
+#define SETUP_INTERVAL_MS ((int64_t)1000)
+
+int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
+{
+	options.deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, WAIT_TIMEOUT_MS);
+	run->exit_code = CMD_EXIT_FINE;
+	for (size_t i = 0; i < run->sets.count; i++) {
+		int exit_code = CMD_EXIT_FINE;
+
+		if (deploy_wait(run->context, deploy_cluster(run, run->sets.items[i]), &options, &exit_code, err) < 0)
+			return -1;
+		if (run->exit_code == CMD_EXIT_FINE || exit_code == CMD_EXIT_CRITICAL)
+			run->exit_code = exit_code;
+	}
+	if (has_next && run->exit_code == CMD_EXIT_CRITICAL)
+		return err_set(err, ERR_REFUSED, "the cluster has no quorum: the next step does not start");
+	return 0;
+}
+
+struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls)
+{
+	/* deploy_warn_access reports the same as these findings. */
+	static const enum finding_id omitted[] = { [MANIFEST_ACLS_OFF] = FINDING_ACLS_OFF,
+		                                   [MANIFEST_ACLS_ALLOW] = FINDING_ACLS_ALLOW,
+		                                   [MANIFEST_ACLS_DENY] = FINDING_NONE };
+
+	return (struct deploy_wait_options){ .acls = round->wanted.sets_up_acls && acls != MANIFEST_ACLS_OFF,
+		                             .reset_acls = round->wanted.request.reset_acls,
+		                             .exists = round->observed.existing.state == DEPLOY_LIVE,
+		                             .omitted = omitted[acls] };
+}
+
+void deploy_print_wait_commands(const struct deploy_run *run)
+{
+	for (size_t i = 0; i < run->sets.count; i++) {
+		_cleanup_free_ char *command =
+		    printed_command(cluster_target(deploy_cluster(run, run->sets.items[i])), "health --wait");
+
+		cmd_notify(run->context, "To wait for the servers: %s", command);
+	}
+}
+
+static int set_up(struct deploy_run *run, struct term_live *live, struct err *err)
+{
+	struct consul_cluster *cluster = run->cluster;
+	struct poller poller = poller_on(cluster, SETUP_INTERVAL_MS, clock_monotonic_ms() + SETUP_GRACE_MS);
+	const struct progress progress = live_progress(live, cluster);
+	bool reset = false;
+
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+
+		if (deploy_observe(run, cluster->name, &state, err) == 0 &&
+		    acl_setup(cluster->client, &state, &cluster->access, &reset, &progress,
+		              clock_monotonic_ms() + SETUP_TIMEOUT_MS, err) == 0)
+			return 0;
+		if (!poller_retries(&poller, err))
+			break;
+	}
+	return -1;
+}
+
+int deploy_create_tokens(struct deploy_run *run, struct err *err)
+{
+	struct term_live live;
+	int status;
+
+	live_begin(&live, run->cluster, run->context->messages, &run->context->messages_term);
+	status = set_up(run, &live, err);
+	live_end(&live, run->cluster);
+	return status < 0 ? err_wrap(err, "the servers would refuse requests before their tokens exist") : 0;
+}

@@ -1,0 +1,251 @@
+/* Runs the stages on Kubernetes: the remaining operations of consul/deploy/execute.h. */
+#include "apply.h"
+#include "certificate.h"
+#include "check.h"
+#include "clients.h"
+#include "cmd/common/live_progress.h"
+#include "cmd/common/owner_notes.h"
+#include "cmd/screen/deploy.h"
+#include "consul/security/acl.h"
+#include "consul/security/client_agents.h"
+#include "kube/objects/delete.h"
+#include "modes.h"
+#include "observe.h"
+#include "rollout.h"
+#include "servers.h"
+#include "upgrade.h"
+
+/* -------------------------------------------------------------------------------------- before the first write */
+
+static int review(void *context, struct deploy_round *round, struct err *err)
+{
+	return deploy_review(context, round, err);
+}
+
+/* Returns how many stages, beginning with first, are shown to the user. */
+static size_t count_shown(const struct deploy_plan *plan, const struct deploy_stage *first)
+{
+	size_t count = 0;
+
+	for (const struct deploy_stage *stage = first; stage < plan->stages + plan->count; stage++)
+		count += !stage->is_routine;
+	return count;
+}
+
+/* A single rollout or scaling prints its own steps, so it needs no list unless the user must know more in advance. */
+static bool needs_list(const struct deploy_run *run, const struct deploy_round *round)
+{
+	const struct deploy_plan *plan = &round->plan;
+	bool has_losses = false;
+
+	for (size_t i = 0; i < plan->questions.count; i++)
+		if (!strv_contains(&run->agreed, plan->questions.items[i]))
+			return plan->differs && round->observed.existing.set;
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
+		has_losses |= stage->losses.count > 0;
+	return round->observed.existing.set && run->stage_count == 0 && !deploy_has_changed(&run->history) &&
+	       (count_shown(plan, plan->stages) > 1 || has_losses);
+}
+
+static int confirm_plan(void *context, const struct deploy_round *round, bool *ret_has_asked, struct err *err)
+{
+	struct deploy_run *run = context;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	deploy_warn(run, &round->plan.warnings);
+	deploy_print_losses(run, &round->wanted.losses);
+	if (needs_list(run, round)) {
+		stages_screen(&round->plan, &run->context->messages_term, &out);
+		fputs(buf_text(&out), run->context->messages);
+		run->stage_count = count_shown(&round->plan, round->plan.stages);
+	}
+	return deploy_confirm(run, &round->plan.questions, &round->plan.upgrade, ret_has_asked, err);
+}
+
+/* Users who create a cluster again need not be allowed to use Leases, until its StatefulSet exists. */
+static int lock(void *context, const struct deploy_existing *existing, bool *ret_has_locked, struct err *err)
+{
+	struct deploy_run *run = context;
+	const bool is_live = existing->state == DEPLOY_LIVE;
+
+	*ret_has_locked = existing->set && !run->cluster->lease && (is_live || !run->has_tried_lock);
+	run->has_tried_lock = true;
+	return *ret_has_locked ? deploy_lock(run, run->cluster, !is_live, err) : 0;
+}
+
+/* ------------------------------------------------------------------------------------------------- the stages */
+
+static void announce(void *context, const struct deploy_round *round, const struct deploy_stage *stage)
+{
+	struct deploy_run *run = context;
+	const struct deploy_plan *plan = &round->plan;
+	const size_t left = count_shown(plan, stage);
+	_cleanup_free_ char *title = str_visible(stage->title, 0);
+
+	ARRAY_FOR_EACH (any, plan->stages, plan->count)
+		strv_add_except(&run->written, &any->writes, &run->written);
+	run->is_staged |= !stage->is_final && deploy_has_changed(&run->history);
+	fflush(run->context->output);
+	if (!stage->is_routine && run->stage_count > 1 && left <= run->stage_count)
+		cmd_notify(run->context, "Stage %zu of %zu: %s", run->stage_count - left + 1, run->stage_count, title);
+	if (stage->kind == STAGE_OBJECTS)
+		deploy_print_upgrade_path(run, &plan->upgrade);
+}
+
+static void notify(void *context, const char *line)
+{
+	const struct deploy_run *run = context;
+
+	cmd_notify(run->context, "%s", line);
+}
+
+static int record(void *context, bool is_required, struct err *err)
+{
+	struct deploy_run *run = context;
+
+	if (deploy_record(run, is_required, err) < 0)
+		return -1;
+	deploy_warn(run, &run->unchecked);
+	return 0;
+}
+
+static int wait_for_servers(void *context, const struct deploy_round *round, const struct deploy_stage *stage,
+                            struct err *err)
+{
+	struct deploy_run *run = context;
+	const struct deploy_wait_options options = deploy_wait_options_for(round, stage->step.acls);
+	struct progress progress;
+
+	if (!stage->is_final)
+		return deploy_await_servers(run, options, true, err);
+	cluster_unlock(run->cluster);
+	if (deploy_await_servers(run, options, false, err) < 0 || deploy_check_not_reverted(run, NULL, err) < 0)
+		return -1;
+	progress = plain_progress(run->context, run->cluster);
+	return client_agents_join(run->cluster, &progress, err);
+}
+
+static int expand(const struct deploy_run *run, const struct deploy_observed *observed, struct err *err)
+{
+	for (size_t i = 0; i < observed->volumes.expanded.count; i++) {
+		const char *claim = observed->volumes.expanded.items[i];
+		bool can;
+
+		if (cluster_check_lease(run->cluster, err) < 0 ||
+		    volumes_expand(run->cluster, claim, observed->volume.size, false, &can, err) < 0)
+			return -1;
+		fprintf(run->context->output, "persistentvolumeclaim/%s configured\n", claim);
+	}
+	return 0;
+}
+
+static int delete_set(struct deploy_run *run, const struct deploy_existing *existing, struct err *err)
+{
+	const struct apply_object *set = apply_list_find(&existing->objects, "StatefulSet", NULL);
+	const int64_t deadline_ms =
+	    clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
+
+	if (cluster_check_lease(run->cluster, err) < 0)
+		return -1;
+	if (kube_delete_alone(run->cluster->client, set->path, json_string_at(existing->set, "metadata.uid"),
+	                      deadline_ms, err) < 0)
+		return err_wrap(err, "cannot delete %s to change its claim template", set->resource);
+	cJSON_Delete(TAKE(run->sent_set));
+	fprintf(run->context->output, "%s deleted, without its pods\n", set->resource);
+	fflush(run->context->output);
+	return 0;
+}
+
+static int apply_schedule(const struct deploy_run *run, struct err *err)
+{
+	struct schedule_options schedule = run->options->schedule;
+
+	schedule.overwrites = run->overwrites_schedule;
+	schedule.skips_try = run->options->skip_preflight;
+	if (schedule_run(run->context, &schedule, err) < 0)
+		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
+	return 0;
+}
+
+static int perform(void *context, struct deploy_round *round, const struct deploy_stage *stage, struct err *err)
+{
+	struct deploy_run *run = context;
+
+	switch (stage->kind) {
+	case STAGE_ISSUER:
+		return deploy_await_issuer(run, round, err);
+	case STAGE_SNAPSHOT:
+		return deploy_save_snapshot(run, run->request.name, &round->plan.upgrade, err);
+	case STAGE_EXPAND:
+		return expand(run, &round->observed, err);
+	case STAGE_DELETE_SET:
+		return delete_set(run, &round->observed.existing, err);
+	case STAGE_CERTIFICATE:
+		return deploy_renew_certificate(run, round, err);
+	case STAGE_TOKEN_FILE:
+		return acl_add_agent_file(run->cluster->client, run->request.namespace_name, run->request.name,
+		                          deploy_deadline_ms(run), err);
+	case STAGE_TOKENS:
+		return deploy_create_tokens(run, err);
+	case STAGE_SCHEDULE:
+		return apply_schedule(run, err);
+	case STAGE_RENEWAL:
+		return deploy_finish_certificates(run, &round->wanted, err);
+	case STAGE_RECREATE:
+	case STAGE_VOLUMES:
+	case STAGE_OBJECTS:
+	case STAGE_SCALE:
+	case STAGE_WAIT:
+		break;
+	}
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------------------- the run */
+
+static void print_result(struct deploy_run *run, const struct deploy_round *round)
+{
+	if (run->options->wait) {
+		deploy_print_addresses(run, &round->wanted);
+	} else {
+		if (round->wanted.renewal.agents_are_old)
+			cmd_notify(run->context, "Warning: with --wait=false the agents' certificate is not renewed");
+		deploy_print_wait_commands(run);
+	}
+	deploy_warn_access(run, round->wanted.settings.acls);
+	if (run->options->wait && round->observed.existing.set)
+		schedule_warn_if_off(run->context, run->cluster);
+	if (strv_contains(&run->said, "owner"))
+		owner_warn(run->context, &run->owner);
+}
+
+int deploy_run_stages(struct deploy_run *run, struct err *err)
+{
+	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
+	_cleanup_free_ char *again = NULL;
+	struct deploy_ops ops = deploy_reading_ops(run);
+
+	ops.stage_timeout_ms = global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
+	ops.review = review;
+	ops.confirm = confirm_plan;
+	ops.lock = lock;
+	ops.announce = announce;
+	ops.notify = notify;
+	ops.apply = deploy_apply_stage;
+	ops.apply_set = deploy_apply_set;
+	ops.record = record;
+	ops.replace_pods = deploy_replace_pods;
+	ops.pursue = deploy_pursue;
+	ops.wait = wait_for_servers;
+	ops.perform = perform;
+	if (deploy_execute(&ops, &run->request, &run->history, &round, err) == 0) {
+		print_result(run, &round);
+		return 0;
+	}
+	deploy_explain_failure(run, &round, err);
+	if (err->kind == ERR_REFUSED)
+		deploy_withdraw_certificate(run);
+	again = deploy_resume_arguments(run);
+	return run->is_staged ? printed_hint_command(err, cluster_target(run->cluster), "to go on from here", again)
+	                      : -1;
+}

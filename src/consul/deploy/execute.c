@@ -1,0 +1,289 @@
+#include "consul/deploy/execute.h"
+
+#include "consul/model/owners/owner_advice.h"
+#include "consul/run/poller.h"
+#include "parts.h"
+
+/* How long to wait for a leader before Kubernetes may replace the servers. */
+#define LEADER_GRACE_MS ((int64_t)10 * 1000)
+#define INTERVAL_MS     ((int64_t)1000)
+
+struct executor {
+	const struct deploy_ops *ops;
+	struct deploy_history *history;
+	struct deploy_round *round;
+	bool is_locked;
+};
+
+static struct poller poller_for(const struct deploy_ops *ops, int64_t interval_ms, int64_t timeout_ms)
+{
+	return poller_on_ops(&ops->cluster, interval_ms, ops->cluster.now_ms(ops->cluster.context) + timeout_ms);
+}
+
+/* ------------------------------------------------------------------------------------------------ volumes */
+
+/* Returns the first PVC whose volume is still smaller than its request, or NULL. */
+static const struct kube_claim *find_growing(const struct cluster_state *state, const struct strv *claims)
+{
+	for (size_t i = 0; i < claims->count; i++) {
+		const struct kube_claim *claim = cluster_state_claim_by_name(state, claims->items[i]);
+
+		if (claim && volumes_is_growing(claim))
+			return claim;
+	}
+	return NULL;
+}
+
+static int give_up(const struct cluster_state *state, const struct kube_claim *claim, enum err_kind kind,
+                   struct err *err)
+{
+	err_set(err, kind, "the volume of claim %s still has %s, not %s%s%s", claim->name, claim->capacity,
+	        claim->requested, claim->growth ? ": " : "", claim->growth ? claim->growth : "");
+	return printed_hint(err, cluster_state_target(state),
+	                    "details: kubectl describe persistentvolumeclaim %s {namespace}\n"
+	                    "if it waits for a new pod: kubectl consul restart {set}",
+	                    claim->name);
+}
+
+static int wait_for_growth(const struct deploy_ops *ops, const struct strv *claims, struct err *err)
+{
+	_cleanup_(poller_release) struct poller poller = poller_for(ops, 2 * INTERVAL_MS, ops->stage_timeout_ms);
+
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		_cleanup_free_ char *line = NULL;
+		const struct kube_claim *claim;
+
+		if (ops->observe(ops->context, 0, &state, err) < 0)
+			return -1;
+		claim = find_growing(&state, claims);
+		if (!claim && state.claims_known)
+			return 0;
+		if (claim && claim->growth && strstr(claim->growth, "Infeasible"))
+			return give_up(&state, claim, ERR_FAILED, err);
+		if (poller_is_late(&poller))
+			return claim ? give_up(&state, claim, ERR_TIMEOUT, err) : err_move(err, &state.claims_err);
+		if (!claim || !poller_wait(&poller, claim->name))
+			continue;
+		line = xasprintf("waiting: the volume of %s has %s of %s; some drivers need a new pod to expand it",
+		                 claim->name, claim->capacity, claim->requested);
+		ops->notify(ops->context, line);
+	}
+	return -1;
+}
+
+/* Uses the logs as they are now, because a server may have run out of space since the plan was made. */
+static int restart_sealed(const struct deploy_ops *ops, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct goal goal = { .kind = GOAL_ROLLOUT, .sealed_only = true };
+	bool has_sealed = false;
+
+	if (ops->observe(ops->context, OBSERVE_DIAGNOSTICS, &state, err) < 0)
+		return -1;
+	goal.created_before = state.taken_at + 1;
+	ARRAY_FOR_EACH (server, state.servers, state.server_count) {
+		const struct err *unread = &server->diagnostics.log.err;
+		_cleanup_free_ char *line = NULL;
+
+		has_sealed |= goal_replaces(&goal, &state, server);
+		if (!err_is_set(unread))
+			continue;
+		line = xasprintf("Warning: not checked whether %s must restart after a full volume (CON138): %s",
+		                 server->name, unread->message);
+		ops->notify(ops->context, line);
+	}
+	return has_sealed ? ops->pursue(ops->context, &goal, err) : 0;
+}
+
+/* The stage is not repeated. If a webhook changes each new PVC, the volumes would otherwise be replaced forever. */
+static int check_claims(const struct deploy_ops *ops, const struct volume_spec *wanted, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(volumes_plan_release) struct volumes_plan left = VOLUMES_PLAN_INIT;
+	const char *claim;
+
+	if (ops->observe(ops->context, 0, &state, err) < 0 || volumes_plan(&state, wanted, wanted, &left, err) < 0)
+		return -1;
+	claim = volumes_plan_claim(&left);
+	if (!claim)
+		return 0;
+	err_set(err, ERR_FAILED, "claim %s still has another size or class", claim);
+	return printed_hint(err, cluster_state_target(&state),
+	                    "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
+}
+
+static int finish_volumes(const struct deploy_ops *ops, const struct deploy_round *round, struct err *err)
+{
+	const struct volumes_plan *volumes = &round->observed.volumes;
+	const struct goal goal = { .kind = GOAL_ROLLOUT, .old_claims = &round->plan.old_claims };
+	const bool replaces = volumes->replaced.count > 0 || volumes->has_former_id || volumes->has_registrations;
+
+	if ((volumes->growing.count > 0 && wait_for_growth(ops, &volumes->growing, err) < 0) ||
+	    (replaces && ops->pursue(ops->context, &goal, err) < 0) || restart_sealed(ops, err) < 0)
+		return -1;
+	return check_claims(ops, &round->observed.volume, err);
+}
+
+/* ------------------------------------------------------------------------------------------------ objects */
+
+/* One bad moment must not leave running servers to Kubernetes, so a negative result is checked for a while. */
+static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, struct err *err)
+{
+	struct poller poller = poller_for(ops, INTERVAL_MS, LEADER_GRACE_MS);
+
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		int status;
+
+		if (ops->observe(ops->context, 0, &state, err) < 0)
+			return -1;
+		status = deploy_can_roll(&state, ret_rolls, err);
+		if (*ret_rolls || poller_is_late(&poller))
+			return status;
+		err_release(err);
+	}
+	return -1;
+}
+
+/*
+ * With the update strategy OnDelete, only the plugin replaces pods. After a failure, the next run continues from
+ * there.
+ */
+static int roll(const struct deploy_ops *ops, const struct deploy_round *round, struct deploy_stage *stage,
+                struct err *err)
+{
+	cJSON *set = apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json;
+
+	manifest_set_rolling(set, false);
+	if (ops->apply(ops->context, &stage->objects, true, err) < 0 || ops->record(ops->context, false, err) < 0 ||
+	    ops->replace_pods(ops->context, round, stage, err) < 0)
+		return -1;
+	manifest_set_rolling(set, true);
+	if (ops->apply_set(ops->context, &stage->objects, err) < 0)
+		return err->hint
+		           ? -1
+		           : err_hint(err,
+		                      "all servers are replaced; run deploy again to let Kubernetes update pods again");
+	return ops->record(ops->context, false, err);
+}
+
+static int apply_objects(const struct deploy_ops *ops, const struct deploy_round *round, struct deploy_stage *stage,
+                         struct err *err)
+{
+	const struct deploy_existing *existing = &round->observed.existing;
+	bool rolls = false;
+
+	if (stage->replaces_pods && find_whether_to_roll(ops, &rolls, err) < 0)
+		return -1;
+	if (rolls)
+		return roll(ops, round, stage, err);
+	if (ops->apply(ops->context, &stage->objects, false, err) < 0 || ops->record(ops->context, false, err) < 0)
+		return -1;
+	if (stage->is_final || existing->state == DEPLOY_ORPHANED)
+		return 0;
+	return ops->wait(ops->context, round, stage, err);
+}
+
+/* ------------------------------------------------------------------------------------------------- stages */
+
+/* Fails if the stage has run before, because the run would otherwise never end. */
+static int note_start(struct executor *executor, const struct deploy_stage *stage, struct err *err)
+{
+	struct deploy_history *history = executor->history;
+	const struct deploy_round *round = executor->round;
+
+	if (stage->kind == STAGE_DELETE_SET && deploy_has_started(history, stage->kind))
+		return owner_fail_reverted(&round->observed.servers.owner, round->wanted.request.name, "claim template",
+		                           err);
+	if (stage->kind == STAGE_OBJECTS && !stage->is_final && strv_contains(&history->steps, stage->title)) {
+		err_set(err, ERR_FAILED, "the stage \"%s\" has had no effect", stage->title);
+		return err_hint(
+		    err, "check which version the image contains, and whether other settings override this change");
+	}
+	history->kinds |= 1u << stage->kind;
+	history->has_new_tokens |= round->wanted.settings.secrets.tokens != NULL;
+	if (stage->kind == STAGE_OBJECTS) {
+		strv_add(&history->steps, stage->title);
+		history->has_upgraded |= round->plan.upgrade.image != NULL;
+	}
+	return 0;
+}
+
+static int run_stage(struct executor *executor, struct deploy_stage *stage, struct err *err)
+{
+	const struct deploy_ops *ops = executor->ops;
+	struct deploy_round *round = executor->round;
+	const struct goal scale = { .kind = GOAL_SCALE, .replicas = round->wanted.definition.replicas };
+
+	if (note_start(executor, stage, err) < 0)
+		return -1;
+	ops->announce(ops->context, round, stage);
+	if (stage->kind == STAGE_RECREATE || stage->kind == STAGE_OBJECTS)
+		return apply_objects(ops, round, stage, err);
+	if (stage->kind == STAGE_VOLUMES)
+		return finish_volumes(ops, round, err);
+	if (stage->kind == STAGE_SCALE)
+		return ops->pursue(ops->context, &scale, err) < 0 ? -1 : ops->record(ops->context, false, err);
+	if (stage->kind == STAGE_WAIT)
+		return ops->wait(ops->context, round, stage, err);
+	/* Without its record, the next plan would not know what the StatefulSet was. */
+	if (stage->kind == STAGE_DELETE_SET && ops->record(ops->context, true, err) < 0)
+		return -1;
+	return ops->perform(ops->context, round, stage, err);
+}
+
+/*
+ * Sets *ret_is_current unless the cluster may have changed since it was observed, during a question or a wait for the
+ * Lease.
+ */
+static int approve(struct executor *executor, bool *ret_is_current, struct err *err)
+{
+	const struct deploy_ops *ops = executor->ops;
+	struct deploy_round *round = executor->round;
+	struct deploy_plan *plan = &round->plan;
+	/*
+	 * The servers may look unhealthy because another run is changing them, so this is judged with the Lease held.
+	 */
+	const bool is_postponed = plan->obstacle != OBSTACLE_REQUEST && !executor->is_locked;
+	bool has_asked = false, has_locked = false;
+
+	if (!deploy_has_changed(executor->history) &&
+	    (ops->review(ops->context, round, err) < 0 || (!is_postponed && deploy_refuse(plan, err) < 0)))
+		return -1;
+	/* Servers that an earlier stage has started or repaired may report their version only now. */
+	if (plan->upgrade.refusal && plan->stages[0].kind != STAGE_RECREATE)
+		return deploy_refuse(plan, err);
+	if (!is_postponed && ops->confirm(ops->context, round, &has_asked, err) < 0)
+		return -1;
+	if (ops->lock(ops->context, &round->observed.existing, &has_locked, err) < 0)
+		return -1;
+	executor->is_locked = true;
+	*ret_is_current = !is_postponed && !has_asked && !has_locked;
+	return 0;
+}
+
+int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *request, struct deploy_history *history,
+                   struct deploy_round *ret_last, struct err *err)
+{
+	struct executor executor = { .ops = ops, .history = history, .round = ret_last };
+	const struct deploy_plan *plan = &ret_last->plan;
+
+	for (;;) {
+		const bool is_patient = executor.is_locked && !deploy_has_changed(history);
+		bool is_current = false;
+
+		if (deploy_prepare(ops, request, history, is_patient, ret_last, err) < 0 ||
+		    approve(&executor, &is_current, err) < 0)
+			return -1;
+		if (is_current && plan->stages[0].is_final)
+			break;
+		if (is_current && run_stage(&executor, &plan->stages[0], err) < 0)
+			return -1;
+	}
+	/* The final stages observe the cluster themselves, and no longer depend on the plan. */
+	ARRAY_FOR_EACH (stage, plan->stages, request->does_not_wait ? 1 : plan->count)
+		if (run_stage(&executor, stage, err) < 0)
+			return -1;
+	return 0;
+}

@@ -1,0 +1,160 @@
+/* Collects what deploy_plan needs. The servers are observed only if a stage may depend on them. */
+#include "consul/deploy/execute.h"
+
+#include "consul/run/poller.h"
+#include "consul/run/reconcile.h"
+#include "parts.h"
+
+#define INTERVAL_MS ((int64_t)1000)
+
+void deploy_round_release(struct deploy_round *round)
+{
+	struct deploy_observed *observed = &round->observed;
+
+	deploy_plan_release(&round->plan);
+	deploy_wanted_release(&round->wanted);
+	deploy_existing_release(&observed->existing);
+	cluster_state_release(&observed->servers);
+	volumes_plan_release(&observed->volumes);
+	start_blockers_release(&observed->new_volumes);
+	err_release(&observed->new_volumes_err);
+	*round = (struct deploy_round){ 0 };
+}
+
+/* Gives a former cluster the state that an observation would have, as far as the PVCs are concerned. */
+static int take_former_claims(const struct deploy_request *request, struct deploy_observed *observed, struct err *err)
+{
+	const struct deploy_existing *existing = &observed->existing;
+	struct cluster_state *state = &observed->servers;
+
+	state->namespace_name = xstrdup(request->namespace_name);
+	state->connection = request->connection;
+	state->set.name = xstrdup(request->name);
+	state->set.replicas = json_int_at(existing->set, "spec.replicas", 1);
+	state->set.ordinal_start = json_int_at(existing->set, "spec.ordinals.start", 0);
+	strv_add(&state->set.claim_templates, "data");
+	state->claims_known = existing->data.known;
+	if (!state->claims_known)
+		err_set(&state->claims_err, ERR_FORBIDDEN, "permission denied (verb \"list\")");
+	JSON_FOR_EACH (item, json_get(existing->data.claims, "items")) {
+		struct kube_claim *claim = ARRAY_PUSH(state->claims, state->claim_count);
+
+		*claim = (struct kube_claim)KUBE_CLAIM_INIT;
+		if (kube_claim_decode(item, claim, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+static int observe_volumes(const struct deploy_ops *ops, const struct deploy_request *request,
+                           struct deploy_observed *observed, struct err *err)
+{
+	const struct deploy_existing *existing = &observed->existing;
+	const bool is_live = existing->state == DEPLOY_LIVE;
+	const struct volume_spec template =
+	    volume_spec_of(is_live ? deploy_live_claim(existing->set) : existing->former_claim);
+	struct volumes_plan *volumes = &observed->volumes;
+
+	if (!template.size)
+		return is_live ? err_set(err, ERR_REFUSED, "statefulset.apps/%s has no claim template", request->name)
+		               : 0;
+	observed->volume =
+	    (struct volume_spec){ request->given.storage_size ? request->given.storage_size : template.size,
+		                  request->given.storage_class };
+	if ((!is_live && take_former_claims(request, observed, err) < 0) ||
+	    volumes_plan(&observed->servers, &template, &observed->volume, volumes, err) < 0)
+		return -1;
+	/* A former StatefulSet is created with the new template. */
+	volumes->template_changes &= is_live;
+	/* A script that repeats its deploy is not stopped by a question about these leftovers. health reports them. */
+	volumes->has_former_id &= request->can_confirm;
+	volumes->has_registrations &= request->can_confirm;
+	for (size_t i = 0; i < volumes->expanded.count;) {
+		bool can = true;
+
+		if (ops->can_expand(ops->context, volumes->expanded.items[i], observed->volume.size, &can, err) < 0)
+			return -1;
+		if (can)
+			i++;
+		else
+			volumes_plan_replace(volumes, i);
+	}
+	return 0;
+}
+
+/* Returns a set of enum observe_wants, which is empty if no stage depends on the servers. */
+static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
+{
+	const struct deploy_existing *existing = &round->observed.existing;
+	const struct deploy_wanted *wanted = &round->wanted;
+	const struct cluster_settings *given = &wanted->request.given;
+	const struct volume_spec template = volume_spec_of(deploy_live_claim(existing->set));
+	const struct volume_spec next = { wanted->definition.storage_size, given->storage_class };
+	const bool restarts = deploy_would_restart(&wanted->objects, existing) ||
+	                      wanted->settings.tls != manifest_tls_of(existing->config);
+	unsigned wants = changes_volumes ? OBSERVE_DIAGNOSTICS : 0u;
+
+	if (wanted->request.rollback ||
+	    !str_equal(wanted->settings.image, json_string_at(manifest_consul_container(existing->set), "image")))
+		wants |= OBSERVE_PROXIES;
+	if (wanted->settings.acls != manifest_acls_of(existing->config))
+		wants |= OBSERVE_STATUS;
+	if (wanted->request.only_renders)
+		return wants;
+	if (restarts || deploy_new_size(wanted, existing) || (changes_volumes && volumes_differ(&template, &next)))
+		wants |= OBSERVE_FOR_CHANGE | OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_DEEP;
+	return wants;
+}
+
+static int observe_servers(const struct deploy_ops *ops, const struct deploy_history *history,
+                           struct deploy_round *round, struct err *err)
+{
+	const struct deploy_request *request = &round->wanted.request;
+	struct deploy_observed *observed = &round->observed;
+	const bool changes_volumes = observed->existing.set && !request->only_renders &&
+	                             (request->given.storage_size || request->given.storage_class) &&
+	                             !deploy_has_started(history, STAGE_VOLUMES);
+	const unsigned wants = observed->existing.state == DEPLOY_LIVE ? wants_of(round, changes_volumes) : 0;
+
+	observed->has_servers = wants && ops->observe(ops->context, wants, &observed->servers, err) == 0;
+	if (wants && !observed->has_servers) {
+		if (!request->only_renders || request->via_versions || err->kind == ERR_INTERRUPTED)
+			return -1;
+		err_release(err);
+	}
+	if (changes_volumes && observe_volumes(ops, request, observed, err) < 0)
+		return -1;
+	/* Later in the run, each stage checks its own steps. */
+	if (request->only_renders || deploy_has_changed(history))
+		return 0;
+	return ops->inspect(ops->context, round, err);
+}
+
+static int prepare(const struct deploy_ops *ops, const struct deploy_request *request,
+                   const struct deploy_history *history, struct deploy_round *round, struct err *err)
+{
+	struct deploy_existing *existing = &round->observed.existing;
+
+	deploy_round_release(round);
+	round->observed.servers = (struct cluster_state)CLUSTER_STATE_INIT;
+	if (ops->read(ops->context, request, existing, err) < 0)
+		return -1;
+	existing->gets_token_file =
+	    existing->state == DEPLOY_LIVE && !request->only_renders && !deploy_has_started(history, STAGE_TOKEN_FILE);
+	if (deploy_want(request, existing, &round->wanted, err) < 0 || ops->test(ops->context, round, err) < 0 ||
+	    observe_servers(ops, history, round, err) < 0)
+		return -1;
+	return deploy_plan(&round->wanted, &round->observed, history, &round->plan, err);
+}
+
+int deploy_prepare(const struct deploy_ops *ops, const struct deploy_request *request,
+                   const struct deploy_history *history, bool is_patient, struct deploy_round *round, struct err *err)
+{
+	struct poller poller =
+	    poller_on_ops(&ops->cluster, INTERVAL_MS, ops->cluster.now_ms(ops->cluster.context) + RECONCILE_GRACE_MS);
+
+	while (poller_next(&poller, err) && prepare(ops, request, history, round, err) == 0)
+		if (!is_patient || round->plan.obstacle != OBSTACLE_TRANSIENT || poller_is_late(&poller))
+			return 0;
+	return -1;
+}

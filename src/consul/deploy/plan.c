@@ -1,0 +1,347 @@
+/* The list of stages. deploy_plan, at the end of this file, adds them in their order. */
+#include "consul/deploy/plan.h"
+
+#include <inttypes.h>
+
+#include "consul/deploy/record_configmap.h"
+#include "consul/preflight/preflight.h"
+#include "parts.h"
+#include "planner.h"
+#include "util/format.h"
+
+void deploy_plan_release(struct deploy_plan *plan)
+{
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count) {
+		free(stage->title);
+		strv_release(&stage->writes);
+		strv_release(&stage->restarts);
+		strv_release(&stage->losses);
+		deploy_objects_release(&stage->objects);
+	}
+	free(plan->stages);
+	strv_release(&plan->questions);
+	strv_release(&plan->warnings);
+	strv_release(&plan->doubts);
+	strv_release(&plan->old_claims);
+	upgrade_release(&plan->upgrade);
+	err_release(&plan->refusal);
+	*plan = (struct deploy_plan){ 0 };
+}
+
+struct deploy_stage *deploy_find_stage(const struct deploy_plan *plan, enum deploy_stage_kind kind)
+{
+	ARRAY_FOR_EACH (stage, plan->stages, plan->count)
+		if (stage->kind == kind)
+			return stage;
+	return NULL;
+}
+
+int deploy_refuse(const struct deploy_plan *plan, struct err *err)
+{
+	if (plan->upgrade.refusal) {
+		err_set(err, ERR_REFUSED, "%s", plan->upgrade.refusal);
+		return err_set_cause(err, ERR_CAUSE_OPTION, "image");
+	}
+	err_copy(err, &plan->refusal);
+	return err_is_set(err) ? -1 : 0;
+}
+
+int64_t deploy_new_size(const struct deploy_wanted *wanted, const struct deploy_existing *existing)
+{
+	const int64_t size = wanted->definition.replicas;
+
+	return existing->set && size != json_int_at(existing->set, "spec.replicas", 1) ? size : 0;
+}
+
+struct deploy_stage *stage_add(struct stage_planner *planner, enum deploy_stage_kind kind, const char *format, ...)
+{
+	struct deploy_stage *stage = ARRAY_PUSH(planner->plan->stages, planner->plan->count);
+
+	*stage = (struct deploy_stage){ .kind = kind, .title = FORMAT_ARGUMENTS(format), .step = planner->step };
+	stage->is_final = kind > STAGE_OBJECTS;
+	return stage;
+}
+
+void stage_writes(const struct stage_planner *planner, struct deploy_stage *stage, const char *kind, const char *suffix)
+{
+	_cleanup_free_ char *resource = xasprintf("%s/%s%s", kind, planner->request->name, suffix);
+
+	strv_add_once(&stage->writes, resource);
+}
+
+void stage_writes_record(const struct stage_planner *planner, struct deploy_stage *stage)
+{
+	const struct deploy_existing *existing = planner->existing;
+
+	if (existing->record_known && (!existing->record || manifest_is_ours(existing->record)))
+		stage_writes(planner, stage, "configmap", RECORD_SUFFIX);
+}
+
+void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stage, enum deploy_obstacle obstacle,
+                  struct err *reason)
+{
+	struct deploy_plan *plan = planner->plan;
+
+	/* An obstacle that waiting cannot remove is the more useful one to report. */
+	if (!err_is_set(&plan->refusal) || obstacle < plan->obstacle) {
+		err_release(&plan->refusal);
+		err_move(&plan->refusal, reason);
+		plan->obstacle = obstacle;
+		plan->refused = stage->kind;
+	}
+	err_release(reason);
+}
+
+/* -------------------------------------------------------------------------------------------- the stages */
+
+static void plan_issuer(struct stage_planner *planner)
+{
+	if (planner->wanted->awaits_issuer)
+		stage_writes(planner,
+		             stage_add(planner, STAGE_ISSUER, "request the server certificate, and wait for secret/%s",
+		                       planner->wanted->tls_secret),
+		             "certificate.cert-manager.io", "");
+}
+
+static void plan_snapshot(struct stage_planner *planner)
+{
+	const struct deploy_request *request = planner->request;
+	const bool upgrades =
+	    request->via_versions &&
+	    (planner->plan->upgrade.from || deploy_would_restart(&planner->wanted->objects, planner->existing));
+
+	if (planner->existing->set && (request->saves_snapshot || upgrades) &&
+	    !deploy_has_started(planner->history, STAGE_SNAPSHOT))
+		stage_add(planner, STAGE_SNAPSHOT, "save a snapshot of Consul's data");
+}
+
+static void plan_certificate(struct stage_planner *planner)
+{
+	const struct deploy_renewal *renewal = &planner->wanted->renewal;
+	struct deploy_stage *stage;
+
+	if (!(renewal->is_due || (renewal->is_old && planner->existing->state == DEPLOY_LIVE)) ||
+	    deploy_has_started(planner->history, STAGE_CERTIFICATE))
+		return;
+	stage = stage_add(planner, STAGE_CERTIFICATE, "%s the server certificate, without a restart",
+	                  renewal->is_due ? "change the names in" : "renew");
+	stage_writes(planner, stage, "secret", "-tls");
+	stage->needs = renewal->is_due ? NEED_CERTIFICATE : 0u;
+	/* The prediction does not know that this stage repairs an expired certificate. */
+	planner->can_predict &= renewal->stored_ends_s > planner->request->now_s;
+}
+
+static void refuse_size(struct stage_planner *planner, const struct deploy_stage *stage, int64_t size)
+{
+	_cleanup_free_ char *words = xasprintf("scale %" PRId64 " --force", size);
+	_cleanup_free_ char *command = printed_command(deploy_target(planner->request), words);
+	struct err reason = ERR_INIT;
+
+	err_set(&reason, ERR_REFUSED,
+	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
+	        planner->request->name, size);
+	err_set_cause(&reason, ERR_CAUSE_OPTION, "replicas");
+	err_hint(&reason, "to do it anyway%s: %s",
+	         planner->existing->state == DEPLOY_LIVE ? "" : ", deploy without --replicas, then", command);
+	stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+}
+
+/* Only the PVCs of running servers change. A second change in the same run would need a second confirmation. */
+static void note_kept_claims(const struct deploy_observed *observed, const struct strv *added,
+                             struct deploy_stage *stage)
+{
+	for (size_t i = 0; i < observed->volumes.unused.count; i++) {
+		const char *claim = observed->volumes.unused.items[i];
+
+		if (strv_contains(added, cluster_state_claim_pod(&observed->servers, claim)))
+			strv_addf(&stage->losses, "%s still has another size or class; the next deploy changes it",
+			          claim);
+	}
+}
+
+static void plan_scaling(struct stage_planner *planner)
+{
+	const int64_t size = deploy_new_size(planner->wanted, planner->existing);
+	const int64_t present = json_int_at(planner->existing->set, "spec.replicas", 1);
+	const int64_t start = json_int_at(planner->existing->set, "spec.ordinals.start", 0);
+	const struct goal goal = { .kind = GOAL_SCALE, .replicas = size, .unchecked = planner->request->unchecked };
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct deploy_stage *stage;
+
+	if (size == 0)
+		return;
+	for (int64_t i = present; i < size; i++)
+		strv_addf(&names, "%s-%" PRId64, planner->request->name, start + i);
+	for (int64_t i = present - 1; i >= size; i--)
+		strv_addf(&names, "%s-%" PRId64, planner->request->name, start + i);
+	list = strv_join(&names, ", ", " and ");
+	stage = stage_add(planner, STAGE_SCALE, "%s servers, one at a time: %s%s", size > present ? "add" : "remove",
+	                  list, size > present ? "" : "; their PVCs are kept");
+	stage_writes(planner, stage, "statefulset.apps", "");
+	stage_writes_record(planner, stage);
+	if (size > present && planner->wanted->settings.bootstrap_expect == 1)
+		stage_writes(planner, stage, "configmap", "-server");
+	note_kept_claims(planner->observed, &names, stage);
+	stage->needs = NEED_SCALE;
+	stage->needs_wait = "an existing cluster is scaled one server at a time";
+	if (size < present)
+		strv_addf(&planner->plan->questions, "remove %s", list);
+	if (size < 3 || size % 2 == 0)
+		refuse_size(planner, stage, size);
+	else
+		stage_predict(planner, stage, &goal, false);
+}
+
+static void plan_wait(struct stage_planner *planner)
+{
+	const struct deploy_existing *existing = planner->existing;
+	const struct deploy_wanted *wanted = planner->wanted;
+	const bool creates_tokens =
+	    wanted->settings.secrets.tokens || planner->request->reset_acls || planner->history->has_new_tokens;
+	const bool has_secrets = wanted->sets_up_acls && existing->acl.there && existing->bootstrap.there;
+	struct deploy_stage *stage;
+
+	if (has_secrets && !(existing->serves_recovery && existing->stores_recovery)) {
+		stage = stage_add(planner, STAGE_WAIT, "store a recovery token for the servers");
+		if (!existing->serves_recovery)
+			stage_writes(planner, stage, "secret", "-acl");
+		if (!existing->stores_recovery)
+			stage_writes(planner, stage, "secret", "-acl-bootstrap");
+	} else {
+		const bool sets_up = creates_tokens && !deploy_find_stage(planner->plan, STAGE_TOKENS) &&
+		                     !deploy_has_started(planner->history, STAGE_TOKENS);
+
+		stage = stage_add(planner, STAGE_WAIT, "wait until all servers vote%s",
+		                  sets_up ? ", and create the ACL tokens" : "");
+		stage->is_routine = !sets_up;
+	}
+	if (wanted->sets_up_acls && (!deploy_has_servers(existing) || wanted->secrets.any || creates_tokens))
+		stage->needs_wait = "ACLs are set up when there is a leader";
+}
+
+static void plan_schedule(struct stage_planner *planner)
+{
+	const struct deploy_wanted *wanted = planner->wanted;
+	struct deploy_stage *stage;
+
+	if (!planner->request->has_schedule)
+		return;
+	stage = stage_add(planner, STAGE_SCHEDULE, "%s the snapshot schedule",
+	                  wanted->removes_schedule ? "remove" : "apply");
+	stage->needs_wait = "the schedule for snapshots is set up when there is a leader";
+	ARRAY_FOR_EACH (object, wanted->schedule.items, wanted->schedule.count)
+		if (deploy_object_changes(object))
+			strv_add(&stage->writes, object->resource);
+	if (wanted->removes_schedule) {
+		stage->needs = NEED_UNSCHEDULE;
+		stage_writes(planner, stage, "cronjob.batch", "-snapshot");
+		if (wanted->settings.acls)
+			stage_writes(planner, stage, "secret", "-snapshot");
+	}
+	stage->is_routine = stage->writes.count == 0;
+}
+
+static void plan_renewal(struct stage_planner *planner)
+{
+	const struct deploy_renewal *renewal = &planner->wanted->renewal;
+	const bool renames = renewal->added.count + renewal->dropped.count > 0 && !renewal->is_due;
+	const bool is_late = renewal->is_old && !deploy_find_stage(planner->plan, STAGE_CERTIFICATE);
+	struct deploy_stage *stage;
+
+	if (planner->wanted->settings.tls == MANIFEST_TLS_OFF || planner->request->rollback)
+		return;
+	stage = stage_add(planner, STAGE_RENEWAL, "renew the certificates, without a restart");
+	if (renames || is_late)
+		stage_writes(planner, stage, "secret", "-tls");
+	if (renewal->agents_are_old)
+		stage_writes(planner, stage, "secret", "-agent");
+	if (renames && renewal->added.count > 0 && planner->existing->state != DEPLOY_ORPHANED)
+		stage->needs_wait = "the certificate gets its names when the servers run";
+	stage->is_routine = stage->writes.count == 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ the list */
+
+static int judge_version(struct stage_planner *planner, struct err *err)
+{
+	const struct deploy_existing *existing = planner->existing;
+	const struct deploy_observed *observed = planner->observed;
+	const struct apply_object *set = apply_list_find(&planner->wanted->objects.applied, "StatefulSet", NULL);
+	const char *image = json_string_at(manifest_consul_container(set->json), "image");
+	const bool is_live = existing->state == DEPLOY_LIVE;
+
+	if (!planner->step.image || !image || str_equal(image, planner->step.image))
+		return 0;
+	if (is_live && !observed->has_servers) {
+		strv_add(&planner->plan->warnings,
+		         "the servers' versions are unknown, because the servers cannot be observed");
+		return 0;
+	}
+	return deploy_judge_image(planner->request, is_live ? &observed->servers : NULL, planner->step.image, image,
+	                          planner->history, &planner->plan->upgrade, &planner->plan->warnings, err);
+}
+
+/* With --wait=false, the run ends when the objects are applied. */
+static void check_waiting(struct stage_planner *planner)
+{
+	struct deploy_plan *plan = planner->plan;
+
+	ARRAY_FOR_EACH (stage, plan->stages, planner->request->does_not_wait ? plan->count : 0) {
+		struct err reason = ERR_INIT;
+
+		if (!stage->needs_wait)
+			continue;
+		err_set(&reason, ERR_REFUSED, "--wait=false cannot be used: %s", stage->needs_wait);
+		err_hint(&reason, "omit --wait=false");
+		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+	}
+}
+
+/* The record only copies the StatefulSet, and a snapshot changes nothing. */
+static bool differs(const struct deploy_stage *stage)
+{
+	if (stage->is_routine || stage->kind == STAGE_SNAPSHOT)
+		return false;
+	return stage->writes.count != 1 || stage->restarts.count > 0 ||
+	       !str_ends_with(stage->writes.items[0], RECORD_SUFFIX);
+}
+
+int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *observed,
+                const struct deploy_history *history, struct deploy_plan *ret, struct err *err)
+{
+	const struct deploy_existing *existing = &observed->existing;
+	struct stage_planner planner = {
+		.request = &wanted->request,
+		.wanted = wanted,
+		.existing = existing,
+		.observed = observed,
+		.history = history,
+		.plan = ret,
+		.step = { manifest_tls_of(existing->config), manifest_acls_of(existing->config),
+		          json_string_at(manifest_consul_container(existing->set), "image") },
+		.can_predict = observed->has_servers && stage_may_query(&observed->servers),
+	};
+
+	if (judge_version(&planner, err) < 0)
+		return -1;
+	strv_add_all(&ret->questions, &wanted->losses);
+
+	plan_issuer(&planner);
+	if (plan_recreation(&planner, err) < 0)
+		return -1;
+	plan_snapshot(&planner);
+	plan_volume_stages(&planner);
+	plan_certificate(&planner);
+	if (plan_object_stages(&planner, err) < 0)
+		return -1;
+	plan_scaling(&planner);
+	plan_wait(&planner);
+	plan_schedule(&planner);
+	plan_renewal(&planner);
+
+	check_waiting(&planner);
+	ARRAY_FOR_EACH (stage, ret->stages, ret->count)
+		ret->differs |= differs(stage);
+	return 0;
+}

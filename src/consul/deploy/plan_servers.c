@@ -1,0 +1,142 @@
+/* What the observed servers mean for the stages: the safety rules, the order of restarts, and the versions. */
+#include "consul/health/assess.h"
+#include "consul/plan/applications.h"
+#include "consul/plan/data_guard.h"
+#include "consul/plan/start_guard.h"
+#include "planner.h"
+
+bool stage_may_query(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.self_err.kind != ERR_FORBIDDEN || server->view.status.known)
+			return true;
+	return state->server_count == 0;
+}
+
+static void add_losses(struct stage_planner *planner, struct deploy_stage *stage, const struct goal *goal)
+{
+	const struct cluster_state *state = &planner->observed->servers;
+
+	applications_goal_notes(state, goal, &stage->losses);
+	start_guard_notes(state, goal, &planner->plan->doubts);
+}
+
+static bool refuses_in_advance(const struct stage_planner *planner, const struct goal *goal,
+                               const struct decision *last, bool is_lenient)
+{
+	if (last->rule == RULE_DATA || last->rule == RULE_COMES_BACK)
+		return true;
+	/* With --skip-preflight, the objects are applied although the servers cannot follow yet. */
+	if (is_lenient || (planner->request->unchecked && !goal->old_claims))
+		return false;
+	return !last->is_transient || !planner->has_restarted;
+}
+
+void stage_predict(struct stage_planner *planner, struct deploy_stage *stage, const struct goal *goal, bool is_lenient)
+{
+	_cleanup_(steps_release) struct steps steps = STEPS_INIT;
+	_cleanup_(decision_release) struct decision last = DECISION_INIT;
+	const struct deploy_stage *objects = deploy_find_stage(planner->plan, STAGE_OBJECTS);
+	struct err reason = ERR_INIT;
+
+	if (!planner->can_predict)
+		return;
+	if (planner->observed->is_inspected)
+		add_losses(planner, stage, goal);
+	plan_forward(&planner->observed->servers, goal, &steps, &last);
+	ARRAY_FOR_EACH (step, steps.items, steps.count) {
+		if (step->kind == STEP_RESTART)
+			strv_add_once(&stage->restarts, step->object);
+		if (step->kind == STEP_EXPECT)
+			stage_writes(planner, stage, "configmap", "-server");
+		if (step->kind == STEP_REGISTER)
+			strv_addf(&stage->writes, "secret/%s-kubectl-consul-registrations", step->object);
+	}
+	planner->can_predict = last.kind == DECISION_DONE;
+	stage->is_order_known = planner->can_predict && !planner->has_restarted;
+	if (last.kind != DECISION_REFUSE || !refuses_in_advance(planner, goal, &last, is_lenient))
+		return;
+	decision_refusal(&last, &reason);
+	if (last.rule == RULE_COMES_BACK) {
+		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+		return;
+	}
+	if (last.rule != RULE_DATA && objects && !objects->is_routine)
+		err_add_hint(&reason, "no object was changed; to apply them all the same", "add --skip-preflight");
+	stage_refuse(planner, stage, last.is_transient ? OBSTACLE_TRANSIENT : OBSTACLE_SERVERS, &reason);
+}
+
+static int refuse_silence(const struct cluster_state *state, const struct err *reason, struct err *err)
+{
+	err_set(
+	    err, ERR_REFUSED,
+	    "the servers of statefulset.apps/%s run but do not answer, so they cannot be replaced one at a time: %s",
+	    state->set.name, reason->message ? reason->message : "no answer");
+	if (reason->hint)
+		err_hint(err, "%s", reason->hint);
+	return printed_hint_command(err, cluster_state_target(state), "to see more", "health");
+}
+
+int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err)
+{
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+
+	assess(state, &assessment);
+	*ret_can = assessment.leader_name != NULL;
+	/* After a restart, nothing is committed before there is a leader, so the log also counts. */
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		*ret_can |= server->view.self_known &&
+		            (server->view.self.commit_index > 0 || server->view.self.last_log_index > 0);
+	if (*ret_can)
+		return 0;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->container && server->container->running && !server->view.self_known)
+			return refuse_silence(state, &server->view.self_err, err);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (data_guard_pod(state, server, err) < 0)
+			return -1;
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ versions */
+
+static int check_path(const struct upgrade *upgrade, const struct deploy_history *history, struct err *err)
+{
+	_cleanup_free_ char *reasons = strv_join(&upgrade->before, "; ", "; and ");
+
+	if (upgrade->images.count == 0) {
+		err_set(err, ERR_REFUSED, "--via-versions: the steps to \"%s\" are not known", upgrade->image);
+		return err_hint(err, "%s", upgrade->warning ? upgrade->warning : "no server reports its version");
+	}
+	if (history->has_upgraded && upgrade->before.count > 0)
+		return err_set(err, ERR_REFUSED, "stopped at Consul %s: %s", upgrade->from, reasons);
+	return 0;
+}
+
+int deploy_judge_image(const struct deploy_request *request, const struct cluster_state *state,
+                       const char *former_image, const char *image, const struct deploy_history *history,
+                       struct upgrade *ret, struct strv *warnings, struct err *err)
+{
+	if (state)
+		upgrade_judge(state, image, ret);
+	else
+		upgrade_judge_data(former_image, image, ret);
+	if (request->via_versions && (!ret->refusal || ret->images.count > 1)) {
+		replace_string(&ret->refusal, NULL);
+		if ((state || ret->from) && check_path(ret, history, err) < 0)
+			return -1;
+	}
+	if (ret->refusal && !state)
+		replace_string(&ret->refusal, xasprintf("the data of cluster \"%s\" is of Consul %s: %s", request->name,
+		                                        ret->from, ret->refusal));
+	if (ret->refusal && request->forces_image) {
+		strv_addf(warnings, "%s (--force: it is deployed anyway)", ret->refusal);
+		if (ret->risk)
+			strv_add(warnings, ret->risk);
+		replace_string(&ret->refusal, NULL);
+		strv_release(&ret->images);
+		strv_release(&ret->versions);
+	}
+	upgrade_warnings(ret, warnings);
+	return 0;
+}

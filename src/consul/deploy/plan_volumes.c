@@ -1,0 +1,153 @@
+/* The stages that give the servers' volumes another size or StorageClass. */
+#include "consul/deploy/record_configmap.h"
+#include "consul/health/conditions.h"
+#include "consul/preflight/preflight.h"
+#include "parts.h"
+#include "planner.h"
+#include "util/format.h"
+
+/* Returns "20Gi" or "20Gi of class fast" as a new string. */
+static char *volume_text(const struct volume_spec *volume)
+{
+	return xasprintf("%s%s%s", volume->size, volume->class ? " of class " : "", volume->class ? volume->class : "");
+}
+
+static void write_claims(struct deploy_stage *stage, const struct strv *claims)
+{
+	for (size_t i = 0; i < claims->count; i++)
+		strv_addf(&stage->writes, "persistentvolumeclaim/%s", claims->items[i]);
+}
+
+static void plan_expansion(struct stage_planner *planner)
+{
+	const struct strv *claims = &planner->observed->volumes.expanded;
+	_cleanup_free_ char *list = list_names(claims);
+	struct deploy_stage *stage;
+
+	if (claims->count == 0 || deploy_has_started(planner->history, STAGE_EXPAND))
+		return;
+	stage =
+	    stage_add(planner, STAGE_EXPAND, "expand %s to %s; no data moves", list, planner->observed->volume.size);
+	write_claims(stage, claims);
+	stage->needs = NEED_EXPAND;
+}
+
+static void plan_template(struct stage_planner *planner)
+{
+	_cleanup_free_ char *volume = volume_text(&planner->observed->volume);
+	struct err reason = ERR_INIT;
+	struct deploy_stage *stage;
+
+	if (!planner->observed->volumes.template_changes)
+		return;
+	stage = stage_add(planner, STAGE_DELETE_SET,
+	                  "delete statefulset.apps/%s to change its PVC template; its pods keep running",
+	                  planner->request->name);
+	stage_writes(planner, stage, "statefulset.apps", "");
+	if (!record_is_current(planner->existing->record, planner->existing->set))
+		stage_writes_record(planner, stage);
+	stage->needs = NEED_RECREATE;
+	if (deploy_moves_certificate(planner->existing)) {
+		err_set(
+		    &reason, ERR_REFUSED,
+		    "the volumes of statefulset.apps/%s and the Secret with its certificate cannot change in one run",
+		    planner->request->name);
+		err_hint(&reason, "deploy one of these changes first, and then the other");
+		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+	}
+	stage = stage_add(planner, STAGE_RECREATE, "create statefulset.apps/%s again, with %s in its PVC template",
+	                  planner->request->name, volume);
+	stage_writes(planner, stage, "statefulset.apps", "");
+	stage_writes_record(planner, stage);
+}
+
+static void add_task(struct strv *tasks, const struct strv *names, const char *before, const char *after)
+{
+	_cleanup_free_ char *list = list_names(names);
+
+	if (names->count > 0)
+		strv_addf(tasks, "%s %s%s", before, list, after);
+}
+
+/* Returns the title of STAGE_VOLUMES as a new string, which is empty if there is nothing to do. */
+static char *title_of(const struct volumes_plan *volumes, const struct volume_spec *wanted)
+{
+	_cleanup_free_ char *volume = volume_text(wanted);
+	_cleanup_free_ char *replacing = xasprintf(
+	    ", one at a time; each server gets a new volume with %s, and copies the data from the leader", volume);
+	_cleanup_strv_ struct strv tasks = STRV_INIT;
+
+	if (volumes->expanded.count + volumes->growing.count > 0)
+		strv_add(&tasks, "wait until the volumes have expanded");
+	add_task(&tasks, &volumes->replaced, "delete", replacing);
+	if (volumes->replaced.count == 0)
+		add_task(&tasks, &volumes->sealed, "restart",
+		         ", because after a full volume the write-ahead log stores nothing until a restart");
+	if (volumes->has_former_id)
+		strv_add(&tasks,
+		         "remove a Raft peer that belongs to no server; a server with a new volume has a new ID");
+	if (volumes->has_registrations)
+		strv_add(&tasks, "give a server the services and checks that an unfinished run has copied");
+	add_task(&tasks, &volumes->unused, "keep", " unchanged, because no server uses such a PVC");
+	return strv_join(&tasks, "; ", "; ");
+}
+
+static void plan_replacement(struct stage_planner *planner, struct deploy_stage *stage)
+{
+	struct deploy_observed *observed = planner->observed;
+	const struct strv *claims = &observed->volumes.replaced;
+	struct strv *uids = &planner->plan->old_claims;
+	const struct goal goal = { .kind = GOAL_ROLLOUT,
+		                   .old_claims = uids,
+		                   .new_volumes = &observed->new_volumes,
+		                   .unchecked = planner->request->unchecked || !observed->is_inspected };
+	struct err reason = ERR_INIT;
+
+	volumes_plan_uids(&observed->volumes, &observed->servers, uids);
+	/* A later plan must not erase a PVC that the user has not agreed to. */
+	strv_add_all(&planner->plan->questions, uids);
+	write_claims(stage, claims);
+	stage->needs = NEED_NEW_VOLUMES | NEED_RESTART;
+	if (err_is_set(&observed->new_volumes_err)) {
+		err_copy(&reason, &observed->new_volumes_err);
+	} else if (!planner->can_predict && observed->servers.set.replicas < 3) {
+		err_set(&reason, ERR_REFUSED, "claim %s would have to be replaced, and that needs 3 or more servers",
+		        claims->items[0]);
+		err_hint(&reason, "deploy with the current volumes; then see: kubectl consul explain volumes");
+	} else if (!planner->can_predict && observed->has_servers) {
+		strv_add(&planner->plan->warnings,
+		         "you may not query the servers. Not checked: whether replacing their "
+		         "volumes is safe for the quorum and the data.");
+	}
+	if (err_is_set(&reason))
+		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
+	stage_predict(planner, stage, &goal, false);
+	for (size_t i = 0; i < claims->count; i++)
+		strv_add_once(&stage->restarts, cluster_state_claim_pod(&observed->servers, claims->items[i]));
+	planner->has_restarted = true;
+}
+
+void plan_volume_stages(struct stage_planner *planner)
+{
+	const struct volumes_plan *volumes = &planner->observed->volumes;
+	const struct cluster_state *state = &planner->observed->servers;
+	_cleanup_free_ char *title = NULL;
+	struct deploy_stage *stage;
+
+	if (volumes_plan_is_empty(volumes))
+		return;
+	strv_add(&planner->plan->questions, "volumes");
+	plan_expansion(planner);
+	plan_template(planner);
+	title = title_of(volumes, &planner->observed->volume);
+	stage = stage_add(planner, STAGE_VOLUMES, "%s", *title ? title : "check the volumes");
+	stage->is_routine = !*title;
+	stage->needs_wait = "the volumes change in several steps";
+	if (volumes->replaced.count > 0)
+		plan_replacement(planner, stage);
+	else
+		strv_add_all(&stage->restarts, &volumes->sealed);
+	/* The prediction does not know that an expansion repairs a full volume. */
+	ARRAY_FOR_EACH (server, state->servers, volumes->replaced.count == 0 ? state->server_count : 0)
+		planner->can_predict &= !condition_is_full(state, server) && !condition_is_sealed(state, server);
+}
