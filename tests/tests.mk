@@ -78,15 +78,18 @@ steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
 	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" \
 		tests/steady $(RUNS) $(LANES) $(BUILD)/suites/cli $(UNIT)
 
-# The simulated cluster: plan and act against random faults. SEED replays one, SEEDS says how many are tried.
+# The simulated cluster: plan and act against random faults. SEEDS says how many are tried, and DEPLOY_SEEDS the same for
+# `deploy`. SEED replays one, and with GOAL=deploy one of `deploy`.
 SEEDS         ?= 3000
+DEPLOY_SEEDS  ?= 1000
 
 $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 sim: $(BUILD)/sim
-	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
+	$(Q)$(if $(SEED),$< $(if $(GOAL),--first $(GOAL)) --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
+	$(Q)$(if $(SEED),,tests/run sim $< $(DEPLOY_SEEDS) deploy)
 	$(Q)$(if $(SEED),,tests/run script sim-catalog $< --catalog --seeds 6000)
 
 # Random histories of a schedule against the scripts that remove old snapshots.
@@ -132,7 +135,7 @@ CHECK_REST    := kubectl-cases completion sim retention fuzz-replay krew release
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $$(tests/run shuffled $(CHECK_QUICK) sim) SEEDS=300
+	$(Q)$(MAKE) $(JOBS) -k $$(tests/run shuffled $(CHECK_QUICK) sim) SEEDS=300 DEPLOY_SEEDS=100
 
 check-rest: deps-test
 	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
@@ -178,7 +181,7 @@ suites: $(UNIT) $(BUILD)/suites/cli $(BUILD)/sim
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan: deps-test
-	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 all unit cli sim fuzz-replay
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 DEPLOY_SEEDS=100 all unit cli sim fuzz-replay
 	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
 
 # ------------------------------------------------------------------------------------------- fuzzing

@@ -39,7 +39,8 @@ void agent_start(struct model *model, int ordinal)
 	agent->started_at = model->now;
 	agent->join_at = model->now + (model->traits.prompt ? 200 : random_between(&model->random, 500, 3000));
 	agent->left_at = agent->exit_at = agent->crash_at = NEVER;
-	agent->members[ordinal].known = (struct news){ ++model->news, STATUS_ALIVE, agent->ip, server->claim.data.id };
+	agent->members[ordinal].known =
+	    (struct news){ ++model->news, STATUS_ALIVE, agent->ip, server->claim.data.id, minor_of(model, ordinal) };
 	raft_reset(model, ordinal);
 	if (model->set.expect == 1 && server->claim.data.config.count == 0)
 		raft_bootstrap(model, ordinal);

@@ -167,7 +167,7 @@ static void patch_replicas(struct model *model, int ordinal)
 	int replicas = random_int(&model->random, 1, SERVERS_MAX);
 
 	(void)ordinal;
-	if (model->patches_left == 0 || model->traits.start + replicas > ORDINALS)
+	if (model->patches_left == 0 || model->set.is_deleted || model->traits.start + replicas > ORDINALS)
 		return;
 	model->patches_left--;
 	trace(model, "fault: somebody scales from %d to %d", model->set.replicas, replicas);
@@ -202,7 +202,7 @@ static void wipe(struct model *model, int ordinal)
 
 static void change_template(struct model *model, int ordinal)
 {
-	if (ordinal % 4)
+	if (ordinal % 4 || model->set.is_deleted)
 		return;
 	trace(model, "fault: somebody changes the pod template");
 	kubernetes_set_template(model, kubernetes_new_revision(model, FLAW_NONE),

@@ -34,7 +34,7 @@ static struct news make_news(struct model *model, int node, enum status status)
 {
 	const struct server_truth *server = &model->servers[node];
 
-	return (struct news){ ++model->news, status, server->agent.ip, server->claim.data.id };
+	return (struct news){ ++model->news, status, server->agent.ip, server->claim.data.id, minor_of(model, node) };
 }
 
 void gossip_tell(struct model *model, int node, enum status status)

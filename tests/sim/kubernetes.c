@@ -1,6 +1,7 @@
 /* See model.h: the controller of the StatefulSet, the kubelet, and claims. */
 #include "model.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define SYNC_MIN_MS 200 /* how long the controller takes to notice something */
@@ -33,6 +34,8 @@ int kubernetes_new_revision(struct model *model, enum flaw flaw)
 {
 	int revision = ++model->set.revisions;
 
+	assert(revision < REVISIONS_MAX);
+	model->set.minors[revision] = model->set.minors[model->set.template];
 	if (flaw != FLAW_NONE) {
 		model->set.flawed_revision = revision;
 		model->set.flaw = flaw;
@@ -354,7 +357,7 @@ static void tick_pod(struct model *model, int ordinal)
 
 void kubernetes_tick(struct model *model)
 {
-	if (model->now >= model->set.sync_at)
+	if (model->now >= model->set.sync_at && !model->set.is_deleted)
 		sync(model);
 	for (int ordinal = 0; ordinal < ORDINALS; ordinal++)
 		if (model->servers[ordinal].pod.phase != PHASE_NONE)

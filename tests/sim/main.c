@@ -5,8 +5,8 @@
  *     sim --seed SEED [-v]                                      one, exactly as before; -v tells all that happens
  *     sim --catalog [--seeds COUNT] [--from SEED]               the same for what dead pods have left: catalog.h
  *
- * With --first replace, volumes or recovery each story begins with that goal.
- * Exit code 0: no rule was violated.
+ * With --first replace, sealed or recovery, each story begins with that goal. With --first deploy, each story is one
+ * deploy (deploy_state.h). Exit code 0: no rule was violated.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -108,6 +108,14 @@ static bool wait_for_workers(const struct options *options, const pid_t *pids, c
 	return fine;
 }
 
+static void print_goals(const struct totals *totals)
+{
+	printf("sim: %" PRId64 " recoveries, %" PRId64 " of them forced; %" PRId64 " drills\n", totals->recovered,
+	       totals->forced, totals->drills);
+	printf("sim: rollouts without faults had no leader for %" PRId64 " ms in the median, %" PRId64 " ms at most\n",
+	       totals_leaderless_ms(totals, 500), totals_leaderless_ms(totals, 1000));
+}
+
 static int run_many(const struct options *options)
 {
 	struct shared *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -140,10 +148,8 @@ static int run_many(const struct options *options)
 	       " orders in %" PRId64 " simulated hours\n",
 	       totals.seeds, totals.violations, totals.reached, totals.refused, totals.lost, totals.runs, totals.killed,
 	       totals.orders, totals.minutes / 60);
-	printf("sim: %" PRId64 " recoveries, %" PRId64 " of them forced; %" PRId64 " drills\n", totals.recovered,
-	       totals.forced, totals.drills);
-	printf("sim: rollouts without faults had no leader for %" PRId64 " ms in the median, %" PRId64 " ms at most\n",
-	       totals_leaderless_ms(&totals, 500), totals_leaderless_ms(&totals, 1000));
+	if (options->first != story_kind("deploy"))
+		print_goals(&totals);
 	return fine && totals.violations == 0 ? 0 : 1;
 }
 

@@ -94,7 +94,7 @@ static void add_first_server(struct model *model, int ordinal)
 	server->agent.started_at = server->pod.started_at;
 	server->agent.left_at = server->agent.exit_at = server->agent.crash_at = NEVER;
 	server->agent.members[ordinal].known =
-	    (struct news){ ++model->news, STATUS_ALIVE, server->pod.ip, server->claim.data.id };
+	    (struct news){ ++model->news, STATUS_ALIVE, server->pod.ip, server->claim.data.id, model->traits.minor };
 }
 
 static void introduce(struct model *model, int first, int last, const struct raft_config *config)
@@ -133,7 +133,16 @@ static void found_cluster(struct model *model, int servers)
 	introduce(model, first, last, &config);
 }
 
-void model_init(struct model *model, uint64_t seed, int servers, bool verbose)
+static void choose_deployed_traits(struct traits *traits)
+{
+	traits->start = 0;
+	traits->ordered = traits->own_names = traits->leave_forbidden = traits->has_acls = false;
+	traits->leaves = traits->ready_is_voter = traits->deployed = true;
+	traits->minor = 14;
+	traits->home = HOME_CLAIM;
+}
+
+static void init(struct model *model, uint64_t seed, int servers, bool is_deployed, bool verbose)
 {
 	static const char *const homes[] = { "claims", "claims that are being deleted", "an emptyDir", "no volume" };
 	struct rules *rules = model->rules;
@@ -145,6 +154,8 @@ void model_init(struct model *model, uint64_t seed, int servers, bool verbose)
 	model->random.state = seed * 0x5851f42d4c957f2du + 0x14057b7ef767814fu;
 	model->transfer_at = model->late.at = NEVER;
 	choose_traits(model);
+	if (is_deployed)
+		choose_deployed_traits(&model->traits);
 	model->min_quorum = random_chance(&model->random, 300) ? (servers + 1) / 2 : 0;
 	found_cluster(model, servers);
 	trace(model,
@@ -154,6 +165,16 @@ void model_init(struct model *model, uint64_t seed, int servers, bool verbose)
 	      model->traits.ordered ? "OrderedReady" : "Parallel", model->traits.leaves, model->traits.cleans_up,
 	      model->traits.minor, model->traits.by_exec ? "exec" : "tunnel", model->traits.disturbance,
 	      homes[model->traits.home]);
+}
+
+void model_init(struct model *model, uint64_t seed, int servers, bool verbose)
+{
+	init(model, seed, servers, false, verbose);
+}
+
+void model_init_deployed(struct model *model, uint64_t seed, int servers, bool verbose)
+{
+	init(model, seed, servers, true, verbose);
 }
 
 static void make_late_change(struct model *model)

@@ -19,6 +19,7 @@
 #define PEERS_MAX  24
 #define TERMS_MAX  16
 #define IDS_MAX    1024 /* node ids of one seed: without a volume each start needs one */
+#define REVISIONS_MAX 64
 #define NEVER      INT64_MAX
 
 #define SECONDS(n) ((int64_t)(n) * 1000)
@@ -106,6 +107,7 @@ struct news {
 	enum status status;
 	int ip;
 	int id;
+	int minor;
 };
 
 struct member_entry {
@@ -236,6 +238,8 @@ struct set_truth {
 	enum flaw flaw;
 	int expect;              /* bootstrap_expect, as processes that start have it */
 	struct volume_kind volume; /* of the claim template */
+	int minors[REVISIONS_MAX]; /* the Consul version of each revision; 0: traits.minor */
+	bool is_deleted;         /* without its pods, which have no controller until it is created again */
 };
 
 /* A change that is made after its caller has given up waiting. */
@@ -295,6 +299,9 @@ void model_advance(struct model *model, int64_t milliseconds);
 /* A cluster of so many servers that has long been well. */
 void model_init(struct model *model, uint64_t seed, int servers, bool verbose);
 
+/* The same, with the traits of a cluster that `deploy` has created. */
+void model_init_deployed(struct model *model, uint64_t seed, int servers, bool verbose);
+
 /* Writes the state of all servers to the trace. */
 void model_tell(const struct model *model);
 
@@ -309,6 +316,14 @@ void trace_line(const struct model *model, const char *format, ...) __attribute_
 static inline bool has_claims(const struct model *model)
 {
 	return model->traits.home == HOME_CLAIM || model->traits.home == HOME_GOING_CLAIM;
+}
+
+/* Returns the minor version of Consul in the pod with this ordinal. */
+static inline int minor_of(const struct model *model, int ordinal)
+{
+	const int minor = model->set.minors[model->servers[ordinal].pod.revision];
+
+	return minor ? minor : model->traits.minor;
 }
 
 static inline bool refuses_token(const struct model *model, int ordinal)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Does the simulation see anything? Each patch in tests/sim/mutants breaks one rule of plan, act, recovery or drill; one built with
+# Does the simulation see anything? Each patch in tests/sim/mutants breaks one rule of plan, act, deploy, recovery or drill; one built with
 # it must find a violation. A patch that does not apply, or does not compile, has failed, too.
 #
 #     mutants.sh BUILD_DIRECTORY [NAME…]      COMPILE and LINK in the environment are the Makefile's
@@ -36,7 +36,11 @@ try() { # NAME
 	# shellcheck disable=SC2086
 	$LINK -o "$place/sim" $objects "$place"/*.o $archives ${LIBS:-}
 	# Such goals are rare.
-	case $1 in replace-* | volumes-* | sealed-* | recovery-*) first=(--first "${1%%-*}") ;; catalog-*) first=(--catalog) ;; esac
+	case $1 in
+	deploy-* | replace-* | sealed-* | recovery-*) first=(--first "${1%%-*}") ;;
+	volumes-*) first=(--first deploy) ;;
+	catalog-*) first=(--catalog) ;;
+	esac
 	if "$place/sim" "${first[@]}" --seeds "$seeds" --stop >"$place/log" 2>&1; then
 		echo "$patch is not noticed in $seeds seeds"
 		return 1

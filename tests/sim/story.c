@@ -17,11 +17,13 @@
 /* The goals: below the first a scale, below the second a reap, and so on; else a drill. */
 #define SCALE_PERCENT   38
 #define REAP_PERCENT    54
-#define REPLACE_PERCENT 61
-#define VOLUMES_PERCENT 66
+#define REPLACE_PERCENT 66
 #define SEALED_PERCENT  69
 #define ROLLOUT_PERCENT 79
 #define RECOVER_PERCENT 92
+
+/* Not among the random goals, because it needs a cluster that `deploy` has created. */
+#define DEPLOY_KIND 100
 
 #define UNBLOCK_PERMILLE 150 /* after the goals */
 
@@ -64,8 +66,6 @@ static void begin(struct story *story, uint64_t seed, bool verbose)
 	struct random first = { seed ^ 0x51ed };
 	int servers = random_chance(&first, 100) ? 7 : random_int(&first, 1, 5);
 
-	model->rules = &story->rules;
-	story->rules.model = model;
 	model_init(model, seed, servers, verbose);
 	for (int ordinal = model->traits.start + servers; ordinal < model->traits.start + 7; ordinal++)
 		if (random_chance(&model->random, 150) && has_claims(model))
@@ -270,10 +270,11 @@ void story_end_run(struct story *story, int status, const struct err *err)
 	story->totals->killed += story->sim.killed;
 }
 
-int story_run_act(struct story *story, const struct goal *goal, struct err *err)
+int story_run_act(struct story *story, const struct goal *goal, reconcile_notify *notify, void *context,
+                  struct err *err)
 {
 	struct model *model = &story->model;
-	struct reconcile_options options = { .goal = goal, .notify = sim_tell, .notify_context = &story->sim };
+	struct reconcile_options options = { .goal = goal, .notify = notify, .notify_context = context };
 	struct reconcile_result result = RECONCILE_RESULT_INIT;
 	int status;
 
@@ -306,7 +307,7 @@ static int run_act(struct story *story, const struct goal *goal, struct err *err
 	if (model->traits.disturbance == 0 && !model->traits.leave_forbidden &&
 	    forecast_make(&story->sim, &story->world, goal, &forecast))
 		story->sim.forecast = &forecast;
-	status = story_run_act(story, goal, err);
+	status = story_run_act(story, goal, sim_tell, &story->sim, err);
 	steps_release(&forecast.steps);
 	return status;
 }
@@ -386,56 +387,75 @@ void story_pursue(struct story *story, const struct goal *goal, const struct pur
 
 int story_kind(const char *name)
 {
+	if (str_equal(name, "deploy"))
+		return DEPLOY_KIND;
 	if (str_equal(name, "replace"))
 		return REPLACE_PERCENT - 1;
-	if (str_equal(name, "volumes"))
-		return VOLUMES_PERCENT - 1;
 	if (str_equal(name, "sealed"))
 		return SEALED_PERCENT - 1;
 	return str_equal(name, "recovery") ? RECOVER_PERCENT - 1 : -1;
 }
 
-bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
+static void run_goals(struct story *story, uint64_t seed, int first, bool verbose)
 {
-	struct story story = { .totals = totals };
 	struct random later;
 	int goals;
 
-	begin(&story, seed, verbose);
+	begin(story, seed, verbose);
 	later = (struct random){ seed ^ 0xface };
 	goals = random_int(&later, 1, 3);
-	for (int i = 0; i < goals && story.rules.violations == 0; i++) {
+	for (int i = 0; i < goals && story->rules.violations == 0; i++) {
 		struct goal goal = GOAL_INIT;
 		int kind = random_int(&later, 0, 99);
 
 		if (i == 0 && first >= 0)
 			kind = first;
 		if (kind < SCALE_PERCENT)
-			choose_scale(&story, &goal);
+			choose_scale(story, &goal);
 		else if (kind < REAP_PERCENT)
-			choose_reap(&story, &goal);
+			choose_reap(story, &goal);
 		if (kind < REAP_PERCENT)
-			story_pursue(&story, &goal, &story_act);
-		else if (kind < REPLACE_PERCENT && has_claims(&story.model))
-			story_replace(&story);
-		else if (kind < VOLUMES_PERCENT && has_claims(&story.model))
-			story_volumes(&story);
-		else if (kind < SEALED_PERCENT && story.model.traits.home == HOME_CLAIM)
-			story_sealed(&story);
+			story_pursue(story, &goal, &story_act);
+		else if (kind < REPLACE_PERCENT && has_claims(&story->model))
+			story_replace(story);
+		else if (kind < SEALED_PERCENT && story->model.traits.home == HOME_CLAIM)
+			story_sealed(story);
 		else if (kind < ROLLOUT_PERCENT)
-			story_rollout(&story);
+			story_rollout(story);
 		else if (kind < RECOVER_PERCENT)
-			story_recover(&story);
+			story_recover(story);
 		else
-			story_drill(&story);
-		strv_release(&story.names);
-		if (rules_is_lost(&story.rules) ||
-		    ((story.rules.wish.recover || story.rules.wish.replace || story.rules.wish.sealed) &&
-		     rules_missing(&story.rules)))
+			story_drill(story);
+		strv_release(&story->names);
+		if (rules_is_lost(&story->rules) ||
+		    ((story->rules.wish.recover || story->rules.wish.replace || story->rules.wish.sealed) &&
+		     rules_missing(&story->rules)))
 			break;
 	}
-	if (story.rules.violations == 0 && random_chance(&later, UNBLOCK_PERMILLE))
-		story_unblock(&story);
+	if (story->rules.violations == 0 && random_chance(&later, UNBLOCK_PERMILLE))
+		story_unblock(story);
+}
+
+static void run_deploy(struct story *story, uint64_t seed, bool verbose)
+{
+	struct random first = { seed ^ 0x51ed };
+	const int servers = random_chance(&first, 750) ? 3 : random_chance(&first, 500) ? 1 : 5;
+
+	model_init_deployed(&story->model, seed, servers, verbose);
+	model_advance(&story->model, SETTLE_MS);
+	story_deploy(story);
+}
+
+bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
+{
+	struct story story = { .totals = totals };
+
+	story.model.rules = &story.rules;
+	story.rules.model = &story.model;
+	if (first == DEPLOY_KIND)
+		run_deploy(&story, seed, verbose);
+	else
+		run_goals(&story, seed, first, verbose);
 	if (story.rules.violations)
 		model_tell(&story.model);
 	totals->seeds++;

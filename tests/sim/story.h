@@ -33,7 +33,7 @@ void totals_add_leaderless(struct totals *totals, int64_t milliseconds);
 /* The time that so many of a thousand do not exceed; -1: there was no rollout. */
 int64_t totals_leaderless_ms(const struct totals *totals, int permille);
 
-/* The kind of goal with this name: replace, volumes or recovery. -1: there is none. */
+/* The kind of goal with this name: deploy, replace, sealed or recovery. -1: there is none. */
 int story_kind(const char *name);
 
 /* True when no rule was violated. first: the story_kind of the first goal, or -1 for any. */

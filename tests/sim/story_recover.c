@@ -31,7 +31,7 @@ static int scale(struct story *story, struct err *err)
 {
 	struct goal goal = { .kind = GOAL_SCALE, .replicas = story->model.set.replicas, .force = true };
 
-	return story_run_act(story, &goal, err);
+	return story_run_act(story, &goal, sim_tell, &story->sim, err);
 }
 
 /* As the notes of --force say. Most were kept away before; this is for one that has failed since. */

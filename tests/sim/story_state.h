@@ -9,12 +9,6 @@
 #include "util/str.h"
 #include "world.h"
 
-struct volume_change {
-	struct volume_kind wanted;
-	bool moves;   /* to another class */
-	bool expands; /* the present class can */
-};
-
 struct story {
 	struct model model;
 	struct rules rules;
@@ -24,7 +18,7 @@ struct story {
 	struct strv names; /* of the servers to reap */
 	int64_t deadline_ms; /* of the run */
 	int victim;        /* of a drill; -1: whoever leads */
-	struct volume_change volumes;
+	struct deploy_story *deploy;
 	int delays;        /* of a recovery, by a rolling update */
 };
 
@@ -47,7 +41,7 @@ void story_begin_run(struct story *story);
 void story_end_run(struct story *story, int status, const struct err *err);
 
 /* act, and what must be so when it says that it is done; within a run. */
-int story_run_act(struct story *story, const struct goal *goal, struct err *err);
+int story_run_act(struct story *story, const struct goal *goal, reconcile_notify *notify, void *context, struct err *err);
 
 bool story_is_calm(const struct story *story); /* the last fault has no effect any more */
 
@@ -60,8 +54,8 @@ void story_replace(struct story *story);
 /* Some write-ahead logs, or all, have met a full volume; now there is room. */
 void story_sealed(struct story *story);
 
-/* deploy with another --storage-size or --storage-class. */
-void story_volumes(struct story *story);
+/* `deploy` with other values, on a cluster of model_init_deployed. No goal may follow. */
+void story_deploy(struct story *story);
 
 /* deploy waits while Kubernetes replaces the pods of a bad template, or for servers that start apart. No goal may follow. */
 void story_unblock(struct story *story);

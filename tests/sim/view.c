@@ -35,7 +35,7 @@ static char *number_text(int number)
 	RETURN_KEPT(number, "%d", number);
 }
 
-static char *revision_text(int revision)
+char *view_revision(int revision)
 {
 	RETURN_KEPT(revision, "rev-%d", revision);
 }
@@ -43,6 +43,11 @@ static char *revision_text(int revision)
 static char *version_text(int minor)
 {
 	RETURN_KEPT(minor, "1.%d.0", minor);
+}
+
+char *view_image(int minor)
+{
+	RETURN_KEPT(minor, "hashicorp/consul:1.%d.0", minor);
 }
 
 char *view_pod_name(int ordinal)
@@ -140,8 +145,8 @@ static void view_set(const struct model *model, struct kube_statefulset *set)
 	set->service_name = xstrdup(SET_NAME);
 	set->pod_management = xstrdup(model->traits.ordered ? "OrderedReady" : "Parallel");
 	set->update_strategy = xstrdup(model->set.on_delete ? "OnDelete" : "RollingUpdate");
-	set->current_revision = revision_text(model->set.current_revision);
-	set->update_revision = revision_text(model->set.revision);
+	set->current_revision = view_revision(model->set.current_revision);
+	set->update_revision = view_revision(model->set.revision);
 	set->selector = xstrdup("app=consul");
 	set->selector_exact = true;
 	set->created_at = wall_s(-HOURS(500));
@@ -169,10 +174,12 @@ static void view_waiting(const struct model *model, const struct pod *truth, str
 		container->waiting_reason = xstrdup("CrashLoopBackOff");
 }
 
-static void view_container(const struct model *model, const struct pod *truth, struct kube_container *container)
+static void view_container(const struct model *model, int ordinal, struct kube_container *container)
 {
+	const struct pod *truth = &model->servers[ordinal].pod;
+
 	container->name = xstrdup("consul");
-	container->image = xasprintf("hashicorp/consul:1.%d.0", model->traits.minor);
+	container->image = view_image(minor_of(model, ordinal));
 	container->running = truth->running;
 	container->ready = truth->ready;
 	container->restarts = truth->restarts;
@@ -225,7 +232,7 @@ static void view_pod(const struct model *model, int ordinal, struct server *serv
 	pod->owner_kind = xstrdup("StatefulSet");
 	pod->owner_name = xstrdup(SET_NAME);
 	pod->owner_uid = xstrdup("uid-set");
-	pod->revision = revision_text(truth->revision);
+	pod->revision = view_revision(truth->revision);
 	pod->created_at = wall_s(truth->created_at);
 	pod->deleting = truth->deleting;
 	pod->ready = truth->ready;
@@ -234,7 +241,7 @@ static void view_pod(const struct model *model, int ordinal, struct server *serv
 	pod->containers = xcalloc(1, sizeof(*pod->containers));
 	pod->container_count = 1;
 	if (scheduled)
-		view_container(model, truth, pod->containers);
+		view_container(model, ordinal, pod->containers);
 	else
 		pod->containers[0].name = xstrdup("consul");
 	view_volume(model, ordinal, pod);
@@ -325,12 +332,12 @@ static enum member_status status_of(enum status status)
 	return MEMBER_UNKNOWN;
 }
 
-static struct member *add_member(const struct model *model, struct agent_view *view)
+static struct member *add_member(struct agent_view *view, int minor)
 {
 	struct member *member = &view->members[view->member_count++];
 
 	*member = (struct member){ .port = 8301, .status = MEMBER_ALIVE, .protocol = 2 };
-	member->version = version_text(model->traits.minor);
+	member->version = version_text(minor);
 	member->datacenter = xstrdup("dc1");
 	return member;
 }
@@ -347,7 +354,7 @@ static void view_members(const struct model *model, int ordinal, struct agent_vi
 
 		if (news->status == STATUS_NONE)
 			continue;
-		member = add_member(model, view);
+		member = add_member(view, news->minor);
 		member->name = view_node_name(model, node);
 		member->address = ip_text(news->ip);
 		member->id = view_id_text(news->id);
@@ -355,7 +362,7 @@ static void view_members(const struct model *model, int ordinal, struct agent_vi
 		member->is_server = true;
 	}
 	for (int client = 0; client < model->traits.clients; client++) {
-		struct member *member = add_member(model, view);
+		struct member *member = add_member(view, model->traits.minor);
 
 		member->name = xasprintf("web-%d", client);
 		member->address = xasprintf("10.99.0.%d", client + 1);
@@ -373,7 +380,7 @@ static void view_self(const struct model *model, int ordinal, struct agent_view 
 	self->is_server = true;
 	self->role = leads ? RAFT_LEADER : agent->role == ROLE_CANDIDATE ? RAFT_CANDIDATE : RAFT_FOLLOWER;
 	self->leader_address = agent->leader_ip ? address_text(agent->leader_ip) : NULL;
-	self->version = version_text(model->traits.minor);
+	self->version = version_text(minor_of(model, ordinal));
 	self->term = server->claim.data.term;
 	self->last_log_index = server->claim.data.log.last;
 	self->last_log_term = raft_last_term(&server->claim.data.log);

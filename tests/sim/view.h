@@ -10,6 +10,8 @@
 #define VIEW_DATA_DIR "/consul/data"
 
 /* Names as they are in the snapshot. New strings. */
+char *view_image(int minor);
+char *view_revision(int revision);
 char *view_pod_name(int ordinal);
 char *view_claim_name(int ordinal);
 char *view_node_name(const struct model *model, int ordinal);

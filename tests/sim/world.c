@@ -132,6 +132,8 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 		rules_look_ends(sim->rules, false);
 		return world_api_error(sim, err);
 	}
+	if (sim->model->set.is_deleted)
+		return err_set(err, ERR_NOT_FOUND, "there is no StatefulSet");
 	rules_look_begins(sim->rules);
 	view_kubernetes(sim->model, ret_snapshot);
 	read_logs(sim->model, ret_snapshot);
@@ -188,6 +190,10 @@ int world_answer(struct sim_world *sim, struct err *err)
 {
 	struct model *model = sim->model;
 
+	if (++sim->writes == sim->last_write) {
+		trace(model, "the tool is killed after write %d", sim->writes);
+		sim->killed = true;
+	}
 	if (world_dies(sim))
 		return world_interrupted(err);
 	if (!world_api_fails(sim))

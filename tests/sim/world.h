@@ -17,6 +17,8 @@ struct sim_world {
 	bool has_acls;        /* some servers refuse the token */
 	bool hides_claims;    /* they cannot be listed */
 	int64_t calls;
+	int writes;           /* that have had their effect in this run */
+	int last_write;       /* the tool is killed after this write; 0: it is not */
 	int64_t idle_calls;   /* in a row that took no time */
 	bool kept;            /* the Lease was renewed since the last observation or change */
 	struct forecast *forecast; /* of the steps; NULL: there is none */

@@ -47,7 +47,7 @@ static int told_transfer(struct sim_world *sim, const struct step *step, int thr
 	struct model *model = sim->model;
 	int leader = raft_leader_of(model, through);
 
-	if (model->traits.minor < 15)
+	if (minor_of(model, leader < 0 ? through : leader) < 15)
 		return err_set(err, ERR_NOT_FOUND, "its version has no such order");
 	if (leader < 0)
 		return no_leader(err);

@@ -1,0 +1,49 @@
+/*
+ * A stand-in for the API server in the simulation of `deploy`. It stores the objects as JSON, and connects the StatefulSet
+ * to the model. All fields have one manager, and nothing gets a default value.
+ */
+#ifndef SIM_DEPLOY_API_H
+#define SIM_DEPLOY_API_H
+
+#include "consul/deploy/wanted.h"
+#include "model.h"
+
+#define API_SET_PATH    "/apis/apps/v1/namespaces/sim/statefulsets/consul"
+#define API_CONFIG_PATH "/api/v1/namespaces/sim/configmaps/consul-server"
+#define API_RECORD_PATH "/api/v1/namespaces/sim/configmaps/consul-record"
+#define API_SECRET_PATH "/api/v1/namespaces/sim/secrets/consul"
+
+struct api_revision {
+	cJSON *template, *annotations;
+	enum manifest_tls tls;
+	enum manifest_acls acls;
+};
+
+/* Starts as zeros, except for model. */
+struct api {
+	struct model *model;
+	cJSON *objects; /* by their paths */
+	struct api_revision revisions[REVISIONS_MAX];
+	int known_revisions;
+};
+
+void api_release(struct api *api);
+
+/* Returns a source of objects that never fails. */
+struct deploy_source api_source(struct api *api);
+
+/* Returns the stored object, or NULL. The result is valid until the next call. */
+const cJSON *api_get(struct api *api, const char *path);
+
+/* Returns whether applying the object would change the stored one. */
+bool api_would_change(struct api *api, const char *path, const cJSON *object);
+
+void api_apply(struct api *api, const char *path, const cJSON *object);
+
+/* A StatefulSet leaves its pods and its revisions behind. */
+void api_delete(struct api *api, const char *path);
+
+/* Returns what the pod template of this revision contains. */
+const struct api_revision *api_revision(struct api *api, int revision);
+
+#endif

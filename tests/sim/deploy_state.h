@@ -1,0 +1,71 @@
+/*
+ * The simulation of `deploy`. It runs the plugin's own reader, renderer, planner and executor (consul/deploy/execute.h).
+ * deploy_ops.c stands in for the operations of cmd/deploy. Issuers, snapshot schedules, the renewal of certificates and
+ * rollbacks are not simulated.
+ */
+#ifndef SIM_DEPLOY_STATE_H
+#define SIM_DEPLOY_STATE_H
+
+#include "consul/deploy/execute.h"
+#include "deploy_api.h"
+#include "story_state.h"
+
+/* The settings of a cluster, in the terms of the model. */
+struct deploy_values {
+	int replicas, minor;
+	bool tls, mesh, metrics;
+	enum manifest_acls acls;
+	struct volume_kind volume;
+	int priority; /* the number in priorityClassName, a key without an option */
+};
+
+/* What one run has done so far. */
+struct deploy_trail {
+	bool is_locked;
+	bool has_waited; /* for the Lease or a response, since the cluster was last read */
+	bool has_snapshot;
+	int questions;         /* how often the user was asked */
+	struct strv agreed;    /* the keys of those questions */
+	const struct deploy_stage *stage; /* that is running */
+	struct strv listed, written; /* the objects of the first plan, and of the run */
+	size_t listed_restarts, listed_stages, announced_stages;
+	bool is_midway; /* that plan also lists a restart that an earlier run has begun */
+};
+
+struct deploy_story {
+	struct story *story;
+	struct api api;
+	struct deploy_values old, new;
+	struct deploy_request request;
+	const char *obstacle; /* why the request must be refused; NULL: there is no such reason */
+	bool expands;         /* the StorageClass allows that */
+	unsigned denied;      /* the permissions that the user does not have: a set of enum preflight_need */
+	bool declines;        /* the user responds "no" */
+	bool has_tokens;      /* Consul knows the servers' tokens */
+	int data_minor;       /* the newest version that was ever applied */
+	int kills;            /* how many more runs are killed after a write */
+	bool must_repeat;     /* a plan has said that the next deploy changes a PVC */
+	bool is_done;
+	struct deploy_trail trail;
+};
+
+/* deploy_ops.c. Valid for one run. */
+struct deploy_ops deploy_sim_ops(struct deploy_story *deploy);
+
+/* ---------------------------------------------------------------------------------------- deploy_rules.c */
+
+/* Checks a write before it is sent. resource is NULL for pods and for Consul. need is a set of enum preflight_need. */
+void deploy_rules_write(struct deploy_story *deploy, const char *resource, unsigned need);
+
+/* Checks the pod template that was just applied. is_new: it differs from the previous one. */
+void deploy_rules_template(struct deploy_story *deploy, bool is_new);
+
+void deploy_rules_run(struct deploy_story *deploy, int status, const struct err *err);
+
+/* Checks that the cluster has the new values, and that `diff` would be empty. */
+void deploy_rules_result(struct deploy_story *deploy);
+
+/* Returns whether the server's PVC cannot get the new size or class by an expansion. */
+bool deploy_claim_must_go(const struct deploy_story *deploy, int ordinal);
+
+#endif

@@ -1,0 +1,339 @@
+/* A cluster with random values gets other random values. See deploy_state.h. */
+#include "consul/deploy/record_configmap.h"
+#include "consul/manifest/network_policy.h"
+#include "consul/preflight/preflight.h"
+#include "deploy_state.h"
+#include "util/clock.h"
+#include "view.h"
+
+/* How often a setting changes, and how often a change is one that must be refused. */
+enum { CHANGE_PERMILLE = 300, MISTAKE_PERMILLE = 40 };
+
+/* What a request borrows. */
+struct request_memory {
+	char *image;
+	cJSON *values;
+};
+
+static void request_memory_release(struct request_memory *memory)
+{
+	free(memory->image);
+	cJSON_Delete(memory->values);
+}
+
+/* ---------------------------------------------------------------------------------------------- the values */
+
+static struct deploy_values choose_old(struct model *model)
+{
+	struct random *random = &model->random;
+	struct deploy_values old = { .replicas = model->set.replicas, .volume = { .size = 1 } };
+
+	old.minor = 2 * random_int(random, 6, 8);
+	old.tls = random_chance(random, 500);
+	old.acls = random_chance(random, 600) ? MANIFEST_ACLS_OFF : (enum manifest_acls)random_int(random, 1, 2);
+	old.mesh = random_chance(random, 300);
+	old.metrics = random_chance(random, 300);
+	return old;
+}
+
+static struct deploy_values choose_new(struct random *random, const struct deploy_values *old)
+{
+	struct deploy_values new = *old;
+
+	if (random_chance(random, CHANGE_PERMILLE))
+		new.replicas = random_chance(random, 150) ? random_int(random, 1, 4) : old->replicas == 3 ? 5 : 3;
+	if (random_chance(random, CHANGE_PERMILLE))
+		new.minor += random_chance(random, 100) ? -2 : 2 * random_int(random, 1, 2);
+	if (random_chance(random, CHANGE_PERMILLE))
+		new.acls = (enum manifest_acls)random_int(random, 1, 2);
+	if (random_chance(random, MISTAKE_PERMILLE))
+		new.acls = MANIFEST_ACLS_OFF;
+	if (random_chance(random, CHANGE_PERMILLE))
+		new.volume.size += random_chance(random, 100) ? -1 : 1;
+	new.volume.class += random_chance(random, CHANGE_PERMILLE / 3);
+	new.tls ^= random_chance(random, CHANGE_PERMILLE);
+	new.mesh ^= random_chance(random, CHANGE_PERMILLE / 3);
+	new.metrics ^= random_chance(random, CHANGE_PERMILLE / 3);
+	new.priority += random_chance(random, CHANGE_PERMILLE / 3);
+	return new;
+}
+
+static struct deploy_request request_for(const struct deploy_values *values, bool has_policy,
+                                         struct request_memory *ret)
+{
+	static const enum acl_policy policies[] = {
+		[MANIFEST_ACLS_DENY] = ACL_POLICY_DENY, [MANIFEST_ACLS_ALLOW] = ACL_POLICY_ALLOW
+	};
+
+	ret->image = view_image(values->minor);
+	ret->values = json_object("priorityClassName", json_stringf("class-%d", values->priority),
+	                          VALUES_NETWORK_POLICY, has_policy ? cJSON_CreateObject() : NULL, NULL);
+	return (struct deploy_request){
+		.namespace_name = "sim",
+		.name = "consul",
+		.now_s = clock_wall_s(),
+		.given = { .replicas = values->replicas,
+		           .image = ret->image,
+		           .storage_size = view_size(values->volume.size),
+		           .storage_class = view_class(values->volume.class),
+		           .tls = tristate_of(values->tls),
+		           .acls = tristate_of(values->acls != MANIFEST_ACLS_OFF),
+		           .acl_policy = policies[values->acls],
+		           .mesh = tristate_of(values->mesh),
+		           .metrics = tristate_of(values->metrics) },
+		.values = ret->values,
+		.can_confirm = true,
+	};
+}
+
+/* A request need not repeat the settings that stay. */
+static void omit_unchanged(struct deploy_story *deploy)
+{
+	const struct deploy_values *old = &deploy->old, *new = &deploy->new;
+	struct cluster_settings *given = &deploy->request.given;
+
+	if (new->minor == old->minor)
+		given->image = NULL;
+	if (new->volume.class == old->volume.class)
+		given->storage_class = NULL;
+	if (new->volume.size == old->volume.size)
+		given->storage_size = NULL;
+	if (new->tls == old->tls)
+		given->tls = TRISTATE_UNSET;
+	if (new->acls != old->acls)
+		return;
+	given->acls = TRISTATE_UNSET;
+	given->acl_policy = ACL_POLICY_UNSET;
+}
+
+/* ------------------------------------------------------------------------------------------- the old cluster */
+
+/* Stores the objects of a first deploy for the model's servers, which already run. */
+static void create_cluster(struct deploy_story *deploy)
+{
+	struct model *model = &deploy->story->model;
+	const struct deploy_source source = api_source(&deploy->api);
+	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
+	const struct deploy_request request = request_for(&deploy->old, random_chance(&model->random, 100), &memory);
+	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *record = NULL;
+
+	if (deploy_read_cluster(&source, &request, &round.observed.existing, &err) < 0 ||
+	    deploy_want(&request, &round.observed.existing, &round.wanted, &err) < 0) {
+		rules_violation(model->rules, "deploy", "the first deploy fails: %s", err.message);
+		return;
+	}
+	model->set.volume = deploy->old.volume;
+	ARRAY_FOR_EACH (object, round.wanted.objects.applied.items, round.wanted.objects.applied.count)
+		api_apply(&deploy->api, object->path, object->json);
+	record = record_render(api_get(&deploy->api, API_SET_PATH), NULL);
+	api_apply(&deploy->api, API_RECORD_PATH, record);
+	for (int i = 0; i < model->set.replicas; i++) {
+		model->servers[i].claim.volume = deploy->old.volume;
+		for (int node = 0; node < model->set.replicas; node++)
+			model->servers[i].agent.members[node].known.minor = deploy->old.minor;
+	}
+	deploy->has_tokens = deploy->old.acls != MANIFEST_ACLS_OFF;
+	deploy->data_minor = deploy->old.minor;
+}
+
+/*
+ * Users expand a PVC, keep an unused PVC, leave a rollout unfinished, and delete the StatefulSet with or without its
+ * pods.
+ */
+static void change_by_hand(struct deploy_story *deploy)
+{
+	struct model *model = &deploy->story->model;
+	const bool stops = random_chance(&model->random, 400);
+
+	if (random_chance(&model->random, 80))
+		model->servers[0].claim.volume.size += random_int(&model->random, 1, 2);
+	if (random_chance(&model->random, 100)) {
+		kubernetes_create_claim(model, model->set.replicas);
+		trace(model, "the PVC of server %d is left over", model->set.replicas);
+	}
+	if (random_chance(&model->random, 80)) {
+		kubernetes_set_template(model, kubernetes_new_revision(model, FLAW_NONE), true);
+		model_advance(model, SECONDS(2));
+	}
+	if (!random_chance(&model->random, 100))
+		return;
+	trace(model, "the StatefulSet is deleted, %s its pods", stops ? "with" : "without");
+	api_delete(&deploy->api, API_SET_PATH);
+	for (int i = 0; stops && i < model->set.replicas; i++) {
+		model->servers[i].hurt = true;
+		kubernetes_lose_pod(model, i);
+	}
+}
+
+/* The servers keep running, but the tool cannot reach any of them. */
+static void silence_all(struct model *model)
+{
+	const int64_t until = model->now + SECONDS(random_between(&model->random, 10, 120));
+
+	trace(model, "fault: no server can be asked");
+	ARRAY_FOR_EACH (server, model->servers, ORDINALS)
+		server->silent_until = until;
+	faults_last_until(model, until);
+}
+
+/* ------------------------------------------------------------------------------------------------ refusals */
+
+static const char *find_version_obstacle(const struct deploy_story *deploy)
+{
+	const struct deploy_values *old = &deploy->old, *new = &deploy->new;
+	const struct deploy_request *request = &deploy->request;
+	const bool is_running =
+	    deploy->story->model.servers[0].agent.up || request->via_versions || request->saves_snapshot;
+
+	if (new->minor < old->minor)
+		return "the image is older";
+	if (new->minor > old->minor + 2 && !request->via_versions)
+		return "the image is too new";
+	if (new->acls && !old->acls && old->minor < 14 && is_running)
+		return "the servers are too old for enabling ACLs";
+	return NULL;
+}
+
+static const char *find_obstacle(const struct deploy_story *deploy)
+{
+	const struct deploy_values *old = &deploy->old, *new = &deploy->new;
+	const int first_size = deploy->story->model.servers[0].claim.volume.size;
+
+	if (new->replicas != old->replicas && (new->replicas < 3 || new->replicas % 2 == 0))
+		return "the number of servers is even or too small";
+	if (old->acls && !new->acls)
+		return "ACLs cannot be disabled";
+	if (new->volume.size < old->volume.size ||
+	    (new->volume.class != old->volume.class &&first_size > new->volume.size))
+		return "a volume would shrink";
+	if (old->replicas < 3 && deploy_claim_must_go(deploy, 0))
+		return "too few servers have the data to replace a volume";
+	return find_version_obstacle(deploy);
+}
+
+static bool is_right(const struct story *story, const struct err *err)
+{
+	const struct deploy_story *deploy = story->deploy;
+
+	/* Other users have started a second cluster, so the servers never all vote. */
+	if (rules_is_split(&story->rules))
+		return true;
+	if (err->kind == ERR_REFUSED &&
+	    (deploy->obstacle || deploy->denied || deploy->declines || deploy->request.does_not_wait))
+		return true;
+	return story_act.is_right(story, err);
+}
+
+/* ------------------------------------------------------------------------------------------------ the runs */
+
+static int run_deploy(struct story *story, const struct goal *goal, struct err *err)
+{
+	struct deploy_story *deploy = story->deploy;
+	const struct deploy_ops ops = deploy_sim_ops(deploy);
+	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };
+	struct deploy_history history = { 0 };
+	int status;
+
+	(void)goal;
+	if (deploy->kills > 0) {
+		deploy->kills--;
+		story->sim.last_write =
+		    random_int(&story->model.random, 1, random_chance(&story->model.random, 500) ? 8 : 40);
+	}
+	rules_count_anew(&story->rules);
+	status = deploy_execute(&ops, &deploy->request, &history, &round, err);
+	deploy_rules_run(deploy, status, err);
+	deploy->is_done = status == 0;
+	/* Whether a refusal in advance is right depends on what the refused stage is for. */
+	if (err_is_set(&round.plan.refusal))
+		story->rules.wish = (struct wish){ .scale = round.plan.refused == STAGE_SCALE,
+			                           .rollout = round.plan.refused != STAGE_SCALE,
+			                           .replace = round.plan.refused == STAGE_VOLUMES,
+			                           .replicas = deploy->new.replicas };
+	strv_release(&history.steps);
+	strv_release(&deploy->trail.agreed);
+	strv_release(&deploy->trail.listed);
+	strv_release(&deploy->trail.written);
+	deploy->trail = (struct deploy_trail){ 0 };
+	return status;
+}
+
+/*
+ * A run does not undo what happens after its last plan: another user scales, or a disk is lost. A PVC that a new server
+ * reuses is also left to the next run.
+ */
+static void repeat(struct deploy_story *deploy, const struct pursuit *pursuit)
+{
+	struct model *model = &deploy->story->model;
+
+	model->servers_spared = true;
+	if (deploy->is_done && (model->traits.has_operator || model->wiped))
+		story_pursue(deploy->story, NULL, pursuit);
+	if (deploy->is_done && (deploy->must_repeat || model->wiped))
+		story_pursue(deploy->story, NULL, pursuit);
+}
+
+static void choose_user(struct deploy_story *deploy)
+{
+	struct model *model = &deploy->story->model;
+	struct random *random = &model->random;
+
+	deploy->request.via_versions = deploy->new.minor != deploy->old.minor &&random_chance(random, 600);
+	deploy->request.saves_snapshot = random_chance(random, 100);
+	deploy->kills = random_int(random, 0, 2);
+	if (random_chance(random, 500))
+		omit_unchanged(deploy);
+	/* After a fault, a run may need more than its first plan has listed. */
+	if (model->traits.disturbance > 0)
+		return;
+	deploy->denied = random_chance(random, 300) ? (unsigned)NEED_RESTART << random_int(random, 0, 4) : 0;
+	deploy->declines = random_chance(random, 50);
+	deploy->request.does_not_wait = random_chance(random, 50);
+}
+
+static void tell(const struct model *model, const char *label, const struct deploy_values *values)
+{
+	static const char *const modes[] = { "off", "deny", "allow" };
+
+	trace(model,
+	      "%s %d servers of 1.%d, TLS %d, ACLs %s, mesh %d, metrics %d, priority %d, volumes of %s, class %s",
+	      label, values->replicas, values->minor, values->tls, modes[values->acls], values->mesh, values->metrics,
+	      values->priority, view_size(values->volume.size), view_class(values->volume.class));
+}
+
+void story_deploy(struct story *story)
+{
+	static const struct pursuit pursuit = { run_deploy, is_right };
+	struct model *model = &story->model;
+	struct deploy_story deploy = { .story = story, .api = { .model = model } };
+	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
+
+	story->deploy = &deploy;
+	deploy.old = choose_old(model);
+	deploy.new = choose_new(&model->random, &deploy.old);
+	deploy.expands = random_chance(&model->random, 500);
+	tell(model, "OLD", &deploy.old);
+	tell(model, "GOAL deploy", &deploy.new);
+	create_cluster(&deploy);
+	deploy.request = request_for(&deploy.new, random_chance(&model->random, 100), &memory);
+	choose_user(&deploy);
+	change_by_hand(&deploy);
+	deploy.obstacle = find_obstacle(&deploy);
+	/* Another user who scales the cluster, or a lost disk, would change what must be refused. */
+	model->traits.has_operator &= !deploy.obstacle && deploy.new.replicas >= 3;
+	model->wiped = deploy.obstacle != NULL;
+	if (model->traits.disturbance > 0 && random_chance(&model->random, 50))
+		silence_all(model);
+	story->rules.wish = (struct wish){ .rollout = true, .replicas = model->set.replicas };
+	story_pursue(story, NULL, &pursuit);
+	repeat(&deploy, &pursuit);
+	if (deploy.is_done && story->rules.violations == 0) {
+		model_advance(model, deploy.request.does_not_wait ? MINUTES(1) : 0);
+		story_begin_run(story);
+		deploy_rules_result(&deploy);
+	}
+	api_release(&deploy.api);
+	story->deploy = NULL;
+}
