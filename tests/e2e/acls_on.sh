@@ -23,7 +23,7 @@ check 'a client without a token writes' anonymous 1
 measure_start -e -t "$scratch/late"
 measure_skip
 plugin deploy -n "$namespace" --acls --timeout 9m
-expect 'deploy --acls in a running cluster' 0 'in three steps' 'ACLs bootstrapped' 'HEALTHY' '3/3 voters' \
+expect 'deploy --acls in a running cluster' 0 'enable ACLs with the policy allow' 'ACLs bootstrapped' 'HEALTHY' '3/3 voters' \
 	'requests without an ACL token may still'
 check 'three voters' exactly 3
 measured 'ACLs are turned on' "$one_second"
@@ -34,7 +34,7 @@ expect 'a second deploy changes nothing' 0 'statefulset.apps/consul unchanged' '
 
 measure_skip
 plugin deploy -n "$namespace" --acl-default-policy deny --timeout 9m
-expect 'deploy --acl-default-policy deny' 0 'Consul refuses requests without a token' 'HEALTHY' '3/3 voters'
+expect 'deploy --acl-default-policy deny' 0 'requests without a token are refused' 'HEALTHY' '3/3 voters'
 measured 'requests without a token are refused' "$one_second"
 check 'a client without a token cannot write' anonymous_is_refused
 plugin_until 0 health -n "$namespace"

@@ -193,7 +193,7 @@ test_read_only() {
 	run deploy --show-values=all
 	allowed 'deploy --show-values' 0 '^replicas: 3$' '^snapshotSchedule:'
 	run diff --values "$file"
-	allowed 'diff shows the Secret of the schedule as new, as the page warns' 1 '^\+  name: consul-snapshot$'
+	allowed 'diff does not show the Secret of the schedule as new' 0 'no object would change'
 	write_file 3 "$settings"
 	run diff --values "$file"
 	allowed 'diff finds no difference' 0

@@ -9,7 +9,7 @@ file=$scratch/cluster.json
 with_file() { plugin "$@" -n "$namespace" --values "$file" --timeout 9m; }
 edit() { jq "$1" "$file" >"$file.new" && mv "$file.new" "$file"; }
 
-# One line for each, without bookkeeping. The manual says that diff leaves out the record and bootstrap_expect.
+# One line for each, without bookkeeping. Only the list of stages names the record and bootstrap_expect.
 objects() {
 	kube get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,cronjob,networkpolicy -o json | jq -r '.items[] |
 		select(.metadata.name != "consul-record") | "\(.kind | ascii_downcase)/\(.metadata.name) \(
@@ -17,8 +17,7 @@ objects() {
 }
 pods() { kube get pods -l app.kubernetes.io/component=server -o 'jsonpath={.items[0].metadata.uid}'; }
 
-# change KEY JQ [staged]. Of a change in stages or of volumes, diff has the objects of the first step only.
-change() {
+change() { # KEY JQ
 	local objects pods said shown
 	objects=$(objects) pods=$(pods)
 	edit "$2"
@@ -31,11 +30,11 @@ change() {
 	with_file deploy --yes
 	[ "$code" != 3 ] || code=0
 	expect "$1: deploy" 0
-	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z0-9.]*(/.*) after$,\1\2,p; s,.*(secret/[a-z-]+): a new certificate.*,\1,p' <<<"$said" |
-		grep -v ^persistentvolumeclaim | sort)
-	[ -n "${3:-}" ] || check "$1: it has changed what diff said" \
+	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z0-9.]*(/.*) after$,\1\2,p; s,^ +writes +(secret/consul-tls)$,\1,p' <<<"$said" |
+		grep -v ^persistentvolumeclaim | sort -u)
+	check "$1: it has changed what diff said" \
 		diff <(grep . <<<"$shown") <(comm -13 <(echo "$objects") <(objects) | cut -d ' ' -f 1)
-	if [[ $said == *'no server is restarted'* && $said != *'are replaced; apart from them'* ]]; then
+	if [[ $said == *'no server is restarted'* ]]; then
 		check "$1: no server has restarted, as it said" test "$pods" = "$(pods)"
 	else
 		check "$1: the servers are replaced, as it said" test "$pods" != "$(pods)"
@@ -56,6 +55,17 @@ refused() { # KEY JQ PATTERN
 	expect "$1: deploy refuses alike" 4 "$3"
 	mv "$file.good" "$file"
 	tried+=" $1"
+}
+
+add_runtime_class() { # named as the namespace, and deleted with it
+	kubectl create -f - >/dev/null <<END
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: $namespace
+  ownerReferences: [{apiVersion: v1, kind: Namespace, name: $namespace, uid: $(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')}]
+handler: runc
+END
 }
 
 start() { # NAME JSON
@@ -114,21 +124,26 @@ cluster() {
 	refused replicas '.replicas = 2' 'odd number'
 	change snapshotSchedule '.snapshotSchedule = {storageSize: "100Mi"}'
 	change snapshotSchedule '.snapshotSchedule += {keep: 3, schedule: "0 4 * * *"}'
+	add_runtime_class
+	change runtimeClassName ".runtimeClassName = \"$namespace\""
+	check 'the servers and the jobs have the RuntimeClass' test "$namespace $namespace" = \
+		"$(kube get pod/consul-0 cronjob/consul-snapshot -o json | jq -r '[.. | .runtimeClassName? | strings] | join(" ")')"
+	change runtimeClassName 'del(.runtimeClassName)'
 	change mesh '.mesh = true'
 	change metrics '.metrics = true'
 	change clusterDomain '.clusterDomain = "corp.example"'
-	change tls '.tls = true' staged
+	change tls '.tls = true'
 	change certificateNames '.certificateNames = ["consul.example.com", "203.0.113.7"]'
-	change acls '.acls = true' staged
+	change acls '.acls = true'
 	change aclDefaultPolicy '.aclDefaultPolicy = "deny"'
 	kube create secret generic license --from-literal=license=none >/dev/null
 	change licenseSecret '.licenseSecret = "license"'
 	change replicas '.replicas = 3'
 	change image '.image |= ltrimstr("docker.io/")'
 	add_expanding_class
-	change storageClass ".storageClass = \"$namespace\"" staged
+	change storageClass ".storageClass = \"$namespace\""
 	drive 400Mi &
-	change storageSize '.storageSize = "400Mi"' staged
+	change storageSize '.storageSize = "400Mi"'
 	wait $!
 
 	edit '.aclDefaultPolicy = "allow"'

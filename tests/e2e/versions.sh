@@ -101,6 +101,7 @@ plugin deploy -n "$namespace" --mesh
 consul_in consul-0 services register -kind mesh-gateway -name edge -port 8443 >/dev/null
 check 'a gateway is registered' until_true 120 has_proxy
 check 'an image for 1.15.10' image_that_reports 1.15.10
+check 'an image for 1.16.6' image_that_reports 1.16.6
 plugin upgrade 1.16.6 -n "$namespace"
 expect 'then no version is skipped' 4 'while the service mesh has proxies' 'next step: .*:1\.15\.10 '
 plugin upgrade 1.16.6 -n "$namespace" --via-versions --snapshot "$scratch/mesh.snap"
