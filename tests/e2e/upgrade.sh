@@ -26,7 +26,7 @@ deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 
 before=$(uids; generation)
 plugin deploy -n "$namespace" --image "$other_image" --diff
-expect 'deploy --diff shows what would change, and who is replaced' 0 "^ *[-+].*$other_image" 'the leader last.*consul-[012].*consul-[012].*consul-[012]'
+expect 'deploy --diff shows what would change, and who is replaced' 0 "^ *[-+].*$other_image" "restarts consul-[012], consul-[012], then $(leader)$"
 check 'and changes nothing' unchanged
 
 before=$(uids)
@@ -68,7 +68,7 @@ stops_at_first
 # Both ways: the short run takes the one, the long run the other.
 if [ -n "${E2E_LONG:-}" ]; then
 	plugin deploy -n "$namespace" --rollback --diff
-	expect 'deploy --rollback --diff names only the server that is to go back' 0 'the leader last: consul-[012]$'
+	expect 'deploy --rollback --diff names only the server that is to go back' 0 'restarts consul-[012]$'
 	plugin upgrade -n "$namespace" --rollback --timeout 6m
 	expect 'upgrade --rollback goes back' 0 'HEALTHY' '3/3 voters'
 else
