@@ -133,7 +133,7 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 		const char *key = setting->field.name;
 
 		/* An absent key keeps the cluster's value, so reverting a commit that added the key changes nothing. */
-		if (request->values && !str_equal(after, usual))
+		if (request->values && !str_equal(after, usual) && str_equal(before, after))
 			strv_addf(&wanted->unsaid, "%s: %s", key, after);
 		if (str_equal(before, after))
 			continue;

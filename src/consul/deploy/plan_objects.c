@@ -228,7 +228,7 @@ static void predict_rollout(struct stage_planner *planner, struct deploy_stage *
 	stage_predict(planner, stage, &goal, !is_new);
 	for (size_t i = state->server_count; i-- > 0;)
 		if (goal_replaces(&goal, state, &state->servers[i]))
-			strv_add_once(&stage->restarts, state->servers[i].name);
+			stage_restarts_too(stage, state->servers[i].name);
 }
 
 static void list_restarts(struct stage_planner *planner, struct deploy_stage *stage, bool is_first)

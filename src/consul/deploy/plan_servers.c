@@ -66,6 +66,12 @@ void stage_predict(struct stage_planner *planner, struct deploy_stage *stage, co
 	stage_refuse(planner, stage, last.is_transient ? OBSTACLE_TRANSIENT : OBSTACLE_SERVERS, &reason);
 }
 
+void stage_restarts_too(struct deploy_stage *stage, const char *server)
+{
+	stage->is_order_known &= strv_contains(&stage->restarts, server);
+	strv_add_once(&stage->restarts, server);
+}
+
 static int refuse_silence(const struct cluster_state *state, const struct err *reason, struct err *err)
 {
 	err_set(

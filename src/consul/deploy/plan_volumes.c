@@ -73,8 +73,9 @@ static void add_task(struct strv *tasks, const struct strv *names, const char *b
 static char *title_of(const struct volumes_plan *volumes, const struct volume_spec *wanted)
 {
 	_cleanup_free_ char *volume = volume_text(wanted);
-	_cleanup_free_ char *replacing = xasprintf(
-	    ", one at a time; each server gets a new volume with %s, and copies the data from the leader", volume);
+	_cleanup_free_ char *replacing =
+	    xasprintf("%s server gets a new volume with %s, and copies the data from the leader",
+	              volumes->replaced.count > 1 ? ", one at a time; each" : "; its", volume);
 	_cleanup_strv_ struct strv tasks = STRV_INIT;
 
 	if (volumes->expanded.count + volumes->growing.count > 0)
@@ -107,6 +108,7 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	/* A later plan must not erase a PVC that the user has not agreed to. */
 	strv_add_all(&planner->plan->questions, uids);
 	write_claims(stage, claims);
+	strv_add(&stage->losses, "a PVC is replaced if it cannot be expanded, or has another class");
 	stage->needs = NEED_NEW_VOLUMES | NEED_RESTART;
 	if (err_is_set(&observed->new_volumes_err)) {
 		err_copy(&reason, &observed->new_volumes_err);
@@ -123,7 +125,7 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
 	stage_predict(planner, stage, &goal, false);
 	for (size_t i = 0; i < claims->count; i++)
-		strv_add_once(&stage->restarts, cluster_state_claim_pod(&observed->servers, claims->items[i]));
+		stage_restarts_too(stage, cluster_state_claim_pod(&observed->servers, claims->items[i]));
 	planner->has_restarted = true;
 }
 

@@ -40,6 +40,9 @@ void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stag
  */
 void stage_predict(struct stage_planner *planner, struct deploy_stage *stage, const struct goal *goal, bool is_lenient);
 
+/* Adds a server whose restart the prediction may have missed, for example because it has begun already. */
+void stage_restarts_too(struct deploy_stage *stage, const char *server);
+
 /* Returns whether the user may query the servers. */
 bool stage_may_query(const struct cluster_state *state);
 
