@@ -321,10 +321,11 @@ void story_deploy(struct story *story)
 	choose_user(&deploy);
 	change_by_hand(&deploy);
 	deploy.obstacle = find_obstacle(&deploy);
-	/* What must be refused changes if another user scales, a disk is lost, or all pods without a StatefulSet end. */
+	/* What must be refused changes if another user scales, a disk is lost, or no server is left to report its
+	 * version. */
 	model->traits.has_operator &= !deploy.obstacle && deploy.new.replicas >= 3;
 	model->wiped = deploy.obstacle != NULL;
-	model->servers_spared = deploy.obstacle && model->set.is_deleted;
+	model->servers_spared = find_version_obstacle(&deploy) != NULL;
 	if (model->traits.disturbance > 0 && random_chance(&model->random, 50))
 		silence_all(model);
 	story->rules.wish = (struct wish){ .rollout = true, .replicas = model->set.replicas };

@@ -119,6 +119,17 @@ static int check_path(const struct upgrade *upgrade, const struct deploy_history
 	return 0;
 }
 
+/* The former image may never have run, and the new one may be the repair. So this is not a refusal. */
+static void warn_of_tags(const char *former_image, const char *image, struct strv *warnings)
+{
+	_cleanup_(upgrade_release) struct upgrade by_tags = UPGRADE_INIT;
+
+	upgrade_judge_data(former_image, image, &by_tags);
+	if (by_tags.refusal)
+		strv_addf(warnings, "no server reports its version. If the servers have run %s: %s", former_image,
+		          by_tags.refusal);
+}
+
 int deploy_judge_image(const struct deploy_request *request, const struct cluster_state *state,
                        const char *former_image, const char *image, const struct deploy_history *history,
                        struct upgrade *ret, struct strv *warnings, struct err *err)
@@ -127,6 +138,8 @@ int deploy_judge_image(const struct deploy_request *request, const struct cluste
 		upgrade_judge(state, image, ret);
 	else
 		upgrade_judge_data(former_image, image, ret);
+	if (state && !ret->from && former_image)
+		warn_of_tags(former_image, image, warnings);
 	if (request->via_versions && (!ret->refusal || ret->images.count > 1)) {
 		replace_string(&ret->refusal, NULL);
 		if ((state || ret->from) && check_path(ret, history, err) < 0)

@@ -93,6 +93,23 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 	}
 }
 
+/*
+ * A server that has stopped still has its old version if its pod has that image. A newer one does not count, because
+ * going back is the repair for a server that fails with the new version.
+ */
+static void add_stopped_versions(const struct assessment *assessment, struct running *running)
+{
+	ARRAY_FOR_EACH (status, assessment->servers, running->count > 0 ? assessment->server_count : 0) {
+		const struct kube_container *container = status->server->container;
+		struct upgrade_version version, tag;
+
+		if (container && container->image && upgrade_version_read(status->version, &version) &&
+		    upgrade_image_version(container->image, &tag) && upgrade_version_same_line(&tag, &version) &&
+		    upgrade_version_compare(&version, &running->oldest) < 0)
+			add_version(&version, running);
+	}
+}
+
 /* -------------------------------------------------------------------------------------------- saying */
 
 static void refuse(enum upgrade_verdict verdict, const struct running *running, const struct upgrade_version *target,
@@ -286,6 +303,7 @@ void upgrade_judge(const struct cluster_state *state, const char *image, struct 
 
 	assess(state, &assessment);
 	read_versions(&assessment, image, &running);
+	add_stopped_versions(&assessment, &running);
 	ret_upgrade->image = xstrdup(image);
 	if (running.count > 0) {
 		ret_upgrade->from = upgrade_version_text(&running.oldest);

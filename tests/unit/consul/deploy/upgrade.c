@@ -206,3 +206,27 @@ Test(upgrade, proxies_agents_and_the_license)
 		          i);
 	}
 }
+
+/* consul-0 has left the cluster, and its pod still has the image with this version. */
+static void expect_with_stopped(const char *stopped, const char *others, const char *image, const char *refusal)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
+
+	sample_init(&state, 3);
+	for (size_t i = 0; i < state.server_count; i++)
+		set_server(&state, i, i == 0 ? stopped : others, i == 0 ? stopped : others);
+	ARRAY_FOR_EACH (server, state.servers, state.server_count)
+		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
+			if (str_equal(member->name, state.servers[0].name))
+				member->status = MEMBER_LEFT;
+	sample_silence(&state, 0, ERR_UNREACHABLE, "connection refused");
+	upgrade_judge(&state, image, &upgrade);
+	cr_expect(has_part(upgrade.refusal, refusal), "%s: %s", image, upgrade.refusal);
+}
+
+Test(upgrade, a_stopped_server_counts_only_with_an_older_version)
+{
+	expect_with_stopped("1.16.6", "1.18.2", "hashicorp/consul:1.20.6", "1.16.6 cannot be upgraded");
+	expect_with_stopped("1.18.2", "1.16.6", "hashicorp/consul:1.16.6", NULL);
+}
