@@ -99,7 +99,7 @@ static int review(void *context, struct deploy_round *round, struct err *err)
 
 	strv_release(&trail->listed);
 	trail->listed_restarts = trail->listed_stages = trail->announced_stages = 0;
-	trail->is_midway = false;
+	trail->is_midway = round->observed.existing.has_old_pods;
 	ARRAY_FOR_EACH (server, deploy->story->rules.seen.servers, ORDINALS)
 		trail->is_midway |= server->pod_deleting || server->claim_deleting;
 	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count) {

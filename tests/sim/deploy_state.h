@@ -29,7 +29,7 @@ struct deploy_trail {
 	const struct deploy_stage *stage; /* that is running */
 	struct strv listed, written; /* the objects of the first plan, and of the run */
 	size_t listed_restarts, listed_stages, announced_stages;
-	bool is_midway; /* that plan also lists a restart that an earlier run has begun */
+	bool is_midway; /* a restart has begun, or old pods cannot be observed: that plan may list too much */
 };
 
 struct deploy_story {

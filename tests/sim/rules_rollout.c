@@ -80,7 +80,9 @@ static void check_wish(struct rules *rules, enum order order, int ordinal)
 
 static void check_leader_last(struct rules *rules, enum order order, int ordinal, const struct raft_config *config)
 {
-	if (!rules->seen.servers[ordinal].asked || !rules->seen.servers[ordinal].is_leader)
+	/* A leader that has removed itself from the peer set steps down anyway. */
+	if (!rules->seen.servers[ordinal].asked || !rules->seen.servers[ordinal].is_leader ||
+	    !is_voter(config, rules->seen.ids[ordinal]))
 		return;
 	for (int i = 0; i < ORDINALS; i++)
 		if (i != ordinal && is_old_and_live(rules, i, config))
