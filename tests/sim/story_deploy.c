@@ -303,39 +303,48 @@ static void tell(const struct model *model, const char *label, const struct depl
 	      values->priority, view_size(values->volume.size), view_class(values->volume.class));
 }
 
-void story_deploy(struct story *story)
+static void change_cluster(struct deploy_story *deploy)
 {
 	static const struct pursuit pursuit = { run_deploy, is_right };
+	struct story *story = deploy->story;
 	struct model *model = &story->model;
-	struct deploy_story deploy = { .story = story, .api = { .model = model } };
 	_cleanup_(request_memory_release) struct request_memory memory = { 0 };
 
-	story->deploy = &deploy;
-	deploy.old = choose_old(model);
-	deploy.new = choose_new(&model->random, &deploy.old);
-	deploy.expands = random_chance(&model->random, 500);
-	tell(model, "OLD", &deploy.old);
-	tell(model, "GOAL deploy", &deploy.new);
-	create_cluster(&deploy);
-	deploy.request = request_for(&deploy.new, random_chance(&model->random, 100), &memory);
-	choose_user(&deploy);
-	change_by_hand(&deploy);
-	deploy.obstacle = find_obstacle(&deploy);
+	deploy->old = choose_old(model);
+	deploy->new = choose_new(&model->random, &deploy->old);
+	deploy->expands = random_chance(&model->random, 500);
+	tell(model, "OLD", &deploy->old);
+	tell(model, "GOAL deploy", &deploy->new);
+	create_cluster(deploy);
+	deploy->request = request_for(&deploy->new, random_chance(&model->random, 100), &memory);
+	choose_user(deploy);
+	change_by_hand(deploy);
+	deploy->obstacle = find_obstacle(deploy);
 	/* What must be refused changes if another user scales, a disk is lost, or no server is left to report its
 	 * version. */
-	model->traits.has_operator &= !deploy.obstacle && deploy.new.replicas >= 3;
-	model->wiped = deploy.obstacle != NULL;
-	model->servers_spared = find_version_obstacle(&deploy) != NULL;
+	model->traits.has_operator &= !deploy->obstacle && deploy->new.replicas >= 3;
+	model->wiped = deploy->obstacle != NULL;
+	model->servers_spared = find_version_obstacle(deploy) != NULL;
 	if (model->traits.disturbance > 0 && random_chance(&model->random, 50))
 		silence_all(model);
 	story->rules.wish = (struct wish){ .rollout = true, .replicas = model->set.replicas };
 	story_pursue(story, NULL, &pursuit);
-	repeat(&deploy, &pursuit);
-	if (deploy.is_done && story->rules.violations == 0) {
-		model_advance(model, deploy.request.does_not_wait ? MINUTES(1) : 0);
+	repeat(deploy, &pursuit);
+	if (deploy->is_done && story->rules.violations == 0) {
+		model_advance(model, deploy->request.does_not_wait ? MINUTES(1) : 0);
 		story_begin_run(story);
-		deploy_rules_result(&deploy);
+		deploy_rules_result(deploy);
 	}
-	api_release(&deploy.api);
+}
+
+void story_deploy(struct story *story)
+{
+	_cleanup_free_ struct deploy_story *deploy = xcalloc(1, sizeof(*deploy));
+
+	deploy->story = story;
+	deploy->api.model = &story->model;
+	story->deploy = deploy;
+	change_cluster(deploy);
 	story->deploy = NULL;
+	api_release(&deploy->api);
 }

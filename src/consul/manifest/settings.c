@@ -1,6 +1,6 @@
 #include "consul/manifest/settings.h"
 
-#include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "consul/manifest/manifest.h"
@@ -183,7 +183,7 @@ struct cluster_settings settings_defaults(void)
 
 		if (setting->default_text &&
 		    option_store(setting->field.option, &defaults, setting->default_text, &invalid) < 0)
-			assert(!"the table has an invalid default");
+			abort(); /* the table has an invalid default */
 	}
 	return defaults;
 }
