@@ -1,4 +1,6 @@
 /* The stages that apply the objects, and lead running servers to their new TLS mode, ACL mode and version. */
+#include <inttypes.h>
+
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/image_reference.h"
@@ -242,7 +244,7 @@ static void list_restarts(struct stage_planner *planner, struct deploy_stage *st
 		predict_rollout(planner, stage);
 	else
 		for (int64_t i = json_int_at(set, "spec.replicas", 1); i-- > 0;)
-			strv_addf(&stage->restarts, "%s-%lld", planner->request->name, (long long)(start + i));
+			strv_addf(&stage->restarts, "%s-%" PRId64, planner->request->name, start + i);
 	planner->has_restarted = true;
 }
 

@@ -110,11 +110,12 @@ static void share(const struct setting *setting, bool is_inherited, const cJSON 
 	if (setting->shared_entry) {
 		const cJSON *entry = json_get(value, setting->shared_entry);
 
-		value = shared = entry ? json_object(setting->shared_entry, cJSON_Duplicate(entry, true), NULL) : NULL;
+		shared = entry ? json_object(setting->shared_entry, cJSON_Duplicate(entry, true), NULL) : NULL;
+		value = shared;
 	}
 	if (merge == SETTING_ADD_ENTRIES)
-		value = added = entries_to_add(value, json_at(target, setting->path));
-	merge_at(target, setting->path, merge, value);
+		added = entries_to_add(value, json_at(target, setting->path));
+	merge_at(target, setting->path, merge, merge == SETTING_ADD_ENTRIES ? added : value);
 }
 
 void values_add_to_pod(const cJSON *set, enum setting_target target, cJSON *pod)
