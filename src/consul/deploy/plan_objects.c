@@ -53,6 +53,8 @@ static bool writes_record(const struct stage_planner *planner, const struct appl
 
 	if (planner->objects.count > 0 || !set->live)
 		return writes_object(planner, set);
+	if (!deploy_object_changes(set))
+		return !renewed && !record_is_current(planner->existing->record, set->live);
 	result = set->result ? cJSON_Duplicate(set->result, true) : merge_predict(set->json, set->live);
 	return !record_is_current(renewed ? renewed : planner->existing->record, result);
 }
