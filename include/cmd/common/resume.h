@@ -12,8 +12,8 @@
 
 /*
  * Returns the words for printed_command as a new string, quoted for a shell: the command's name, its operands, and its options
- * in the order of the command line. For example: "scale 5 --force --yes". omitted is NULL, or a NULL-terminated list of the
- * names of options to leave out. If an operand begins with a dash, the operands come last, after "--".
+ * in the order of the command line. For example: "scale 5 --force --yes". omitted is NULL, or a NULL-terminated list of
+ * option names to omit. If an operand begins with a dash, the operands come last, after "--".
  */
 char *resume_arguments(const struct cmd_context *context, const char *const *omitted) __attribute__((warn_unused_result));
 

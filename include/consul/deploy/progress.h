@@ -31,7 +31,8 @@ struct deploy_progress {
 #define DEPLOY_PROGRESS_INIT { 0 }
 
 /*
- * Judges one observation. Pure. While old pods are being replaced (moving), only those of the newest revision can be stuck.
+ * Computes the progress from one observation. Pure. While old pods are being replaced (moving), only pods with the newest
+ * revision count as stuck.
  */
 void deploy_progress(const struct cluster_state *state, const struct assessment *assessment,
 		     struct deploy_progress *ret_progress);
