@@ -115,7 +115,7 @@ static unsigned wants_of(const struct health *health)
 	bool is_deep =
 	    health->options->deep || format == HEALTH_WIDE || format == HEALTH_NAGIOS || format == HEALTH_OPENMETRICS;
 
-	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP : 0);
+	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP | OBSERVE_HOLDERS : 0);
 }
 
 /* deadline_ms: of all checks. */

@@ -11,7 +11,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
 #include "consul/run/state_annotations.h"
-#include "consul/security/known_clients.h"
+#include "consul/model/inventory/client_secrets.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
 #include "kube/rest/resource.h"
@@ -101,6 +101,11 @@ static int mark(struct rotate_run *run, const char *annotation, const char *valu
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
+static bool changes_ca(const struct rotate_run *run)
+{
+	return run->rotation->authority || run->authority.certificate;
+}
+
 typedef int rotate_one(struct rotate_run *run, const struct cluster_state *state, struct err *err);
 
 /* The mark stays unless the rotation has ended, or was refused before it began. */
@@ -112,7 +117,7 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 	_cleanup_err_ struct err second = ERR_INIT;
 	bool was_marked;
 
-	if (cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	if (cluster_observe(run->cluster, changes_ca(run) ? OBSERVE_HOLDERS : 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	if (!statefulset_is_ours(&state.set))
 		return rotate(run, &state, err);
@@ -131,30 +136,31 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 }
 
 /* A script is never paused unasked: it would take the change for done. */
-static int find_clients(struct rotate_run *run, const struct cluster_state *state, struct err *err)
+static void find_clients(struct rotate_run *run, const struct cluster_state *state)
 {
 	const struct cmd_context *context = run->context;
-	_cleanup_(known_clients_release) struct known_clients clients = { 0 };
+	const struct inventory *inventory = &state->inventory;
+	_cleanup_strv_ struct strv gaps = STRV_INIT;
 	bool is_trusted = false;
 
-	if (known_clients_read(run->cluster->client, state, &clients, err) < 0 ||
-	    known_clients_workloads(run->cluster->client, state, &clients, &run->workloads, err) < 0)
-		return -1;
-	for (size_t i = 0; i < clients.unchecked.count; i++)
-		cmd_notify(context, "Warning: %s", clients.unchecked.items[i]);
-	JSON_FOR_EACH (secret, clients.secrets) {
-		is_trusted |= known_client_trusts(secret);
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (!workload->is_ours && workload->credentials.ca.kind != CREDENTIAL_UNKNOWN)
+			strv_take(&run->workloads, inventory_restart_command(workload, cluster_state_target(state)));
+	inventory_describe_gaps(inventory, &gaps);
+	for (size_t i = 0; i < gaps.count; i++)
+		cmd_notify(context, "Warning: %s", gaps.items[i]);
+	JSON_FOR_EACH (secret, inventory->secrets) {
+		is_trusted |= client_secret_needs_ca(secret);
 		if (json_at(secret, "data|" MANIFEST_KEY_AUTHORITY))
-			strv_take(&run->secrets, known_client_name(secret));
+			strv_take(&run->secrets, client_secret_text(secret));
 	}
 	run->was_paused = state->pauses_authority;
 	if (run->was_paused || run->rotation->pauses || (!is_trusted && run->workloads.count == 0))
-		return 0;
+		return;
 	run->prefers_pause = confirm_is_possible(context) && !option_was_given(context->words, "pause");
 	if (!run->prefers_pause && run->rotation->authority)
 		cmd_notify(context, "Warning: clients that have loaded only the old CA cannot connect again until they "
 		                    "restart; with --pause they can restart first.");
-	return 0;
 }
 
 static int run_certificates(struct rotate_run *run, const struct cluster_state *state, struct err *err)
@@ -175,8 +181,8 @@ static int run_certificates(struct rotate_run *run, const struct cluster_state *
 		return printed_hint_command(err, cluster_target(cluster), "when all clients have both CAs",
 		                            "rotate ca");
 	}
-	if (request.new_authority && find_clients(run, state, err) < 0)
-		return -1;
+	if (request.new_authority)
+		find_clients(run, state);
 	request.prefers_pause = run->prefers_pause;
 	request.datacenter = datacenter_of(state);
 	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms,
@@ -264,7 +270,9 @@ static int try_one(struct rotate_run *run, rotate_one *one, const char *what, st
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	run->would_write = false;
-	if ((cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0 || one(run, &state, err) < 0) &&
+	if ((cluster_observe(run->cluster, changes_ca(run) ? OBSERVE_HOLDERS : 0, CLUSTER_OBSERVE_MS, &state, err) <
+	         0 ||
+	     one(run, &state, err) < 0) &&
 	    !run->would_write)
 		return -1;
 	err_release(err);

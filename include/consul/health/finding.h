@@ -30,6 +30,7 @@ enum finding_class {
 	CLASS_ALWAYS_QUOTES = 1 << 8,  /* gets them also then */
 	CLASS_NOT_BY_CHANGE = 1 << 9,  /* no change of the pod template, a ConfigMap or a Secret can cause it */
 	CLASS_STANDING      = 1 << 10, /* about how the cluster is set up: it was as true before an outage */
+	CLASS_CLIENT_FAULT  = 1 << 11, /* the servers may work, but clients are failing now */
 };
 
 struct finding_kind {

@@ -15,6 +15,7 @@
 #include "consul/model/agent_view.h"
 #include "consul/model/applications.h"
 #include "consul/model/diagnostics.h"
+#include "consul/model/inventory/inventory.h"
 #include "consul/model/owners/owner.h"
 #include "consul/model/start_blocker.h"
 #include "consul/model/logs/startup_error.h"
@@ -145,6 +146,7 @@ struct cluster_state {
 	bool shares_injector_label;       /* injector_shares_label of the StatefulSet (consul/model/owners/injector.h) */
 	struct token_state token;
 	struct diagnostics diagnostics;
+	struct inventory inventory; /* only with OBSERVE_INVENTORY */
 	struct proxies proxies;   /* only with OBSERVE_PROXIES */
 	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
 	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */

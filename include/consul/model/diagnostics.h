@@ -13,7 +13,6 @@
 #include "consul/model/catalog/catalog.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/model/tls/early_expiry.h"
-#include "consul/model/client_pods.h"
 #include "consul/model/logs/container_log.h"
 #include "consul/model/investigation.h"
 #include "consul/model/logs/log_groups.h"
@@ -139,19 +138,11 @@ struct client_access {
 	struct err unhealthy_err;
 };
 
-/* Whether new pods of the servers depend on HashiCorp's connect injector (consul/model/owners/injector.h). */
-struct injector_dependency {
-	char *webhook; /* the name of the webhook that rejects them while the injector is down; NULL: none was found */
-	struct err err;
-};
-
 struct diagnostics {
 	struct stall stall;
 	struct certificates certs;
 	struct federation federation;
-	struct injector_dependency injector;
 	struct client_access clients;
-	struct client_pods client_pods;   /* only with OBSERVE_CLIENTS */
 	struct instance_counts instances; /* only with OBSERVE_CLIENTS and OBSERVE_DEEP */
 	struct investigation investigation;
 	bool is_deep; /* it was read with OBSERVE_DEEP */

@@ -41,8 +41,12 @@ enum observe_wants {
 	OBSERVE_CLIENTS = 1 << 13,     /* the Services, some client agents' logs; with OBSERVE_DEEP also DNS, and dead instances */
 	OBSERVE_PROXIES = 1 << 14,     /* those of the service mesh, if that is on (consul/observe/applications.h) */
 
+	/* The rest of the installation (consul/observe/inventory.h). */
+	OBSERVE_INVENTORY = 1 << 15, /* client agents, the workloads of HashiCorp's chart, and the injector's webhook */
+	OBSERVE_HOLDERS = 1 << 16,   /* the same, plus mesh pods, applications and their Secrets; only through cluster_observe */
+
 	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |
-	                     OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_OWNER | OBSERVE_CLIENTS,
+	                     OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_OWNER | OBSERVE_CLIENTS | OBSERVE_INVENTORY,
 	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_STORES,
 };
 

@@ -35,9 +35,6 @@ struct client_secret {
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
 			struct err *err) __attribute__((warn_unused_result));
 
-/* Whether a user or another tool has written this key of the Secret. Pure. */
-bool client_secret_is_edited(const cJSON *live, const char *key);
-
 /* Deletes all tokens of this client, and then the Secret. */
 int client_secret_remove(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));
 

@@ -11,7 +11,7 @@
  * An authority that has expired gets only turn 3.
  * Secret NAME-ca has the authority in use (tls.crt, tls.key), and the next one during such a change (next.crt,
  * next.key). The two Secrets show the state of a change: after an interruption the next run continues.
- * The ConfigMap NAME-ca and the Secrets of consul/security/known_clients.h get ca.crt before the next step. Client agents get
+ * The ConfigMap NAME-ca and the Secrets of consul/security/client_copies.h get ca.crt before the next step. Client agents get
  * it, and a certificate by the new authority, when all servers trust that.
  *
  * A Secret that another tool renews is not written: the servers only load its certificate.

@@ -1,6 +1,7 @@
 /* Where `client app` leads an application: to the client agent on its node if such agents run, else to the servers. */
 #include <inttypes.h>
 
+#include "consul/model/inventory/client_secrets.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"

@@ -26,7 +26,10 @@ static bool find_questions(const struct cluster_state *state, const struct findi
 		questions->instances |= finding_is(finding, FINDING_NOT_REGISTERED);
 		questions->checks |= finding->is_about_checks;
 	}
-	return questions->addresses.count > 0 || questions->instances || questions->checks;
+	questions->workloads = inventory_own_webhook(&state->inventory, state->namespace_name) != NULL;
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		questions->workloads |= inventory_is_unready(workload);
+	return questions->addresses.count > 0 || questions->workloads || questions->instances || questions->checks;
 }
 
 int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,

@@ -12,6 +12,7 @@
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
+#include "consul/observe/inventory.h"
 #include "consul/run/poller.h"
 #include "consul/security/client_tokens.h"
 #include "consul/security/owner_acls.h"
@@ -127,6 +128,8 @@ static int read_tokens(struct restore_run *run, struct err *err)
 	    (run->leader->view.self.acls_enabled > 0 || run->present.counts[SNAPSHOT_TOKENS] > 0) &&
 	    owner_acls_read(&caller, &run->saved, &run->owner_acls, err) < 0)
 		return err_wrap(err, "cannot tell whether your ACL token would work after the restore");
+	if (inventory_read_holders(caller.client, &run->state, caller.deadline_ms, err) < 0)
+		return -1;
 	return client_tokens_read(&caller, &run->state, &run->tokens, err);
 }
 

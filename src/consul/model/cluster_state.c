@@ -306,6 +306,7 @@ void cluster_state_release(struct cluster_state *state)
 	owner_release(&state->owner);
 	err_release(&state->token.err);
 	diagnostics_release(&state->diagnostics);
+	inventory_release(&state->inventory);
 	strv_release(&state->proxies.names);
 	err_release(&state->proxies.err);
 	*state = (struct cluster_state)CLUSTER_STATE_INIT;

@@ -119,7 +119,6 @@ static void client_access_release(struct client_access *clients)
 void diagnostics_release(struct diagnostics *diagnostics)
 {
 	client_access_release(&diagnostics->clients);
-	client_pods_release(&diagnostics->client_pods);
 	instance_counts_release(&diagnostics->instances);
 	investigation_release(&diagnostics->investigation);
 	for (size_t i = 0; i < diagnostics->certs.count; i++) {
@@ -135,7 +134,5 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	err_release(&diagnostics->federation.err);
 	free(diagnostics->federation.replication_words);
 	err_release(&diagnostics->federation.replication_err);
-	free(diagnostics->injector.webhook);
-	err_release(&diagnostics->injector.err);
 	*diagnostics = (struct diagnostics){ 0 };
 }

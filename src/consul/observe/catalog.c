@@ -3,11 +3,11 @@
 #include "consul/observe/applications.h"
 #include "consul/observe/catalog_proof.h"
 #include "kube/rest/resource.h"
+#include "kube/rest/pages.h"
 #include "util/cidr.h"
 #include "util/json_stream.h"
 
 /* A page of large pods takes some 30 MiB. */
-#define PAGE_QUERY "limit=250"
 
 /* ---------------------------------------------------------------------------------------------- Consul */
 
@@ -132,33 +132,32 @@ static void add_item(struct pod_index *index, enum kube_resource resource, const
 		pod_index_add_ingress(index, item);
 }
 
-/* All pages of a list are of the moment of its first one. */
+struct page_reader {
+	enum kube_resource resource;
+	struct pod_index *index;
+	int64_t count;
+};
+
+static int index_page(void *context, const cJSON *page, struct err *err)
+{
+	struct page_reader *reader = context;
+
+	reader->count += cJSON_GetArraySize(json_get(page, "items"));
+	if (json_int_at(page, "metadata.remainingItemCount", 0) > CATALOG_MAX - reader->count)
+		return err_set(err, ERR_TOO_LARGE, "there are more than %d %s, which is the limit", CATALOG_MAX,
+		               kube_resource_type(reader->resource)->plural);
+	JSON_FOR_EACH (item, json_get(page, "items"))
+		add_item(reader->index, reader->resource, item);
+	return 0;
+}
+
 static int read_pages(const struct catalog_request *request, enum kube_resource resource, const char *namespace_name,
                       struct pod_index *index, struct err *err)
 {
-	_cleanup_free_ char *first = kube_list_path(resource, namespace_name, PAGE_QUERY), *next = NULL;
-	int64_t count = resource == KUBE_PODS ? (int64_t)index->count : 0;
+	_cleanup_free_ char *path = kube_list_path(resource, namespace_name, NULL);
+	struct page_reader reader = { resource, index, resource == KUBE_PODS ? (int64_t)index->count : 0 };
 
-	do {
-		_cleanup_buf_ struct buf path = BUF_TEXT;
-		_cleanup_json_ cJSON *page = NULL;
-
-		buf_adds(&path, first);
-		if (next)
-			buf_add_query(&path, "continue", next);
-		if (kube_client_get(request->client, buf_text(&path), request->deadline_ms, &page, err) < 0)
-			return -1;
-		if (!cJSON_IsArray(json_get(page, "items")))
-			return err_set(err, ERR_PROTOCOL, "the answer is not a list");
-		count += cJSON_GetArraySize(json_get(page, "items"));
-		if (json_int_at(page, "metadata.remainingItemCount", 0) > CATALOG_MAX - count)
-			return err_set(err, ERR_TOO_LARGE, "there are more than %d %s, which is the limit", CATALOG_MAX,
-			               kube_resource_type(resource)->plural);
-		JSON_FOR_EACH (item, json_get(page, "items"))
-			add_item(index, resource, item);
-		replace_string(&next, xstrdup_null(json_string_at(page, "metadata.continue")));
-	} while (!str_is_empty(next));
-	return 0;
+	return kube_read_pages(request->client, path, request->deadline_ms, index_page, &reader, err);
 }
 
 /* A list has failed with err. 0: the run goes on without it. */

@@ -4,10 +4,10 @@
 #include "consul/observe/applications.h"
 #include "consul/observe/catalog.h"
 #include "consul/observe/client_access.h"
-#include "consul/observe/client_pods.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/helm_release.h"
+#include "consul/observe/inventory.h"
 #include "consul/observe/investigation.h"
 #include "consul/observe/join_failure.h"
 #include "util/clock.h"
@@ -23,6 +23,8 @@
 #define INVESTIGATION_MS ((int64_t)9 * 1000)
 /* The consul command starts three times, in a container that has too much to do. */
 #define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
+/* The API server reads all Secrets and all pods of the Kubernetes cluster to select some. */
+#define HOLDERS_MS ((int64_t)120 * 1000)
 /* Two times that differ by less are the same deadline. */
 #define SLACK_MS ((int64_t)50)
 
@@ -120,6 +122,12 @@ static int read_usage(struct consul_cluster *cluster, struct cluster_state *stat
 	                              cluster_deadline(cluster, DIAGNOSTICS_MS), err);
 }
 
+/* A health check leaves time for its other questions. */
+static int64_t holders_deadline(const struct consul_cluster *cluster, unsigned wants)
+{
+	return cluster_deadline(cluster, wants & OBSERVE_DEEP ? DIAGNOSTICS_MS : HOLDERS_MS);
+}
+
 /* The observation began at begun_ms, and had grace_ms. */
 static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64_t begun_ms, int64_t grace_ms,
                            struct cluster_state *state, struct err *err)
@@ -130,6 +138,9 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 		err_set(err, ERR_TIMEOUT, "timed out before the servers had answered: their state is not known");
 		return err_hint(err, "give a longer --timeout");
 	}
+	if ((wants & OBSERVE_HOLDERS) &&
+	    inventory_read_holders(cluster->client, state, holders_deadline(cluster, wants), err) < 0)
+		return -1;
 	if (!(wants & OBSERVE_DEEP))
 		return 0;
 	if ((wants & OBSERVE_CLIENTS) && cluster->access.via != VIA_EXEC &&
@@ -161,8 +172,11 @@ int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *st
 int cluster_investigate_clients(struct consul_cluster *cluster, const struct client_questions *questions,
                                 struct cluster_state *state, struct err *err)
 {
-	if (client_pods_search(cluster->client, &questions->addresses, state, cluster_deadline(cluster, BRIEF_MS),
-	                       err) < 0)
+	if (questions->workloads &&
+	    inventory_investigate(cluster->client, state, cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
+		return -1;
+	if (inventory_search(cluster->client, &questions->addresses, state, cluster_deadline(cluster, BRIEF_MS), err) <
+	    0)
 		return -1;
 	if (questions->checks && client_access_ask_checks(cluster->client, &cluster->access, state,
 	                                                  cluster_deadline(cluster, BRIEF_MS), err) < 0)

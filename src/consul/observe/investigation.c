@@ -4,19 +4,17 @@
 #include <stdlib.h>
 
 #include "changes.h"
+#include "consul/model/inventory/events.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "kube/objects/selector.h"
-#include "kube/objects/webhook.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-/* A controller tries again after 17 minutes at most. */
-#define EVENT_AGE_MAX_S ((int64_t)20 * 60)
 /* After a panic, the reason comes before the traces of all goroutines. */
 #define LOG_LINES 2000
 /* A container that fails at each start may not have said why yet. */
@@ -51,17 +49,6 @@ static const struct server *server_of_event(const cJSON *event, const struct clu
 	return NULL;
 }
 
-static int64_t event_time(const cJSON *event)
-{
-	static const char *const paths[] = { "series.lastObservedTime", "lastTimestamp", "eventTime" };
-	int64_t at;
-
-	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
-		if (clock_parse_rfc3339(json_string_at(event, paths[i]), &at) == 0)
-			return at;
-	return 0;
-}
-
 static bool is_of_container(const cJSON *event, const struct kube_container *container)
 {
 	_cleanup_free_ char *path = container ? xasprintf("spec.containers{%s}", container->name) : NULL;
@@ -78,14 +65,6 @@ static int compare_events(const void *a, const void *b)
 	return strcmp(left->message, right->message);
 }
 
-/* A long quote loses its middle, where a controller's event has the name of the webhook. */
-static char *quote_event(const char *message)
-{
-	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(message);
-
-	return redact_quote(rejection.name ? rejection.words : message);
-}
-
 static void take_events(const struct kube_call *call, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
@@ -100,7 +79,7 @@ static void take_events(const struct kube_call *call, struct cluster_state *stat
 			*ARRAY_PUSH(investigation->events, investigation->event_count) =
 			    (struct server_event){ .server = xstrdup(server->name),
 				                   .reason = redact_quote(reason),
-				                   .message = quote_event(message),
+				                   .message = event_quote(message),
 				                   .last_at = event_time(event),
 				                   .is_of_consul = is_of_container(event, server->container) };
 	}

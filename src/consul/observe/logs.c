@@ -99,58 +99,68 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 	}
 }
 
-/* -------------------------------------------------------------------------------------- client agents */
+/* --------------------------------------------------------------------------------------------- clients */
 
-/* The agent's, or else the init container that it waits for. */
+/* Returns whether the log is read for errors that repeat. Otherwise, it is read for the reason of a failed start. */
+static bool is_working(const struct client_pod *pod)
+{
+	return pod->agent ? pod->agent->running : pod->pod.ready;
+}
+
 static const struct kube_container *container_to_read(const struct client_pod *pod)
 {
 	const struct kube_container *blocker = kube_pod_blocker(&pod->pod);
 
-	return blocker && !pod->agent->running ? blocker : pod->agent;
+	if (pod->agent)
+		return blocker && !pod->agent->running ? blocker : pod->agent;
+	if (!pod->wants_log)
+		return NULL;
+	return pod->pod.ready ? pod->pod.containers : kube_pod_unready_container(&pod->pod, NULL);
 }
 
-/* NULL: there is no log to read, or it was read. */
-static char *agent_log_path(const struct client_pod *pod, int64_t now_s)
+/* Returns NULL if there is no log to read, or if it was read. */
+static char *client_log_path(const struct client_pod *pod, int64_t now_s)
 {
-	const struct kube_container *container = pod->agent ? container_to_read(pod) : NULL;
+	const struct kube_container *container = container_to_read(pod);
 
-	if (!container || pod->pod.node_lost || pod->log.known || pod->quote.container || err_is_set(&pod->log.err) ||
-	    !kube_container_has_run(container))
+	if (!container || pod->pod.node_lost || pod->log.known || pod->controller.known || pod->quote.container ||
+	    err_is_set(&pod->log.err) || !kube_container_has_run(container))
 		return NULL;
-	if (pod->agent->running)
+	if (is_working(pod))
 		return log_path(&pod->pod, container, now_s);
 	return kube_log_path(pod->pod.namespace_name, pod->pod.name,
 	                     &(struct kube_log_query){ .container = container->name, .tail_lines = LOG_LINES });
 }
 
-void agent_logs_request(struct kube_batch *batch, const struct cluster_state *state)
+void client_logs_request(struct kube_batch *batch, const struct cluster_state *state)
 {
-	ARRAY_FOR_EACH (pod, state->diagnostics.client_pods.items, state->diagnostics.client_pods.count) {
-		_cleanup_free_ char *path = agent_log_path(pod, state->taken_at);
+	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count) {
+		_cleanup_free_ char *path = client_log_path(pod, state->taken_at);
 
 		if (path && !kube_batch_find(batch, path))
 			kube_batch_add(batch, TAKE(path), (struct kube_call){ .wants_text = true });
 	}
 }
 
-void agent_logs_take(const struct kube_batch *batch, struct cluster_state *state)
+void client_logs_take(const struct kube_batch *batch, struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv agents = STRV_INIT;
 
 	list_agents(state, NULL, &agents);
-	ARRAY_FOR_EACH (pod, state->diagnostics.client_pods.items, state->diagnostics.client_pods.count) {
-		_cleanup_free_ char *path = agent_log_path(pod, state->taken_at);
+	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count) {
+		_cleanup_free_ char *path = client_log_path(pod, state->taken_at);
 		struct kube_call *call = path ? kube_batch_find(batch, path) : NULL;
-		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
+		const char *text = call && cJSON_IsString(call->json) ? call->json->valuestring : "";
 
 		if (!call || err_move(&pod->log.err, &call->err) < 0)
 			continue;
-		if (pod->agent->running) {
-			recent_log_read(text ? text : "", &(struct log_context){ settled_at(state), &agents, NULL },
-			                &pod->log);
-			continue;
+		if (!is_working(pod)) {
+			pod->quote.container = xstrdup(container_to_read(pod)->name);
+			container_quote_read(text, &pod->quote);
+		} else if (pod->agent) {
+			recent_log_read(text, &(struct log_context){ settled_at(state), &agents, NULL }, &pod->log);
+		} else {
+			controller_log_read(text, state->taken_at, &pod->controller);
 		}
-		pod->quote.container = xstrdup(container_to_read(pod)->name);
-		container_quote_read(text ? text : "", &pod->quote);
 	}
 }

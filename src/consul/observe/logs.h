@@ -19,8 +19,8 @@ void recent_logs_request(struct kube_batch *batch, const struct cluster_state *s
 /* After the batch has ended: fills the servers' diagnostics.log. pods: the list of the namespace. */
 void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state);
 
-/* The same for the agents in diagnostics.client_pods whose logs were not read yet. */
-void agent_logs_request(struct kube_batch *batch, const struct cluster_state *state);
-void agent_logs_take(const struct kube_batch *batch, struct cluster_state *state);
+/* The same for the pods in inventory.inspected whose logs were not read yet. */
+void client_logs_request(struct kube_batch *batch, const struct cluster_state *state);
+void client_logs_take(const struct kube_batch *batch, struct cluster_state *state);
 
 #endif

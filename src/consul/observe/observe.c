@@ -16,14 +16,14 @@
 #include "consul/discovery/sibling_workloads.h"
 #include "consul/discovery/statefulset.h"
 #include "consul/model/settings/bootstrap_expect.h"
+#include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/observe/client_access.h"
-#include "consul/observe/client_pods.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "consul/observe/cronjob.h"
-#include "injector.h"
+#include "inventory_run.h"
 #include "kube/rest/batch.h"
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
@@ -65,6 +65,7 @@ struct observe_run {
 	struct kube_call *jobs, *job_pods;                                 /* NULL: the namespace has no schedule */
 	bool old_policy;                                                   /* budgets are of policy/v1beta1 */
 	struct kube_batch diagnostics;                                     /* logs and certificates */
+	struct inventory_run inventory;
 	struct config_maps maps;
 	struct pod_references needs;
 	struct workload other; /* of find_set */
@@ -664,11 +665,10 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 static void start_diagnostics(struct observe_run *run, struct cluster_state *state)
 {
 	if (run->options->wants & OBSERVE_CLIENTS)
-		client_pods_choose_agents(run->pods->json, run->options->wants & OBSERVE_DEEP, state);
+		collect_inspected(run->pods->json, run->options->wants & OBSERVE_DEEP, state);
 	recent_logs_request(&run->diagnostics, state);
-	agent_logs_request(&run->diagnostics, state);
+	client_logs_request(&run->diagnostics, state);
 	certificates_request(&run->diagnostics, state, run->set->json);
-	injector_request(&run->diagnostics, state, run->set->json);
 }
 
 /* The servers' answers may have led to other StatefulSets, and may name other files. */
@@ -678,12 +678,34 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	if (kube_batch_wait_until(&run->diagnostics, clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
 		return -1;
 	recent_logs_take(&run->diagnostics, run->pods->json, state);
-	agent_logs_take(&run->diagnostics, state);
+	client_logs_take(&run->diagnostics, state);
 	certificates_take(&run->diagnostics, state, run->set->json);
-	injector_take(&run->diagnostics, state, run->set->json);
 	diagnostics_take_leaders_mesh(state);
 	return issuer_read_schedule(run->diagnostics.client, state->namespace_name,
 	                            clock_monotonic_ms() + DIAGNOSTICS_MS, &state->diagnostics.certs.early_expiry, err);
+}
+
+/* A plan cannot rely on the signs of clients that `health` sees in the list of Services. */
+static void begin_inventory(struct observe_run *run, struct cluster_state *state)
+{
+	const unsigned wants = run->options->wants;
+
+	if (!(wants & (OBSERVE_INVENTORY | OBSERVE_HOLDERS)))
+		return;
+	run->inventory = (struct inventory_run){
+		.batch = KUBE_BATCH(run->client, run->options->deadline_ms),
+		.state = state,
+		.set = run->set->json,
+		.is_thorough = !run->services || (wants & OBSERVE_HOLDERS),
+	};
+	inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
+}
+
+/* The members and the Services may have revealed a client since begin_inventory. */
+static void continue_inventory(struct observe_run *run)
+{
+	if (run->inventory.state)
+		inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
 }
 
 /* Everything that the tunnels to the servers need. */
@@ -693,6 +715,7 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 		return -1;
 	if (run->options->wants & OBSERVE_DIAGNOSTICS)
 		start_diagnostics(run, state);
+	begin_inventory(run, state);
 	run->needs = (struct pod_references){ .client = run->client, .beside = &run->diagnostics };
 	if (run->options->wants & OBSERVE_NEEDS)
 		pod_references_start(&run->needs, state->namespace_name, json_at(run->set->json, "spec.template"),
@@ -732,14 +755,20 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	if (state->other_count + 1 < run->other.sets)
 		return err_move(err, &run->other.otherwise);
 	if (((options->wants & OBSERVE_AUTOPILOT) && query_autopilot(run, state, err) < 0) ||
-	    kube_batch_wait(&run->batch, err) < 0 ||
-	    ((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||
+	    kube_batch_wait(&run->batch, err) < 0)
+		return -1;
+	continue_inventory(run);
+	if (((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||
 	    pod_references_finish(&run->needs, state, err) < 0)
 		return -1;
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
 	if (run->services)
 		take_services(run, state);
+	if (inventory_run_finish(
+	        &run->inventory, run->pods->json,
+	        run->inventory.is_thorough ? options->deadline_ms : clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
+		return -1;
 	if (run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
 	if (run->schedules && run->schedules->json)
@@ -752,6 +781,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 static void end(struct observe_run *run)
 {
 	kube_batch_release(&run->diagnostics);
+	inventory_run_release(&run->inventory);
 	config_maps_release(&run->maps);
 	pod_references_release(&run->needs);
 	workload_release(&run->other);

@@ -3,6 +3,7 @@
 #include "consul/agent/pod_command.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/tls/encryption.h"
+#include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
 #include "kube/apply/apply.h"
 #include "kube/objects/delete.h"
@@ -91,18 +92,6 @@ static void add_text(cJSON *data, const char *key, const char *text)
 	_cleanup_secret_ char *encoded = base64_encode(text, strlen(text));
 
 	json_set(data, key, json_string(encoded));
-}
-
-bool client_secret_is_edited(const cJSON *live, const char *key)
-{
-	_cleanup_free_ char *field = xasprintf("f:%s", key);
-	const cJSON *entry;
-
-	cJSON_ArrayForEach (entry, json_at(live, "metadata.managedFields"))
-		if (!str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
-		    json_get(json_at(entry, "fieldsV1.f:data"), field))
-			return true;
-	return false;
 }
 
 static void report(const struct client_secret *secret, const char *what, const char *change, bool is_secret)

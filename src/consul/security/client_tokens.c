@@ -4,7 +4,7 @@
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
-#include "consul/security/known_clients.h"
+#include "consul/model/inventory/client_secrets.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 
@@ -53,7 +53,7 @@ static void add_token(struct client_tokens *tokens, const cJSON *secret, char *c
 
 	if (token)
 		*ARRAY_PUSH(tokens->items, tokens->count) =
-		    (struct client_token){ .place = known_client_name(secret), .command = command, .secret = token };
+		    (struct client_token){ .place = client_secret_text(secret), .command = command, .secret = token };
 	else
 		free(command);
 }
@@ -126,12 +126,9 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 	} beside[] = { { "agent", "client agent" },
 		       { "dataplane", "client dataplane" },
 		       { "snapshot", "snapshot schedule" } };
-	_cleanup_(known_clients_release) struct known_clients clients = { 0 };
 
 	ret_tokens->policies = cJSON_CreateObject();
-	if (known_clients_read(caller->client, state, &clients, err) < 0 && note_unread(ret_tokens, err) < 0)
-		return -1;
-	strv_add_all(&ret_tokens->unchecked, &clients.unchecked);
+	inventory_describe_gaps(&state->inventory, &ret_tokens->unchecked);
 	for (size_t i = 0; i < ARRAY_SIZE(beside); i++) {
 		_cleanup_free_ char *name = xasprintf("%s-%s", state->set.name, beside[i].suffix);
 		_cleanup_json_secret_ cJSON *secret = NULL;
@@ -142,8 +139,8 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 		if (manifest_is_ours(secret))
 			add_token(ret_tokens, secret, printed_command(cluster_state_target(state), beside[i].command));
 	}
-	JSON_FOR_EACH (secret, clients.secrets)
-		add_token(ret_tokens, secret, known_client_command(state, secret));
+	JSON_FOR_EACH (secret, state->inventory.secrets)
+		add_token(ret_tokens, secret, client_secret_command(cluster_state_target(state), secret));
 	ARRAY_FOR_EACH (token, ret_tokens->items, ret_tokens->count) {
 		if (read_rights(caller, ret_tokens, token, err) == 0)
 			continue;

@@ -12,7 +12,7 @@
 #include "consul/security/ca.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
-#include "consul/security/known_clients.h"
+#include "consul/security/client_copies.h"
 #include "kube/objects/secret.h"
 #include "kube/objects/sync_marks.h"
 #include "kube/rest/patch.h"
@@ -762,7 +762,7 @@ static int ops_publish(void *context, const char *bundle, struct err *err)
 	if (!has_next)
 		return 0;
 	if (!str_equal(ops->clients_have, bundle) &&
-	    known_clients_publish(ops->client, ops->state, bundle, ops->progress, err) < 0)
+	    client_copies_publish(ops->client, ops->state, bundle, ops->progress, err) < 0)
 		return -1;
 	replace_string(&ops->clients_have, xstrdup(bundle));
 	if (!ops->order->settled || str_equal(ops->agents_have, bundle))

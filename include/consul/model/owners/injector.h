@@ -19,8 +19,9 @@
 #include "kube/config/printed_command.h"
 #include "kube/objects/webhook.h"
 
-/* Selects the pods to which the injector has added a sidecar. */
-#define INJECTOR_MESH_PODS "consul.hashicorp.com/connect-inject-status=injected"
+/* The label and the selector of the pods to which the injector has added a sidecar. */
+#define INJECTOR_STATUS_LABEL "consul.hashicorp.com/connect-inject-status"
+#define INJECTOR_MESH_PODS    INJECTOR_STATUS_LABEL "=injected"
 
 /* Whether this is the name of the injector's webhook. name may be NULL. */
 bool injector_is_webhook(const char *name);

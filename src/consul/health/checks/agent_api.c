@@ -477,20 +477,21 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	           "you may not exec into the pods");
 	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
 	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
-	add_unread(list, "the webhook of HashiCorp's connect injector", &diagnostics->injector.err,
-	           "you may not list mutatingwebhookconfigurations, or get the namespace");
 	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);
 	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
 }
 
-static void add_unread_clients(const struct client_pods *pods, struct strv *list)
+static void add_unread_clients(const struct inventory *inventory, struct strv *list)
 {
+	const struct client_pods *pods = &inventory->inspected;
 	const struct err *log = NULL;
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count)
 		log = err_is_set(&pod->log.err) ? &pod->log.err : log;
 	add_unread(list, "the logs of client agents", log, "you may not get pods/log");
 	add_unread(list, "which pods of other namespaces have clients' addresses", &pods->err, "you may not list them");
+	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
+		strv_addf(list, "%s (%s)", gap->subject, inventory_gap_reason(gap));
 }
 
 static void check_not_checked(struct diagnosis *diagnosis)
@@ -502,10 +503,9 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	add_unchecked(&names, "PodDisruptionBudgets", state->budget.known, &state->budget.err);
 	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
 	add_unread_diagnostics(diagnosis, &names);
-	add_unread_clients(&state->diagnostics.client_pods, &names);
-	if (state->diagnostics.is_deep && state->diagnostics.client_pods.unread_agents > 0)
-		strv_addf(&names, "the logs of further client agents (%zu)",
-		          state->diagnostics.client_pods.unread_agents);
+	add_unread_clients(&state->inventory, &names);
+	if (state->diagnostics.is_deep && state->inventory.inspected.unread_agents > 0)
+		strv_addf(&names, "the logs of further client agents (%zu)", state->inventory.inspected.unread_agents);
 	if (names.count == 0)
 		return;
 	list = strv_join(&names, ", ", " and ");

@@ -54,7 +54,7 @@ static void quote_logs(const struct diagnosis *diagnosis, struct log_quotes *quo
 
 static const struct client_pod *pod_of(const struct diagnosis *diagnosis, const struct member *member)
 {
-	const struct client_pods *pods = &diagnosis->state->diagnostics.client_pods;
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
 	const struct client_pod *found = client_pods_at(pods, member->address);
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count)
@@ -104,8 +104,8 @@ static enum sighting sighting_of(const struct diagnosis *diagnosis, const struct
 		return still_logs(diagnosis, pod) ? SEEN_RUNNING : SEEN_POD;
 	if (short_stay_of(diagnosis, member))
 		return SEEN_JOINING;
-	return strv_contains(&diagnosis->state->diagnostics.client_pods.searched, member->address) ? SEEN_GONE
-	                                                                                           : SEEN_UNCHECKED;
+	return strv_contains(&diagnosis->state->inventory.inspected.searched, member->address) ? SEEN_GONE
+	                                                                                       : SEEN_UNCHECKED;
 }
 
 static void describe_failed(const struct diagnosis *diagnosis, const struct member *member, struct finding *finding)
@@ -230,7 +230,7 @@ static bool logs_faults(const struct diagnosis *diagnosis, const struct client_p
 /* One finding for the agents of one workload, from this pod on. */
 static void report_workload(struct diagnosis *diagnosis, const struct client_pod *first, const char *workload)
 {
-	const struct client_pods *pods = &diagnosis->state->diagnostics.client_pods;
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
 	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
 	_cleanup_strv_ struct strv names = STRV_INIT, outside = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
@@ -266,7 +266,7 @@ static void report_workload(struct diagnosis *diagnosis, const struct client_pod
 
 static void check_pods(struct diagnosis *diagnosis)
 {
-	const struct client_pods *pods = &diagnosis->state->diagnostics.client_pods;
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
 	_cleanup_strv_ struct strv reported = STRV_INIT;
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count) {

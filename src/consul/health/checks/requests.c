@@ -186,7 +186,7 @@ static void note_the_rest(struct diagnosis *diagnosis, struct log_quotes *quotes
 
 static void check_requests(struct diagnosis *diagnosis)
 {
-	const struct client_pods *pods = &diagnosis->state->diagnostics.client_pods;
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
 	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
 	size_t warnings = 0;
 

@@ -58,9 +58,13 @@ static void check_rotations(struct diagnosis *diagnosis)
 
 static void check_injector(struct diagnosis *diagnosis)
 {
-	const char *webhook = diagnosis->state->diagnostics.injector.webhook;
+	const struct inventory *inventory = &diagnosis->state->inventory;
+	const char *webhook = NULL;
 	struct finding *finding;
 
+	ARRAY_FOR_EACH (item, inventory->webhooks, inventory->webhook_count)
+		if (item->blocks_servers)
+			webhook = item->name;
 	if (!webhook)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_INJECTOR_BLOCKS_SERVERS, NULL,

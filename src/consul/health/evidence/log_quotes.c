@@ -152,7 +152,7 @@ char *client_workload_text(const struct diagnosis *diagnosis, const struct clien
 
 static char *name_sender(struct finding *finding, const struct diagnosis *diagnosis, const char *address, int64_t at)
 {
-	const struct client_pods *pods = &diagnosis->state->diagnostics.client_pods;
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
 	const struct client_pod *pod = client_pods_at(pods, address);
 
 	if (parse_address_is_loopback(address))

@@ -432,7 +432,7 @@ Test(conditions, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
 	sample_add_member(&snapshot, "spot 1", "10.0.1.1", MEMBER_FAILED, false);
 	sample_add_member(&snapshot, "spot-2", "10.0.1.2", MEMBER_LEFT, false);
 	expect_finding(&snapshot, "clients-failed", "1 client agent has failed", "reap --agents --dry-run");
-	strv_add(&snapshot.diagnostics.client_pods.searched, "10.0.1.1");
+	strv_add(&snapshot.inventory.inspected.searched, "10.0.1.1");
 	expect_finding(&snapshot, "clients-failed", "1 client agent has failed", "force-leave -prune -- 'spot 1'");
 	sample_expect(&snapshot, "HEALTHY clients-failed");
 }

@@ -372,7 +372,7 @@ Test(evidence, acls_are_blamed_for_dns_only_if_they_deny)
 /* A running pod of Deployment shop in namespace web. With the argument "agent" it is a client agent's. */
 static struct client_pod *add_client(const char *address, const char *argument)
 {
-	struct client_pods *pods = &state.diagnostics.client_pods;
+	struct client_pods *pods = &state.inventory.inspected;
 	_cleanup_free_ char *text = xasprintf(
 	    "{\"metadata\":{\"name\":\"shop-5d-x\",\"namespace\":\"web\",\"uid\":\"u\","
 	    "\"labels\":{\"pod-template-hash\":\"5d\"},"
@@ -456,7 +456,7 @@ Test(evidence, a_failed_agent_whose_pod_runs_is_not_removed)
 Test(evidence, an_agent_that_fails_after_each_join_is_not_removed)
 {
 	sample_add_member(&state, "vm-1", "192.0.2.1", MEMBER_FAILED, false);
-	strv_add(&state.diagnostics.client_pods.searched, "192.0.2.1");
+	strv_add(&state.inventory.inspected.searched, "192.0.2.1");
 	recent_log_read("2023-11-14T22:12:00Z [INFO]  agent.server.serf.lan: serf: EventMemberJoin: vm-1 192.0.2.1\n"
 	                "2023-11-14T22:12:07Z [INFO]  agent.server.serf.lan: serf: EventMemberFailed: vm-1 192.0.2.1\n",
 	                &(struct log_context){ 0 }, &state.servers[0].diagnostics.log);

@@ -1,7 +1,7 @@
-/* consul/model/client_pods.h */
+/* consul/model/inventory/client_pods.h */
 #include <criterion/criterion.h>
 
-#include "consul/model/client_pods.h"
+#include "consul/model/inventory/client_pods.h"
 #include "util/json.h"
 
 Test(client_pods, a_client_agent_is_known_by_whole_words)

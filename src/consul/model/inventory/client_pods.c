@@ -1,4 +1,4 @@
-#include "consul/model/client_pods.h"
+#include "consul/model/inventory/client_pods.h"
 
 #include <ctype.h>
 
@@ -54,7 +54,15 @@ bool pod_runs_client_agent(const cJSON *pod)
 	       cJSON_GetArraySize(json_at(pod, "spec.containers")) > 1;
 }
 
-static char *workload_of(const cJSON *json, const struct kube_pod *pod)
+bool pod_agent_has_host_port(const cJSON *pod)
+{
+	JSON_FOR_EACH (port, json_get(pod_agent_container(pod), "ports"))
+		if (json_get(port, "hostPort"))
+			return true;
+	return false;
+}
+
+char *pod_workload_name(const cJSON *json, const struct kube_pod *pod)
 {
 	enum kube_workload workload;
 	_cleanup_free_ char *name = kube_pod_workload(json, &workload);
@@ -87,22 +95,27 @@ bool client_pods_add(struct client_pods *pods, const cJSON *json)
 	struct client_pod added = { .has_node_address = json_bool_at(json, "spec.hostNetwork", false) };
 	struct kube_pod *pod = &added.pod;
 
-	ARRAY_FOR_EACH (known, pods->items, pods->count)
-		if (str_equal(known->pod.name, json_string_at(json, "metadata.name")) &&
-		    str_equal(known->pod.namespace_name, json_string_at(json, "metadata.namespace")))
-			return false;
+	if (client_pods_named(pods, json_string_at(json, "metadata.namespace"), json_string_at(json, "metadata.name")))
+		return false;
 	if (kube_pod_decode(json, pod, &unreadable) < 0 || pod->deleting || !pod->namespace_name || !pod->node ||
 	    str_equal(pod->phase, "Succeeded") || str_equal(pod->phase, "Failed")) {
 		kube_pod_release(pod);
 		return false;
 	}
-	added.workload = workload_of(json, pod);
+	added.workload = pod_workload_name(json, pod);
 	if (pod_runs_client_agent(json))
 		added.agent = container_named(pod, json_string_at(pod_agent_container(json), "name"));
-	JSON_FOR_EACH (port, json_get(pod_agent_container(json), "ports"))
-		added.has_host_port |= json_get(port, "hostPort") != NULL;
+	added.has_host_port = pod_agent_has_host_port(json);
 	*ARRAY_PUSH(pods->items, pods->count) = added;
 	return true;
+}
+
+const struct client_pod *client_pods_named(const struct client_pods *pods, const char *namespace_name, const char *name)
+{
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		if (str_equal(pod->pod.name, name) && str_equal(pod->pod.namespace_name, namespace_name))
+			return pod;
+	return NULL;
 }
 
 const struct client_pod *client_pods_at(const struct client_pods *pods, const char *address)
@@ -129,6 +142,7 @@ void client_pods_release(struct client_pods *pods)
 		free(pod->workload);
 		recent_log_release(&pod->log);
 		container_quote_release(&pod->quote);
+		controller_log_release(&pod->controller);
 	}
 	free(pods->items);
 	strv_release(&pods->searched);

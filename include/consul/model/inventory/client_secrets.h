@@ -1,0 +1,38 @@
+/*
+ * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app` and `client prometheus` write, in any
+ * namespace. Pure.
+ *
+ * Any user who may write a Secret can give it these labels, so the labels entitle a Secret to nothing but the public CA.
+ */
+#ifndef CONSUL_MODEL_CLIENT_SECRETS_H
+#define CONSUL_MODEL_CLIENT_SECRETS_H
+
+#include <stdbool.h>
+
+#include <cjson/cJSON.h>
+
+#include "consul/model/inventory/credentials.h"
+#include "kube/config/printed_command.h"
+
+/* Returns the label selector for the Secrets of a cluster. A new string. */
+char *client_secret_selector(const char *namespace_name, const char *set_name) __attribute__((warn_unused_result));
+
+/* Returns whether `client` could have written these labels and annotations. The other functions require that. */
+bool client_secret_is_well_formed(const cJSON *secret);
+
+/* Returns "secret/consul-app-web in namespace shop". A new string. This function accepts any Secret. */
+char *client_secret_text(const cJSON *secret) __attribute__((warn_unused_result));
+
+/* Returns the command that renews the Secret. A new string. */
+char *client_secret_command(struct command_target target, const cJSON *secret) __attribute__((warn_unused_result));
+
+/* Returns whether a field manager other than the plugin has written this key. secret may be NULL. */
+bool client_secret_is_edited(const cJSON *secret, const char *key);
+
+/* Returns whether the Secret has a copy of the CA, and its address does not lead to a client agent. */
+bool client_secret_needs_ca(const cJSON *secret);
+
+/* Adds the keys of the Secret that contain a token, or a CA that its users need. */
+void client_secret_add_sources(const cJSON *secret, struct known_sources *known);
+
+#endif

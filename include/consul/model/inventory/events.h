@@ -1,0 +1,43 @@
+/* consul/model/inventory/events.h - finds the Kubernetes events that explain a fault of a client workload. Pure. */
+#ifndef CONSUL_MODEL_INVENTORY_EVENTS_H
+#define CONSUL_MODEL_INVENTORY_EVENTS_H
+
+#include "consul/model/inventory/inventory.h"
+
+/* A controller retries after 17 minutes at most, so an older event describes the past. */
+#define EVENT_AGE_MAX_S ((int64_t)20 * 60)
+
+/* Returns when the event last occurred, or 0. */
+int64_t event_time(const cJSON *event);
+
+/* Returns an event's message so that it is safe to print. The name of a rejecting webhook is never cut. A new string. */
+char *event_quote(const char *message) __attribute__((warn_unused_result));
+
+/* Sets workload->event from a list of the warning events in the workload's namespace. list may be NULL. */
+void workload_take_event(struct inventory_workload *workload, const cJSON *list, int64_t now_s);
+
+/* A workload whose pod was rejected because a webhook was unreachable. */
+struct rejection {
+	enum kube_workload kind;
+	char *namespace_name;
+	char *name;
+	struct inventory_event event;
+};
+
+struct rejections {
+	struct rejection *items; /* the newest first, and each workload once */
+	size_t count;
+};
+
+/* Fills a struct rejections of zeros from a list of FailedCreate events. list may be NULL. */
+void rejections_find(const cJSON *list, const struct inventory_webhook *webhook, int64_t now_s,
+		     struct rejections *ret_rejections);
+void rejections_release(struct rejections *rejections);
+
+/* Returns whether a Deployment, StatefulSet or DaemonSet has fewer pods than it wants. */
+bool workload_misses_pods(const cJSON *controller);
+
+/* Names the workload in webhook->rejected. The first call also moves the event to the webhook. */
+void webhook_add_rejection(struct inventory_webhook *webhook, struct rejection *rejection, const char *home);
+
+#endif

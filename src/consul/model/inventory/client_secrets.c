@@ -1,0 +1,70 @@
+#include "consul/model/inventory/client_secrets.h"
+
+#include "consul/model/labels.h"
+#include "consul/model/tls/client_copy.h"
+#include "util/format.h"
+#include "util/json.h"
+
+#define KIND_PATH "metadata.labels|" CLIENT_LABEL_KIND
+#define NAME_PATH "metadata.annotations|" CLIENT_ANNOTATION_NAME
+
+char *client_secret_selector(const char *namespace_name, const char *set_name)
+{
+	return xasprintf(CLIENT_LABEL_CLUSTER "=%s," CLIENT_LABEL_CLUSTER_NAMESPACE "=%s", set_name, namespace_name);
+}
+
+bool client_secret_is_well_formed(const cJSON *secret)
+{
+	const char *kind = json_string_at(secret, KIND_PATH), *name = json_string_at(secret, NAME_PATH);
+
+	if (!json_string_at(secret, "metadata.name") || !json_string_at(secret, "metadata.namespace"))
+		return false;
+	return name ? str_equal(kind, "app") && *name != '-' && !str_has_control(name) : str_equal(kind, "prometheus");
+}
+
+char *client_secret_text(const cJSON *secret)
+{
+	return xasprintf("secret/%s in namespace %s", json_string_at(secret, "metadata.name"),
+	                 json_string_at(secret, "metadata.namespace"));
+}
+
+char *client_secret_command(struct command_target target, const cJSON *secret)
+{
+	const char *name = json_string_at(secret, NAME_PATH);
+	_cleanup_free_ char *word = name ? shell_quote(name) : NULL;
+
+	return printed_text(target, "kubectl consul client %s%s%s --to-namespace %s {set}",
+	                    json_string_at(secret, KIND_PATH), word ? " " : "", word ? word : "",
+	                    json_string_at(secret, "metadata.namespace"));
+}
+
+bool client_secret_is_edited(const cJSON *secret, const char *key)
+{
+	_cleanup_free_ char *field = xasprintf("f:%s", key);
+
+	JSON_FOR_EACH (entry, json_at(secret, "metadata.managedFields"))
+		if (!str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
+		    json_get(json_at(entry, "fieldsV1.f:data"), field))
+			return true;
+	return false;
+}
+
+bool client_secret_needs_ca(const cJSON *secret)
+{
+	return json_at(secret, "data|" MANIFEST_KEY_AUTHORITY) &&
+	       (!json_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_THROUGH) ||
+	        client_secret_is_edited(secret, "CONSUL_HTTP_ADDR"));
+}
+
+void client_secret_add_sources(const cJSON *secret, struct known_sources *known)
+{
+	static const char *const token_keys[] = { "CONSUL_HTTP_TOKEN", MANIFEST_KEY_TOKEN };
+	const char *namespace_name = json_string_at(secret, "metadata.namespace");
+	const char *name = json_string_at(secret, "metadata.name");
+
+	if (client_secret_needs_ca(secret))
+		known_sources_add(known, namespace_name, "secret", name, MANIFEST_KEY_AUTHORITY, false);
+	for (size_t i = 0; i < ARRAY_SIZE(token_keys); i++)
+		if (json_get(json_get(secret, "data"), token_keys[i]))
+			known_sources_add(known, namespace_name, "secret", name, token_keys[i], true);
+}

@@ -1,0 +1,412 @@
+#include "consul/model/inventory/collect.h"
+
+#include "consul/model/inventory/client_secrets.h"
+#include "consul/model/labels.h"
+#include "consul/model/owners/injector.h"
+#include "consul/model/redact.h"
+#include "consul/model/tls/client_copy.h"
+#include "util/clock.h"
+#include "util/json.h"
+
+#define LABEL(name) "metadata.labels|" name
+
+static void add_own_source(struct collector *collector, const char *kind, const char *suffix, const char *key,
+                           bool is_token)
+{
+	const struct cluster_state *state = collector->state;
+	_cleanup_free_ char *name = xasprintf("%s%s", state->set.name, suffix);
+
+	known_sources_add(&collector->known, state->namespace_name, kind, name, key, is_token);
+}
+
+void collector_init(struct collector *collector, struct cluster_state *state)
+{
+	*collector = (struct collector){ .state = state };
+	strv_add(&collector->services, state->set.name);
+	strv_addf(&collector->services, "%s-client", state->set.name);
+	if (state->set.service_name)
+		strv_add(&collector->services, state->set.service_name);
+	ARRAY_FOR_EACH (service, state->diagnostics.clients.services, state->diagnostics.clients.service_count)
+		if (service->selects_servers)
+			strv_add(&collector->services, service->name);
+
+	add_own_source(collector, "secret", "-tls", MANIFEST_KEY_AUTHORITY, false);
+	add_own_source(collector, "configmap", AUTHORITY_CONFIGMAP_SUFFIX, MANIFEST_KEY_AUTHORITY, false);
+	add_own_source(collector, "secret", "-agent", MANIFEST_AGENT_FILE, true);
+	add_own_source(collector, "secret", "-dataplane", MANIFEST_KEY_TOKEN, true);
+	JSON_FOR_EACH (secret, state->inventory.secrets)
+		client_secret_add_sources(secret, &collector->known);
+}
+
+static int compare_workloads(const void *a, const void *b)
+{
+	const struct inventory_workload *left = a, *right = b;
+	int order = strcmp(left->namespace_name, right->namespace_name);
+
+	if (left->component != right->component)
+		return left->component < right->component ? -1 : 1;
+	return order ? order : strcmp(left->name, right->name);
+}
+
+void collector_finish(struct collector *collector)
+{
+	struct inventory *inventory = collector->state ? &collector->state->inventory : NULL;
+
+	if (inventory && inventory->count > 1)
+		qsort(inventory->workloads, inventory->count, sizeof(*inventory->workloads), compare_workloads);
+	strv_release(&collector->services);
+	known_sources_release(&collector->known);
+}
+
+/* ---------------------------------------------------------------------------------- what belongs here */
+
+/* Returns the component label of a pod of HashiCorp's chart, or NULL. nameOverride changes the label "app". */
+static const char *chart_component(const cJSON *pod)
+{
+	if (!str_equal(json_string_at(pod, LABEL("chart")), "consul-helm"))
+		return NULL;
+	return json_string_at(pod, LABEL("component"));
+}
+
+bool collect_classify(const cJSON *pod, enum component *ret_component)
+{
+	const char *label = chart_component(pod);
+
+	if (str_equal(label, "client") || (!str_equal(label, "server") && pod_runs_client_agent(pod)))
+		*ret_component = COMPONENT_AGENT;
+	else if (!label || str_equal(label, "server") || pod_agent_container(pod))
+		return false;
+	else if (str_equal(label, "connect-injector"))
+		*ret_component = COMPONENT_INJECTOR;
+	else if (str_equal(label, "sync-catalog"))
+		*ret_component = COMPONENT_SYNC;
+	else
+		*ret_component = str_ends_with(label, "-gateway") ? COMPONENT_GATEWAY : COMPONENT_CONTROLLER;
+	return true;
+}
+
+static bool is_mesh_pod(const cJSON *pod)
+{
+	return str_equal(json_string_at(pod, LABEL(INJECTOR_STATUS_LABEL)), "injected");
+}
+
+static bool is_own_agent(const cJSON *pod)
+{
+	return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/name")), CLIENT_AGENT_NAME) &&
+	       str_equal(json_string_at(pod, LABEL("app.kubernetes.io/component")), "client");
+}
+
+void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state *state)
+{
+	const char *own_release = json_string_at(set, "spec.template." LABEL("release"));
+
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
+		const char *name = json_string_at(pod, "metadata.name"),
+		           *release = json_string_at(pod, LABEL("release"));
+		const char *service = json_string_at(pod, "spec.subdomain");
+
+		if (!name || !pod_agent_container(pod) || pod_runs_client_agent(pod) ||
+		    cluster_state_server_by_name(state, name))
+			continue;
+		if (release && !str_equal(release, own_release))
+			strv_add_once(&state->inventory.neighbors, release);
+		if (service)
+			strv_add_once(&state->inventory.neighbors, service);
+	}
+}
+
+static enum address_match match_addresses(const struct collector *collector, const cJSON *pod,
+                                          const char *namespace_name, const struct strv *services)
+{
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+
+	client_server_addresses(json_get(pod, "spec"), &addresses);
+	return client_addresses_match(&addresses, namespace_name, services, collector->state->namespace_name);
+}
+
+static bool belongs(const struct collector *collector, const cJSON *pod, const char *namespace_name,
+                    enum component component)
+{
+	const struct cluster_state *state = collector->state;
+	const struct strv *neighbors = &state->inventory.neighbors;
+	const enum address_match match = match_addresses(collector, pod, namespace_name, &collector->services);
+	const bool is_at_home = str_equal(namespace_name, state->namespace_name);
+	const char *release = json_string_at(pod, LABEL("release"));
+
+	if (match == ADDRESS_HERE || component == COMPONENT_APPLICATION)
+		return true;
+	/* Before consul-k8s 1.0, a mesh pod names only the agent on its node. */
+	if (component == COMPONENT_MESH)
+		return match == ADDRESS_UNKNOWN && inventory_first(&state->inventory, COMPONENT_INJECTOR);
+	if (!is_at_home)
+		return false;
+	if (is_own_agent(pod))
+		return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/instance")), state->set.name);
+	return !(release && strv_contains(neighbors, release)) &&
+	       match_addresses(collector, pod, namespace_name, neighbors) != ADDRESS_HERE;
+}
+
+/* ------------------------------------------------------------------------------------------- workloads */
+
+static int64_t time_at(const cJSON *json, const char *path)
+{
+	int64_t at;
+
+	return clock_parse_rfc3339(json_string_at(json, path), &at) == 0 ? at : 0;
+}
+
+static cJSON *template_of(const cJSON *pod)
+{
+	cJSON *labels = cJSON_Duplicate(json_at(pod, "metadata.labels"), true);
+
+	return json_object("metadata", json_object("labels", labels, NULL), "spec",
+	                   cJSON_Duplicate(json_get(pod, "spec"), true), NULL);
+}
+
+/* pod is a pod or a pod template. */
+static struct inventory_workload *add_workload(struct collector *collector, const char *namespace_name,
+                                               const char *name, enum component component, const cJSON *pod)
+{
+	struct inventory *inventory = &collector->state->inventory;
+	struct inventory_workload *workload = ARRAY_PUSH(inventory->workloads, inventory->count);
+
+	*workload = (struct inventory_workload){
+		.component = component,
+		.namespace_name = xstrdup(namespace_name),
+		.name = xstrdup(name),
+		.release = chart_component(pod) ? xstrdup_null(json_string_at(pod, LABEL("release"))) : NULL,
+		.is_ours = is_own_agent(pod),
+		.servers = match_addresses(collector, pod, namespace_name, &collector->services),
+		.template = component < COMPONENT_MESH ? template_of(pod) : NULL,
+		.credentials = credentials_read(json_get(pod, "spec"), namespace_name, &collector->known),
+	};
+	return workload;
+}
+
+static const cJSON *condition_of(const cJSON *object, const char *type)
+{
+	JSON_FOR_EACH (condition, json_at(object, "status.conditions"))
+		if (str_equal(json_string_at(condition, "type"), type))
+			return condition;
+	return NULL;
+}
+
+static void add_controller(struct collector *collector, const struct kube_statefulset *controller, const cJSON *json)
+{
+	const cJSON *template = json_at(json, "spec.template");
+	const char *failure = json_string_at(condition_of(json, "ReplicaFailure"), "message");
+	_cleanup_free_ char *name = xasprintf("%s/%s", kube_workload_word(controller->workload), controller->name);
+	struct inventory_workload *workload;
+	enum component component;
+
+	if (!controller->namespace_name || !controller->uid || str_equal(controller->uid, collector->state->set.uid) ||
+	    json_at(json, "metadata.deletionTimestamp") || !collect_classify(template, &component) ||
+	    !belongs(collector, template, controller->namespace_name, component) ||
+	    inventory_find(&collector->state->inventory, controller->namespace_name, name))
+		return;
+	workload = add_workload(collector, controller->namespace_name, name, component, template);
+	workload->desired = controller->replicas;
+	workload->ready = json_int_at(json, "status.numberReady", controller->ready_replicas);
+	workload->uid = xstrdup(controller->uid);
+	workload->selector = xstrdup_null(controller->selector);
+	workload->failure = failure ? redact_quote(failure) : NULL;
+	workload->created_at = controller->created_at;
+}
+
+void collect_controllers(struct collector *collector, enum kube_workload kind, const cJSON *list)
+{
+	JSON_FOR_EACH (json, json_get(list, "items")) {
+		_cleanup_(kube_statefulset_release) struct kube_statefulset controller = KUBE_STATEFULSET_INIT;
+		_cleanup_err_ struct err unreadable = ERR_INIT;
+
+		if (kube_workload_decode(json, kind, &controller, &unreadable) == 0)
+			add_controller(collector, &controller, json);
+		inventory_add_gap(&collector->state->inventory, "some workloads", &unreadable);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------------ pods */
+
+static const char *intern_ca(struct inventory *inventory, const char *pem)
+{
+	if (!pem)
+		return NULL;
+	ARRAY_FOR_EACH (known, inventory->copied_cas.items, inventory->copied_cas.count)
+		if (str_equal(*known, pem))
+			return *known;
+	strv_add(&inventory->copied_cas, pem);
+	return inventory->copied_cas.items[inventory->copied_cas.count - 1];
+}
+
+static int64_t oldest_start(const struct kube_pod *pod)
+{
+	int64_t oldest = 0;
+
+	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
+		if (container->running && (oldest == 0 || container->started_at < oldest))
+			oldest = container->started_at;
+	return oldest;
+}
+
+static int64_t count_restarts(const struct kube_pod *pod)
+{
+	int64_t restarts = 0;
+
+	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
+		restarts += container->restarts;
+	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
+		restarts += container->restarts;
+	return restarts;
+}
+
+static char *problem_of(const struct kube_pod *pod)
+{
+	const struct kube_container *container = pod->ready ? NULL : kube_pod_unready_container(pod, NULL);
+	_cleanup_free_ char *text = NULL;
+
+	if (pod->unscheduled_message)
+		text = xasprintf("is Pending: %s", pod->unscheduled_message);
+	else if (container && str_equal(container->last_reason, "OOMKilled"))
+		text = xasprintf("exceeded the memory limit of container %s (OOMKilled)", container->name);
+	else if (container && container->waiting_message && !str_equal(container->waiting_reason, "CrashLoopBackOff"))
+		text = xasprintf("cannot start container %s: %s", container->name, container->waiting_message);
+	return text ? redact_quote(text) : NULL;
+}
+
+static bool waits_for_injected_container(const struct kube_pod *pod)
+{
+	const struct kube_container *blocker = kube_pod_blocker(pod);
+
+	return blocker && str_starts_with(blocker->name, "consul-") && kube_container_has_run(blocker);
+}
+
+static void add_to_workload(struct inventory *inventory, struct inventory_workload *workload,
+                            const struct kube_pod *pod, const cJSON *json)
+{
+	const cJSON *agent = pod_agent_container(json);
+
+	ARRAY_FOR_EACH (known, workload->pods, workload->pod_count)
+		if (str_equal(known->name, pod->name))
+			return;
+	*ARRAY_PUSH(workload->pods, workload->pod_count) = (struct inventory_pod){
+		.name = xstrdup(pod->name),
+		.uid = xstrdup_null(pod->uid),
+		.node = xstrdup_null(pod->node),
+		.ip = xstrdup_null(pod->ip),
+		.host_ip = xstrdup_null(pod->host_ip),
+		.member_name = agent ? client_member_name(json, agent) : NULL,
+		.problem = problem_of(pod),
+		.ca_pem = intern_ca(inventory, credentials_copied_ca(json_get(json, "spec"))),
+		.created_at = pod->created_at,
+		.started_at = oldest_start(pod),
+		.ready_since_at = time_at(condition_of(json, "Ready"), "lastTransitionTime"),
+		.restarts = count_restarts(pod),
+		.ready = pod->ready,
+		.is_initializing = waits_for_injected_container(pod),
+		.deleting = pod->deleting,
+		.node_lost = pod->node_lost,
+		.has_node_address = pod_agent_has_host_port(json),
+	};
+	workload->pods_known = true;
+	if (!workload->uid && !pod->deleting) {
+		workload->desired++;
+		workload->ready += pod->ready;
+	}
+}
+
+static bool uses_known_source(const struct collector *collector, const cJSON *pod, const char *namespace_name)
+{
+	_cleanup_(credentials_release) struct held_credentials credentials =
+	    credentials_read(json_get(pod, "spec"), namespace_name, &collector->known);
+
+	return credentials_are_known(&credentials, namespace_name, &collector->known);
+}
+
+static bool classify_pod(const struct collector *collector, const cJSON *pod, const char *namespace_name,
+                         enum component *ret_component)
+{
+	if (collect_classify(pod, ret_component))
+		return true;
+	*ret_component = is_mesh_pod(pod) ? COMPONENT_MESH : COMPONENT_APPLICATION;
+	return collector->state->inventory.has_holders &&
+	       (*ret_component == COMPONENT_MESH || uses_known_source(collector, pod, namespace_name));
+}
+
+/* The pods of Jobs end by themselves, and the next ones start with the current credentials. */
+static bool is_long_lived(const struct kube_pod *pod)
+{
+	return !str_equal(pod->owner_kind, "Job") && !str_equal(pod->phase, "Succeeded") &&
+	       !str_equal(pod->phase, "Failed");
+}
+
+static void add_pod(struct collector *collector, const cJSON *json)
+{
+	struct inventory *inventory = &collector->state->inventory;
+	const char *namespace_name = json_string_at(json, "metadata.namespace");
+	_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	_cleanup_free_ char *name = NULL;
+	struct inventory_workload *workload;
+	enum component component;
+
+	if (!namespace_name || !classify_pod(collector, json, namespace_name, &component))
+		return;
+	if (kube_pod_decode(json, &pod, &unreadable) < 0) {
+		inventory_add_gap(inventory, "some pods", &unreadable);
+		return;
+	}
+	if (!is_long_lived(&pod) || (str_equal(namespace_name, collector->state->namespace_name) &&
+	                             cluster_state_server_by_name(collector->state, pod.name)))
+		return;
+	name = pod_workload_name(json, &pod);
+	workload = inventory_find(inventory, namespace_name, name);
+	if (!workload && belongs(collector, json, namespace_name, component))
+		workload = add_workload(collector, namespace_name, name, component, json);
+	if (workload)
+		add_to_workload(inventory, workload, &pod, json);
+}
+
+void collect_pods(struct collector *collector, const cJSON *list)
+{
+	JSON_FOR_EACH (pod, json_get(list, "items"))
+		add_pod(collector, pod);
+}
+
+/* -------------------------------------------------------------------------------------------- webhooks */
+
+static bool has_injector(const cJSON *deployments, const char *namespace_name)
+{
+	JSON_FOR_EACH (deployment, json_get(deployments, "items"))
+		if (str_equal(json_string_at(deployment, "metadata.namespace"), namespace_name) &&
+		    str_equal(chart_component(json_at(deployment, "spec.template")), "connect-injector"))
+			return true;
+	return false;
+}
+
+void collect_webhooks(struct cluster_state *state, const cJSON *list, const cJSON *deployments,
+                      const cJSON *namespace_object, const cJSON *set)
+{
+	struct inventory *inventory = &state->inventory;
+
+	JSON_FOR_EACH (configuration, json_get(list, "items")) {
+		const char *configuration_name = json_string_at(configuration, "metadata.name");
+
+		JSON_FOR_EACH (json, json_get(configuration, "webhooks")) {
+			const char *place = json_string_at(json, "clientConfig.service.namespace");
+
+			if (!injector_is_webhook(json_string_at(json, "name")))
+				continue;
+			*ARRAY_PUSH(inventory->webhooks, inventory->webhook_count) = (struct inventory_webhook){
+				.configuration = xstrdup_null(configuration_name),
+				.name = str_visible(json_string_at(json, "name"), 0),
+				.injector_namespace = xstrdup_null(place),
+				.fails_closed = !str_equal(json_string_at(json, "failurePolicy"), "Ignore"),
+				.lacks_injector = place && deployments && !has_injector(deployments, place),
+				.blocks_servers =
+				    namespace_object &&
+				    kube_webhook_is_required(json, json_at(namespace_object, "metadata.labels"),
+				                             json_at(set, "spec.template.metadata.labels")),
+			};
+		}
+	}
+}

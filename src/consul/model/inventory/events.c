@@ -1,0 +1,171 @@
+#include "consul/model/inventory/events.h"
+
+#include "consul/model/redact.h"
+#include "kube/objects/webhook.h"
+#include "util/clock.h"
+#include "util/json.h"
+
+int64_t event_time(const cJSON *event)
+{
+	static const char *const paths[] = { "series.lastObservedTime", "lastTimestamp", "eventTime" };
+	int64_t at;
+
+	for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+		if (clock_parse_rfc3339(json_string_at(event, paths[i]), &at) == 0)
+			return at;
+	return 0;
+}
+
+/* A long quote loses its middle, where a controller's event has the name of the webhook. */
+char *event_quote(const char *message)
+{
+	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(message);
+
+	return redact_quote(rejection.name ? rejection.words : message);
+}
+
+static bool is_usable(const cJSON *event, int64_t now_s)
+{
+	return json_string_at(event, "reason") && json_string_at(event, "message") &&
+	       json_string_at(event, "involvedObject.name") && now_s - event_time(event) <= EVENT_AGE_MAX_S;
+}
+
+/* Takes object. */
+static struct inventory_event event_of(const cJSON *event, char *object)
+{
+	return (struct inventory_event){
+		.object = object,
+		.reason = redact_quote(json_string_at(event, "reason")),
+		.message = event_quote(json_string_at(event, "message")),
+		.last_at = event_time(event),
+	};
+}
+
+/* Returns the name of the controller that an event is about, or NULL. A ReplicaSet stands for its Deployment. */
+static char *controller_of(const cJSON *event, enum kube_workload *ret_kind)
+{
+	const char *kind = json_string_at(event, "involvedObject.kind");
+	const char *name = json_string_at(event, "involvedObject.name"), *dash = strrchr(name, '-');
+
+	if (str_equal(kind, "ReplicaSet") && dash) {
+		*ret_kind = KUBE_DEPLOYMENT;
+		return xstrndup(name, (size_t)(dash - name));
+	}
+	if (!str_equal(kind, "StatefulSet") && !str_equal(kind, "DaemonSet"))
+		return NULL;
+	*ret_kind = str_equal(kind, "DaemonSet") ? KUBE_DAEMONSET : KUBE_STATEFULSET;
+	return xstrdup(name);
+}
+
+/* ------------------------------------------------------------------------------------- of one workload */
+
+/* Returns the object's name if the event is about a current problem of the workload, and otherwise NULL. */
+static char *object_in(const struct inventory_workload *workload, const cJSON *event)
+{
+	const char *uid = json_string_at(event, "involvedObject.uid");
+	enum kube_workload kind = KUBE_DEPLOYMENT;
+	_cleanup_free_ char *controller = controller_of(event, &kind);
+	_cleanup_free_ char *name = controller ? xasprintf("%s/%s", kube_workload_word(kind), controller) : NULL;
+
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (uid && !pod->ready && !pod->deleting && str_equal(pod->uid, uid))
+			return xasprintf("pod/%s", pod->name);
+	return str_equal(name, workload->name) && inventory_missing_pods(workload) > 0 ? TAKE(name) : NULL;
+}
+
+void workload_take_event(struct inventory_workload *workload, const cJSON *list, int64_t now_s)
+{
+	JSON_FOR_EACH (event, json_get(list, "items")) {
+		char *object;
+
+		if (!is_usable(event, now_s) || event_time(event) < workload->event.last_at)
+			continue;
+		object = object_in(workload, event);
+		if (!object)
+			continue;
+		inventory_event_release(&workload->event);
+		workload->event = event_of(event, object);
+	}
+}
+
+/* -------------------------------------------------------------------------------------- of the webhook */
+
+static int compare_rejections(const void *a, const void *b)
+{
+	const struct rejection *left = a, *right = b;
+
+	if (left->event.last_at != right->event.last_at)
+		return left->event.last_at > right->event.last_at ? -1 : 1;
+	return strcmp(left->name, right->name);
+}
+
+static void add_rejection(struct rejections *rejections, const cJSON *event)
+{
+	const char *namespace_name = json_string_at(event, "involvedObject.namespace");
+	enum kube_workload kind = KUBE_DEPLOYMENT;
+	_cleanup_free_ char *name = controller_of(event, &kind);
+	struct rejection *found = NULL;
+
+	if (!name || !namespace_name)
+		return;
+	ARRAY_FOR_EACH (item, rejections->items, rejections->count)
+		if (item->kind == kind && str_equal(item->name, name) &&
+		    str_equal(item->namespace_name, namespace_name))
+			found = item;
+	if (!found) {
+		found = ARRAY_PUSH(rejections->items, rejections->count);
+		*found =
+		    (struct rejection){ .kind = kind, .namespace_name = xstrdup(namespace_name), .name = TAKE(name) };
+	}
+	if (event_time(event) < found->event.last_at)
+		return;
+	inventory_event_release(&found->event);
+	found->event = event_of(event, xasprintf("%s/%s", kube_workload_word(kind), found->name));
+}
+
+void rejections_find(const cJSON *list, const struct inventory_webhook *webhook, int64_t now_s,
+                     struct rejections *ret_rejections)
+{
+	JSON_FOR_EACH (event, json_get(list, "items")) {
+		_cleanup_rejection_ struct kube_webhook_rejection rejection =
+		    kube_webhook_rejection_of(json_string_at(event, "message"));
+
+		if (is_usable(event, now_s) && rejection.is_unreachable && str_equal(rejection.name, webhook->name))
+			add_rejection(ret_rejections, event);
+	}
+	if (ret_rejections->count > 1)
+		qsort(ret_rejections->items, ret_rejections->count, sizeof(*ret_rejections->items), compare_rejections);
+}
+
+void rejections_release(struct rejections *rejections)
+{
+	ARRAY_FOR_EACH (item, rejections->items, rejections->count) {
+		free(item->namespace_name);
+		free(item->name);
+		inventory_event_release(&item->event);
+	}
+	free(rejections->items);
+	*rejections = (struct rejections){ 0 };
+}
+
+bool workload_misses_pods(const cJSON *controller)
+{
+	JSON_FOR_EACH (condition, json_at(controller, "status.conditions"))
+		if (str_equal(json_string_at(condition, "type"), "ReplicaFailure"))
+			return true;
+	return json_int_at(controller, "status.replicas", 0) < json_int_at(controller, "spec.replicas", 0) ||
+	       json_int_at(controller, "status.currentNumberScheduled", 0) <
+	           json_int_at(controller, "status.desiredNumberScheduled", 0);
+}
+
+void webhook_add_rejection(struct inventory_webhook *webhook, struct rejection *rejection, const char *home)
+{
+	if (str_equal(rejection->namespace_name, home))
+		strv_add(&webhook->rejected, rejection->event.object);
+	else
+		strv_addf(&webhook->rejected, "%s in namespace %s", rejection->event.object, rejection->namespace_name);
+	if (webhook->event.object)
+		return;
+	webhook->event = rejection->event;
+	rejection->event = (struct inventory_event){ 0 };
+}

@@ -1,0 +1,123 @@
+#include "consul/model/logs/controller_log.h"
+
+#include "consul/model/logs/log_lines.h"
+#include "consul/model/redact.h"
+#include "util/clock.h"
+
+/* Catalog sync writes every 30 seconds by default, so a conflict repeats within three such periods. */
+#define RECENT_S     ((int64_t)90)
+#define REPEATS_MIN  3
+#define BURST_S      ((int64_t)2)
+#define DISTINCT_MAX ((size_t)200)
+
+struct tally {
+	char *key;
+	char *words;
+	int64_t count;
+	int64_t last_at;
+};
+
+struct tallies {
+	struct tally *items;
+	size_t count;
+};
+
+/* Lines within one burst count once, because one failure is often logged on several layers. */
+static void count_line(struct tallies *tallies, const char *key, const char *words, int64_t at)
+{
+	struct tally *found = NULL;
+
+	ARRAY_FOR_EACH (tally, tallies->items, tallies->count)
+		if (str_equal(tally->key, key))
+			found = tally;
+	if (!found && tallies->count < DISTINCT_MAX) {
+		found = ARRAY_PUSH(tallies->items, tallies->count);
+		found->key = xstrdup(key);
+	}
+	if (!found || (found->count > 0 && at - found->last_at < BURST_S))
+		return;
+	replace_string(&found->words, xstrdup(words));
+	found->count++;
+	found->last_at = at;
+}
+
+/* Keeps the most frequent line that still repeats, and releases the tallies. */
+static void take_most_frequent(struct tallies *tallies, int64_t now_s, struct repeated_line *ret_line)
+{
+	ARRAY_FOR_EACH (tally, tallies->items, tallies->count) {
+		if (tally->count >= REPEATS_MIN && tally->count > ret_line->count &&
+		    now_s - tally->last_at <= RECENT_S) {
+			replace_string(&ret_line->words, redact_quote(tally->words));
+			ret_line->count = tally->count;
+			ret_line->last_at = tally->last_at;
+		}
+		free(tally->key);
+		free(tally->words);
+	}
+	free(tallies->items);
+}
+
+/* Skips the controller's own timestamp, which is the first word of a line in the text formats. */
+static const char *without_time(const char *line)
+{
+	const char *rest = line + strcspn(line, " \t");
+
+	return strspn(line, "0123456789") >= 4 && *rest ? rest + strspn(rest, " \t") : line;
+}
+
+/* In the JSON format, the timestamp is a field. */
+static char *removal_key(const char *words)
+{
+	const char *field = strstr(words, "\"@timestamp\":\""), *end = field ? strchr(field, ',') : NULL;
+
+	return end ? xasprintf("%.*s%s", (int)(field - words), words, end + 1) : xstrdup(words);
+}
+
+static bool is_rejection(const char *words)
+{
+	static const char *const signs[] = {
+		"ACL not found", "Permission denied", "PermissionDenied", "x509: ", "tls: ", NULL
+	};
+
+	/* A failed handshake on the webhook's own port is caused by the caller, and not by Consul. */
+	return str_has_any(words, signs) && !strstr(words, "TLS handshake error from");
+}
+
+static bool is_removal(const char *words)
+{
+	static const char *const verbs[] = { "deregistering", "removing", "for delete", NULL };
+
+	return str_has_any_nocase(words, verbs) && !str_has_any_nocase(words, (const char *const[]){ "error", NULL });
+}
+
+void controller_log_read(const char *text, int64_t now_s, struct controller_log *ret_log)
+{
+	struct tallies rejections = { 0 }, removals = { 0 };
+
+	while (*text) {
+		_cleanup_free_ char *line = str_next_line(&text), *stamp = xstrndup(line, strcspn(line, " ")),
+		                    *key = NULL;
+		const char *words = without_time(without_time(line));
+		int64_t at;
+
+		if (clock_parse_rfc3339(stamp, &at) < 0)
+			continue;
+		if (is_rejection(words)) {
+			key = log_words_pattern(words);
+			count_line(&rejections, key, words, at);
+		} else if (is_removal(words)) {
+			key = removal_key(words);
+			count_line(&removals, key, words, at);
+		}
+	}
+	take_most_frequent(&rejections, now_s, &ret_log->rejection);
+	take_most_frequent(&removals, now_s, &ret_log->removal);
+	ret_log->known = true;
+}
+
+void controller_log_release(struct controller_log *log)
+{
+	free(log->rejection.words);
+	free(log->removal.words);
+	*log = (struct controller_log){ 0 };
+}

@@ -1,0 +1,215 @@
+/* The third step of consul/observe/inventory.h: the events, pods and logs that explain a fault. */
+#include "consul/observe/inventory.h"
+
+#include "consul/model/inventory/collect.h"
+#include "consul/model/inventory/events.h"
+#include "consul/model/parse.h"
+#include "consul/observe/observe.h"
+#include "logs.h"
+#include "util/buf.h"
+#include "util/json.h"
+
+/* At most this many workloads are investigated, and this many rejected workloads are confirmed. */
+#define WORKLOADS_MAX ((size_t)8)
+/* For each address, the API server goes through all its pods. */
+#define SEARCHES_MAX ((size_t)8)
+
+#define WARNINGS_QUERY   "fieldSelector=type%3DWarning&limit=500"
+#define REJECTIONS_QUERY "fieldSelector=reason%3DFailedCreate&limit=500"
+
+static struct kube_call *get_once(struct kube_batch *batch, char *path)
+{
+	struct kube_call *call = kube_batch_find(batch, path);
+
+	if (!call)
+		return kube_batch_get(batch, path);
+	free(path);
+	return call;
+}
+
+static int read_logs(struct kube_batch *batch, struct cluster_state *state, struct err *err)
+{
+	client_logs_request(batch, state);
+	if (kube_batch_wait(batch, err) < 0)
+		return -1;
+	client_logs_take(batch, state);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------ workloads that are not ready */
+
+/* One workload, by name, because collecting pods reorders the inventory. */
+struct suspect {
+	const char *namespace_name, *name;
+	struct kube_call *events, *pods, *pod;
+};
+
+static size_t request_suspects(struct kube_batch *batch, const struct inventory *inventory, struct suspect *suspects)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		const char *namespace_name = workload->namespace_name;
+
+		if (count == WORKLOADS_MAX || !inventory_is_unready(workload))
+			continue;
+		suspects[count] = (struct suspect){
+			.namespace_name = namespace_name,
+			.name = workload->name,
+			.events = get_once(batch, kube_list_path(KUBE_EVENTS, namespace_name, WARNINGS_QUERY)),
+		};
+		if (!workload->pods_known && !str_is_empty(workload->selector))
+			suspects[count].pods =
+			    kube_batch_get(batch, kube_selector_path(KUBE_PODS, namespace_name, workload->selector));
+		count++;
+	}
+	return count;
+}
+
+static void take_pods(const struct suspect *suspects, size_t count, struct cluster_state *state)
+{
+	_cleanup_collector_ struct collector collector = { 0 };
+
+	collector_init(&collector, state);
+	ARRAY_FOR_EACH (suspect, suspects, count) {
+		if (!suspect->pods)
+			continue;
+		collect_pods(&collector, suspect->pods->json);
+		inventory_find(&state->inventory, suspect->namespace_name, suspect->name)->pods_known |=
+		    suspect->pods->json != NULL;
+		inventory_add_gap(&state->inventory, "the pods of some clients", &suspect->pods->err);
+	}
+}
+
+static void take_events(struct kube_batch *batch, struct suspect *suspect, struct cluster_state *state)
+{
+	struct inventory *inventory = &state->inventory;
+	struct inventory_workload *workload = inventory_find(inventory, suspect->namespace_name, suspect->name);
+	const struct inventory_pod *pod = inventory_unready_pod(workload);
+
+	workload_take_event(workload, suspect->events->json, state->taken_at);
+	inventory_add_gap(inventory, "the events of clients", &suspect->events->err);
+	if (pod && !client_pods_named(&inventory->inspected, workload->namespace_name, pod->name))
+		suspect->pod = kube_batch_get(batch, kube_object_path(KUBE_PODS, workload->namespace_name, pod->name));
+}
+
+static void inspect(const struct suspect *suspect, struct client_pods *inspected)
+{
+	if (suspect->pod && suspect->pod->json && client_pods_add(inspected, suspect->pod->json))
+		inspected->items[inspected->count - 1].wants_log = true;
+}
+
+/* --------------------------------------------------------------------------------------------- the webhook */
+
+/* Events of all namespaces can be numerous, so a plain check reads them only if the injector is not ready. */
+static struct kube_call *request_rejections(struct kube_batch *batch, const struct cluster_state *state)
+{
+	const struct inventory_workload *injector = inventory_first(&state->inventory, COMPONENT_INJECTOR);
+	const bool is_everywhere = state->diagnostics.is_deep || !injector || injector->ready == 0;
+
+	if (!inventory_own_webhook(&state->inventory, state->namespace_name))
+		return NULL;
+	return kube_batch_get(
+	    batch, kube_list_path(KUBE_EVENTS, is_everywhere ? NULL : state->namespace_name, REJECTIONS_QUERY));
+}
+
+static void request_rejected(struct kube_batch *batch, const struct rejections *rejections, struct kube_call **calls)
+{
+	for (size_t i = 0; i < rejections->count && i < WORKLOADS_MAX; i++) {
+		const struct rejection *item = &rejections->items[i];
+
+		calls[i] = kube_batch_get(batch, observe_workload_path(item->kind, item->namespace_name, item->name));
+	}
+}
+
+/* An event outlives the fault, so it counts only while the workload still cannot create a pod. */
+static void take_rejected(struct rejections *rejections, struct kube_call *const *calls, struct cluster_state *state)
+{
+	struct inventory_webhook *webhook = inventory_own_webhook(&state->inventory, state->namespace_name);
+
+	for (size_t i = 0; i < rejections->count && i < WORKLOADS_MAX; i++) {
+		struct rejection *item = &rejections->items[i];
+
+		if (calls[i]->json && workload_misses_pods(calls[i]->json))
+			webhook_add_rejection(webhook, item, state->namespace_name);
+		if (calls[i]->err.kind != ERR_NOT_FOUND)
+			inventory_add_gap(&state->inventory, "workloads that the webhook rejected", &calls[i]->err);
+	}
+}
+
+int inventory_investigate(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	_cleanup_(rejections_release) struct rejections rejections = { 0 };
+	struct kube_call *events = request_rejections(&batch, state), *rejected[WORKLOADS_MAX] = { 0 };
+	struct suspect suspects[WORKLOADS_MAX];
+	const size_t count = request_suspects(&batch, &state->inventory, suspects);
+
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	take_pods(suspects, count, state);
+	for (size_t i = 0; i < count; i++)
+		take_events(&batch, &suspects[i], state);
+	if (events) {
+		rejections_find(events->json, inventory_own_webhook(&state->inventory, state->namespace_name),
+		                state->taken_at, &rejections);
+		inventory_add_gap(&state->inventory, "pods that the injector's webhook rejected", &events->err);
+		request_rejected(&batch, &rejections, rejected);
+	}
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < count; i++)
+		inspect(&suspects[i], &state->inventory.inspected);
+	take_rejected(&rejections, rejected, state);
+	return read_logs(&batch, state, err);
+}
+
+/* ---------------------------------------------------------------------------------------- pods by address */
+
+/* namespace_name is NULL for all namespaces. resourceVersion=0 lets the API server respond from its cache. */
+static char *search_path(const char *namespace_name, const char *address)
+{
+	_cleanup_buf_ struct buf query = BUF_TEXT;
+
+	buf_addf(&query, "resourceVersion=0&fieldSelector=status.podIP%%3D");
+	buf_add_url(&query, address);
+	return kube_list_path(KUBE_PODS, namespace_name, buf_text(&query));
+}
+
+static int search(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
+                  struct client_pods *pods, struct err *err)
+{
+	for (size_t i = 0; i < addresses->count; i++)
+		kube_batch_get(batch, search_path(namespace_name, addresses->items[i]));
+	if (kube_batch_wait(batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < addresses->count; i++) {
+		struct kube_call *call = batch->calls[i];
+
+		JSON_FOR_EACH (pod, json_get(call->json, "items"))
+			client_pods_add(pods, pod);
+		if (!namespace_name && json_get(call->json, "items"))
+			strv_add(&pods->searched, addresses->items[i]);
+		if (!err_is_set(&pods->err))
+			err_move(&pods->err, &call->err);
+	}
+	kube_batch_release(batch);
+	return 0;
+}
+
+int inventory_search(struct kube_client *client, const struct strv *addresses, struct cluster_state *state,
+                     int64_t deadline_ms, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	_cleanup_strv_ struct strv wanted = STRV_INIT;
+	struct client_pods *pods = &state->inventory.inspected;
+
+	for (size_t i = 0; i < addresses->count && wanted.count < SEARCHES_MAX; i++)
+		if (parse_is_ip(addresses->items[i]) && !client_pods_at(pods, addresses->items[i]))
+			strv_add_once(&wanted, addresses->items[i]);
+	if (search(&batch, NULL, &wanted, pods, err) < 0)
+		return -1;
+	if (pods->err.kind == ERR_FORBIDDEN && search(&batch, state->namespace_name, &wanted, pods, err) < 0)
+		return -1;
+	return read_logs(&batch, state, err);
+}

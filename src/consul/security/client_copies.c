@@ -1,0 +1,70 @@
+#include "consul/security/client_copies.h"
+
+#include "consul/model/inventory/client_secrets.h"
+#include "consul/model/labels.h"
+#include "consul/observe/inventory.h"
+#include "kube/objects/secret.h"
+#include "util/clock.h"
+
+/* The API server reads all Secrets of the cluster to select some. */
+#define REQUEST_MS ((int64_t)60 * 1000)
+
+static int64_t request_deadline(void)
+{
+	return clock_monotonic_ms() + REQUEST_MS;
+}
+
+/* With another field manager, an edited key still counts as edited. */
+static int publish(struct kube_client *client, const cJSON *secret, const char *bundle, const struct progress *progress,
+                   struct err *err)
+{
+	const bool is_edited = client_secret_is_edited(secret, MANIFEST_KEY_AUTHORITY);
+	_cleanup_free_ char *copy = NULL, *both = NULL, *name = client_secret_text(secret);
+	_cleanup_json_secret_ cJSON *object = cJSON_Duplicate(secret, true);
+	struct secret_change change = { .key = MANIFEST_KEY_AUTHORITY };
+
+	if (secret_text(secret, MANIFEST_KEY_AUTHORITY, &copy, err) < 0)
+		return -1;
+	if (!copy)
+		return 0;
+	if (certificate_bundle(is_edited ? copy : bundle, bundle, &both, err) < 0)
+		return -1;
+	change.text = both;
+	if (str_equal(copy, both))
+		return 0;
+	if (secret_patch(client, is_edited ? MANIFEST_MANAGED_BY "-rotate" : MANIFEST_MANAGED_BY, &object, &change, 1,
+	                 false, request_deadline(), err) < 0)
+		return -1;
+	progress_notify(progress, "%s has the same authorities%s", name,
+	                is_edited ? "; it was edited, so the old one will stay in it" : "");
+	return 0;
+}
+
+int client_copies_publish(struct kube_client *client, const struct cluster_state *state, const char *bundle,
+                          const struct progress *progress, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *secrets = NULL;
+	_cleanup_err_ struct err gap = ERR_INIT;
+
+	if (inventory_list_secrets(client, state, request_deadline(), &secrets, &gap, err) < 0)
+		return -1;
+	if (err_is_transient(&gap)) {
+		err_move(err, &gap);
+		return err_wrap(err, "cannot list the Secrets of clients");
+	}
+	JSON_FOR_EACH (secret, secrets) {
+		_cleanup_free_ char *name = client_secret_text(secret);
+		_cleanup_free_ char *command = client_secret_command(cluster_state_target(state), secret);
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		if (progress_before_write(progress, err) < 0)
+			return -1;
+		if (publish(client, secret, bundle, progress, &failure) == 0 || failure.kind == ERR_NOT_FOUND)
+			continue;
+		if (failure.kind == ERR_INTERRUPTED || failure.kind == ERR_CONFLICT || err_is_transient(&failure))
+			return err_move(err, &failure);
+		progress_notify(progress, "Warning: %s", failure.message);
+		progress_notify(progress, "%s needs the new CA: %s", name, command);
+	}
+	return 0;
+}
