@@ -1,5 +1,6 @@
 #include "consul/manifest/clients.h"
 
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/values.h"
 #include "consul/model/tls/client_copy.h"
@@ -83,6 +84,7 @@ static char *agent_config(const struct manifest_settings *settings)
 				     NULL),
 		NULL);
 
+	host_ports_configure_agent(settings->values, config);
 	if (settings->tls != MANIFEST_TLS_OFF)
 		add_agent_tls(config, settings);
 	if (settings->tls != MANIFEST_TLS_OFF && !clients_have_certificate(settings))
@@ -213,6 +215,7 @@ static cJSON *agent_daemon_set(const struct manifest_settings *settings, const c
 			NULL),
 		NULL);
 
+	host_ports_add_to_agent(settings->values, template);
 	values_add_to_pod(set, SETTING_AGENTS, template);
 	return json_object(
 		"apiVersion", json_string("apps/v1"),

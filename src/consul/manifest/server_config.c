@@ -3,6 +3,7 @@
 
 #include "consul/manifest/manifest.h"
 
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
@@ -80,6 +81,7 @@ static cJSON *acls(enum manifest_acls mode)
 /* -bind, -advertise, -client and -node are arguments, since they differ by pod. */
 static cJSON *new_config(const struct manifest_settings *settings)
 {
+	const struct host_ports ports = host_ports_of(settings->values);
 	cJSON *config = json_object(
 		"datacenter", json_string(settings->datacenter),
 		"data_dir", json_string("/consul/data"),
@@ -95,9 +97,9 @@ static cJSON *new_config(const struct manifest_settings *settings)
 					 NULL),
 		"connect", json_object("enabled", json_bool(settings->mesh), NULL),
 		"disable_update_check", json_bool(true),
-		"ports", json_object("server", json_int(PORT_SERVER),
-				     "serf_lan", json_int(PORT_SERF_LAN),
-				     "serf_wan", json_int(PORT_SERF_WAN),
+		"ports", json_object("server", json_int(ports.rpc),
+				     "serf_lan", json_int(ports.gossip),
+				     "serf_wan", json_int(ports.wan_gossip),
 				     "http", json_int(PORT_HTTP),
 				     "https", json_int(settings->tls == MANIFEST_TLS_OFF ? -1 : PORT_HTTPS),
 				     "grpc", json_int(manifest_has_grpc(settings) ? PORT_GRPC : -1),

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/snapshot_resources.h"
@@ -162,6 +163,13 @@ const struct setting settings_table[] = {
 	{ .field = { .name = VALUES_TLS_SECRET, .kind = VALUES_TEXT,
 	             .help = "A Secret with tls.crt, tls.key and ca.crt for the servers, which another tool renews." },
 	  .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS, .merge = SETTING_CUSTOM },
+	{ .field = { .name = VALUES_NODE_ADDRESSES, .kind = VALUES_FLAG,
+	             .help = "Make the servers and client agents reachable at their nodes' addresses, through host ports, "
+	                     "for machines that cannot route to pod IPs. A change restarts the servers." },
+	  .targets = SETTING_SERVER_POD | SETTING_AGENTS, .merge = SETTING_CUSTOM },
+	{ .field = { .name = VALUES_HOST_PORTS, .kind = VALUES_OBJECT, .fields = values_host_ports,
+	             .help = "The port numbers for " VALUES_NODE_ADDRESSES "." },
+	  .targets = SETTING_SERVER_POD | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NETWORK_POLICY, .kind = VALUES_OBJECT, .fields = values_network_policy,
 	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key clients lists the "
 	                     "peers that may connect." },

@@ -3,6 +3,7 @@
 
 #include <zlib.h>
 
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
@@ -14,8 +15,9 @@
 #define LICENSE_DIRECTORY "/consul/license"
 #define LICENSE_VOLUME    "license"
 
-/* Of the readiness probe of every release. */
-#define PROBE_BEGINNING "address=$POD_IP:8300\n"
+/* The readiness probe of every release begins with one of these texts. */
+#define PROBE_BEGINNING      "address=$POD_IP:8300\n"
+#define PROBE_BEGINNING_NODE "address=$" HOST_PORTS_ADDRESS_VARIABLE ":"
 
 /*
  * Ready means that the server serves: it leads, or it reaches a leader that has this very address as a voter. (An entry
@@ -29,8 +31,7 @@
  * takes a header on its command line only, so that with a token nc is used, and printf, which is a builtin of shells. A
  * token that Consul does not know yet is refused even if no token is needed: then the script asks without one.
  */
-static const char readiness_script[] = PROBE_BEGINNING
-    "case $POD_IP in *:*) address=\"[$POD_IP]:8300\" ;; esac\n"
+static const char readiness_script[] =
     "api=http://127.0.0.1:8500/v1\n"
     "peers=operator/raft/configuration\n"
     "token=" ACL_DIRECTORY "/" MANIFEST_KEY_PROBE "\n"
@@ -56,6 +57,20 @@ static const char readiness_script[] = PROBE_BEGINNING
     "echo \"$address is not a voter of raft, or does not reach the leader\"\n"
     "exit 1\n";
 
+/* The script of an earlier release knows only the pod's address. */
+static cJSON *probe_script(const struct manifest_settings *settings)
+{
+	const struct host_ports ports = host_ports_of(settings->values);
+	const char *variable = ports.enabled ? HOST_PORTS_ADDRESS_VARIABLE : "POD_IP";
+
+	if (settings->probe && !ports.enabled)
+		return json_string(settings->probe);
+	return json_stringf("address=$%s:%d\n"
+	                    "case $%s in *:*) address=\"[$%s]:%d\" ;; esac\n"
+	                    "%s",
+	                    variable, ports.rpc, variable, variable, ports.rpc, readiness_script);
+}
+
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
 
@@ -78,8 +93,7 @@ static cJSON *readiness_probe(const struct manifest_settings *settings)
 {
 	return json_object(
 		"exec", json_object(
-			"command", json_array(json_string("/bin/sh"), json_string("-c"),
-					      json_string(settings->probe ? settings->probe : readiness_script)),
+			"command", json_array(json_string("/bin/sh"), json_string("-c"), probe_script(settings)),
 			NULL),
 		"initialDelaySeconds", json_int(2),
 		"periodSeconds", json_int(3),
@@ -96,6 +110,8 @@ static cJSON *readiness_probe(const struct manifest_settings *settings)
  */
 static cJSON *container(const struct manifest_settings *settings)
 {
+	const struct host_ports ports = host_ports_of(settings->values);
+
 	return json_object(
 		"name", json_string("consul"),
 		"image", json_string(settings->image),
@@ -105,17 +121,18 @@ static cJSON *container(const struct manifest_settings *settings)
 				   json_string("-config-dir=/consul/config"),
 				   json_string("-node=$(POD_NAME)"),
 				   json_string("-bind=$(POD_IP)"),
-				   json_string("-advertise=$(POD_IP)"),
+				   host_ports_advertise_flag(&ports),
 				   json_string("-client=$(POD_IP) 127.0.0.1")),
 		"env", json_array(field_env("POD_NAME", "metadata.name"),
 				  field_env("POD_IP", "status.podIP"),
+				  ports.enabled ? field_env(HOST_PORTS_ADDRESS_VARIABLE, "status.hostIP") : NULL,
 				  pod_env("CONSUL_LICENSE_PATH", settings->license_secret
 					  ? json_string(LICENSE_DIRECTORY "/" MANIFEST_KEY_LICENSE) : NULL)),
-		"ports", json_array(container_port("server", PORT_SERVER, "TCP"),
-				    container_port("serf-lan-tcp", PORT_SERF_LAN, "TCP"),
-				    container_port("serf-lan-udp", PORT_SERF_LAN, "UDP"),
-				    container_port("serf-wan-tcp", PORT_SERF_WAN, "TCP"),
-				    container_port("serf-wan-udp", PORT_SERF_WAN, "UDP"),
+		"ports", json_array(host_ports_container_port(&ports, "server", ports.rpc, "TCP"),
+				    host_ports_container_port(&ports, "serf-lan-tcp", ports.gossip, "TCP"),
+				    host_ports_container_port(&ports, "serf-lan-udp", ports.gossip, "UDP"),
+				    host_ports_container_port(&ports, "serf-wan-tcp", ports.wan_gossip, "TCP"),
+				    host_ports_container_port(&ports, "serf-wan-udp", ports.wan_gossip, "UDP"),
 				    settings->tls == MANIFEST_TLS_ON ? NULL : container_port("http", PORT_HTTP, "TCP"),
 				    settings->tls == MANIFEST_TLS_OFF ? NULL : container_port("https", PORT_HTTPS, "TCP"),
 				    manifest_has_grpc(settings) ? container_port("grpc", PORT_GRPC, "TCP") : NULL,
@@ -427,7 +444,8 @@ static const char *probe_of(const cJSON *set)
 	const cJSON *command = json_at(manifest_consul_container(set), "readinessProbe.exec.command");
 
 	JSON_FOR_EACH (word, command)
-		if (cJSON_IsString(word) && str_starts_with(word->valuestring, PROBE_BEGINNING))
+		if (cJSON_IsString(word) && (str_starts_with(word->valuestring, PROBE_BEGINNING) ||
+		                             str_starts_with(word->valuestring, PROBE_BEGINNING_NODE)))
 			return word->valuestring;
 	return NULL;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
@@ -350,7 +351,7 @@ static void check_secrets(const cJSON *values, struct strv *problems)
 /* A cluster with everything has all entries that deploy may need. */
 static void check_own(const cJSON *values, struct strv *problems)
 {
-	static const struct manifest_settings everything = {
+	const struct manifest_settings everything = {
 		.namespace_name = "consul",
 		.name = "consul",
 		.image = MANIFEST_IMAGE,
@@ -359,6 +360,7 @@ static void check_own(const cJSON *values, struct strv *problems)
 		.license_secret = "consul",
 		.tls = MANIFEST_TLS_ON,
 		.acls = true,
+		.values = values,
 	};
 	_cleanup_json_ cJSON *set = manifest_statefulset(&everything);
 	cJSON *pod_spec = json_member(json_member(json_member(set, "spec"), "template"), "spec");
@@ -469,6 +471,7 @@ static int check(const cJSON *values, struct err *err)
 	check_names(values, &problems);
 	check_tls_secret(values, &problems);
 	check_config(values, &problems);
+	host_ports_check(values, &problems);
 	if (problems.count > 0)
 		return fail(&problems, err);
 	text = json_text(values);

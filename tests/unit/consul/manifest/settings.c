@@ -6,6 +6,7 @@
 #include "consul/deploy/validate.h"
 #include "consul/manifest/clients.h"
 #include "consul/manifest/cronjob.h"
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/settings.h"
 #include "consul/manifest/snapshot_resources.h"
@@ -49,6 +50,10 @@ static cJSON *sample_values(const struct setting *setting)
 {
 	cJSON *value;
 
+	if (str_equal(setting->field.name, VALUES_NODE_ADDRESSES))
+		return cJSON_Parse("{\"nodeAddresses\": true}");
+	if (str_equal(setting->field.name, VALUES_HOST_PORTS))
+		return cJSON_Parse("{\"nodeAddresses\": true, \"hostPorts\": {\"rpc\": 18300}}");
 	if (setting->merge == SETTING_CUSTOM)
 		value = custom_sample(setting->field.name);
 	else if (setting->merge == SETTING_ADD_ITEMS)
@@ -60,11 +65,13 @@ static cJSON *sample_values(const struct setting *setting)
 	return json_object(setting->field.name, value, NULL);
 }
 
+/* The settings for host ports contain no text, so they are recognized by their keys and by their variable. */
 static bool has_marker(const cJSON *json)
 {
 	_cleanup_free_ char *text = json ? json_text(json) : xstrdup("");
 
-	return strstr(text, MARKER);
+	return strstr(text, MARKER) || strstr(text, HOST_PORTS_ADDRESS_VARIABLE) ||
+	       json_get(json, VALUES_NODE_ADDRESSES) || json_get(json, VALUES_HOST_PORTS);
 }
 
 static const cJSON *object_of(const cJSON *objects, const char *kind)

@@ -1,0 +1,38 @@
+/*
+ * consul/model/node_addresses.h - whether servers advertise their node's address, and on which ports. Pure.
+ *
+ * Such a server is reachable through host ports, also from networks that cannot route to pod IPs. Consul advertises the
+ * port that it listens on, so a host port always has the number of its container port.
+ *
+ * The functions read the pod specification, so they also work for a server that does not respond. They recognize the
+ * values key nodeAddresses of deploy, and server.exposeGossipAndRPCPorts of HashiCorp's chart.
+ */
+#ifndef CONSUL_MODEL_NODE_ADDRESSES_H
+#define CONSUL_MODEL_NODE_ADDRESSES_H
+
+#include <stdbool.h>
+
+#include "consul/model/cluster_state.h"
+
+struct server_ports {
+	int rpc;        /* TCP */
+	int gossip;     /* LAN gossip, TCP and UDP */
+	int wan_gossip; /* TCP and UDP */
+};
+
+enum server_addresses {
+	SERVERS_AT_POD_ADDRESSES,
+	SERVERS_AT_NODE_ADDRESSES,
+	SERVERS_CHANGING_ADDRESSES, /* some pods differ from the pod template in their kind of address or in a port */
+};
+
+/* Returns how the servers are reachable, and the ports of the StatefulSet's pod template. */
+enum server_addresses node_addresses_of_cluster(const struct cluster_state *state, struct server_ports *ret_ports);
+
+/* Returns whether the agent in this container, which may be NULL, advertises the address of its node. */
+bool node_addresses_advertised_by(const struct kube_container *container);
+
+/* Returns the ports that the container, which may be NULL, declares. Undeclared ports have Consul's defaults. */
+struct server_ports node_addresses_ports_of(const struct kube_container *container);
+
+#endif

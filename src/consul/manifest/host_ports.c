@@ -1,0 +1,131 @@
+#include "consul/manifest/host_ports.h"
+
+#include "consul/manifest/pod.h"
+#include "consul/model/ports.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* Consul runs without privileges, so it cannot listen on a lower port. */
+enum { LOWEST_PORT = 1024 };
+
+enum { RPC, GOSSIP, WAN_GOSSIP, AGENT_GOSSIP, PORT_COUNT };
+
+static const int default_ports[PORT_COUNT] = {
+	[RPC] = PORT_SERVER,
+	[GOSSIP] = PORT_SERF_LAN,
+	[WAN_GOSSIP] = PORT_SERF_WAN,
+	[AGENT_GOSSIP] = 8311,
+};
+
+const struct values_field values_host_ports[] = {
+	[RPC] = { .name = "rpc", .kind = VALUES_NUMBER, .help = "The servers' RPC port (TCP). Default: 8300." },
+	[GOSSIP] = { .name = "gossip",
+	             .kind = VALUES_NUMBER,
+	             .help = "The servers' LAN gossip port (TCP and UDP). Default: 8301." },
+	[WAN_GOSSIP] = { .name = "wanGossip",
+	                 .kind = VALUES_NUMBER,
+	                 .help = "The servers' WAN gossip port (TCP and UDP). Default: 8302." },
+	[AGENT_GOSSIP] = { .name = "agentGossip",
+	                   .kind = VALUES_NUMBER,
+	                   .help = "The client agents' gossip port (TCP and UDP). Default: 8311." },
+	[PORT_COUNT] = { 0 },
+};
+
+/* Returns the default if the values omit the port, and 0 if the port is invalid. */
+static int port_in(const cJSON *values, size_t index)
+{
+	const cJSON *value = json_get(json_get(values, VALUES_HOST_PORTS), values_host_ports[index].name);
+	_cleanup_free_ char *text = value ? json_text(value) : NULL;
+	int64_t port;
+
+	if (!value)
+		return default_ports[index];
+	if (str_to_int64(text, &port) < 0 || port < LOWEST_PORT || port > UINT16_MAX)
+		return 0;
+	return (int)port;
+}
+
+struct host_ports host_ports_of(const cJSON *values)
+{
+	if (!json_bool_at(values, VALUES_NODE_ADDRESSES, false))
+		return (struct host_ports){ false, PORT_SERVER, PORT_SERF_LAN, PORT_SERF_WAN, PORT_SERF_LAN };
+	return (struct host_ports){ true, port_in(values, RPC), port_in(values, GOSSIP), port_in(values, WAN_GOSSIP),
+		                    port_in(values, AGENT_GOSSIP) };
+}
+
+void host_ports_check(const cJSON *values, struct strv *problems)
+{
+	for (size_t i = 0; i < PORT_COUNT; i++) {
+		const char *name = values_host_ports[i].name;
+		const int port = port_in(values, i);
+
+		if (port == 0) {
+			strv_addf(problems, VALUES_HOST_PORTS ".%s: must be a whole number from %d to %d", name,
+			          LOWEST_PORT, UINT16_MAX);
+			continue;
+		}
+		if (port >= PORT_HTTP && port_is_consuls(port))
+			strv_addf(problems,
+			          VALUES_HOST_PORTS ".%s: Consul uses port %d for its API or DNS: choose another port",
+			          name, port);
+		for (size_t other = 0; other < i; other++)
+			if (port_in(values, other) == port)
+				strv_addf(problems,
+				          VALUES_HOST_PORTS ": %s and %s both use port %d: choose different ports",
+				          values_host_ports[other].name, name, port);
+	}
+}
+
+cJSON *host_ports_container_port(const struct host_ports *ports, const char *name, int port, const char *protocol)
+{
+	cJSON *entry = pod_port("containerPort", name, port, protocol);
+
+	if (ports->enabled)
+		json_set(entry, "hostPort", json_int(port));
+	return entry;
+}
+
+cJSON *host_ports_advertise_flag(const struct host_ports *ports)
+{
+	return json_stringf("-advertise=$(%s)", ports->enabled ? HOST_PORTS_ADDRESS_VARIABLE : "POD_IP");
+}
+
+/* ------------------------------------------------------------------------------------------ client agents */
+
+/*
+ * Without a port, an agent would join at its own gossip port. The default port is included so that the agent can still
+ * restart after nodeAddresses is disabled. With auto_encrypt, the agent requests its certificate at ports.server.
+ */
+void host_ports_configure_agent(const cJSON *values, cJSON *config)
+{
+	const struct host_ports ports = host_ports_of(values);
+	const char *service = cJSON_GetStringValue(json_first(json_get(config, "retry_join")));
+
+	if (!ports.enabled)
+		return;
+	json_set(config, "retry_join",
+	         json_array(json_stringf("%s:%d", service, ports.gossip),
+	                    ports.gossip == PORT_SERF_LAN ? NULL : json_stringf("%s:%d", service, PORT_SERF_LAN)));
+	json_set(json_member(config, "ports"), "server", json_int(ports.rpc));
+}
+
+/* The gossip port is a flag, so that it always matches the pod's host port, even after the ConfigMap has changed. */
+void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template)
+{
+	const struct host_ports ports = host_ports_of(values);
+	cJSON *container = json_member(json_member(pod_template, "spec"), "containers")->child;
+	cJSON *args = json_member(container, "args"), *open = json_member(container, "ports"), *flag = args->child;
+	cJSON *source;
+
+	if (!ports.enabled)
+		return;
+	while (!str_starts_with(flag->valuestring, "-advertise="))
+		flag = flag->next;
+	cJSON_ReplaceItemViaPointer(args, flag, host_ports_advertise_flag(&ports));
+	cJSON_AddItemToArray(args, json_stringf("-serf-lan-port=%d", ports.agent_gossip));
+	source = json_object("fieldRef", json_object("fieldPath", json_string("status.hostIP"), NULL), NULL);
+	cJSON_AddItemToArray(json_member(container, "env"),
+	                     json_object("name", json_string(HOST_PORTS_ADDRESS_VARIABLE), "valueFrom", source, NULL));
+	cJSON_AddItemToArray(open, host_ports_container_port(&ports, "serf-lan-tcp", ports.agent_gossip, "TCP"));
+	cJSON_AddItemToArray(open, host_ports_container_port(&ports, "serf-lan-udp", ports.agent_gossip, "UDP"));
+}

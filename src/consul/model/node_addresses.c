@@ -1,0 +1,63 @@
+#include "consul/model/node_addresses.h"
+
+#include "consul/model/ports.h"
+#include "consul/model/settings/agent_command.h"
+#include "util/mem.h"
+
+static bool has_advertise_flag(const struct kube_container *container, const char *variable)
+{
+	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
+	_cleanup_free_ char *flag = xasprintf("-advertise=$(%s)", variable);
+
+	agent_command_read(container, NULL, &command);
+	return strv_contains(&command.flags, flag);
+}
+
+bool node_addresses_advertised_by(const struct kube_container *container)
+{
+	if (!container)
+		return false;
+	ARRAY_FOR_EACH (env, container->env, container->env_count)
+		if (str_equal(env->field, "status.hostIP") && has_advertise_flag(container, env->name))
+			return true;
+	return false;
+}
+
+struct server_ports node_addresses_ports_of(const struct kube_container *container)
+{
+	/* The first name is used by deploy, and the second by HashiCorp's chart. */
+	static const char *const lan_names[] = { "serf-lan-tcp", "serflan-tcp", NULL };
+	static const char *const wan_names[] = { "serf-wan-tcp", "serfwan-tcp", NULL };
+	struct server_ports ports = { PORT_SERVER, PORT_SERF_LAN, PORT_SERF_WAN };
+
+	if (!container)
+		return ports;
+	ARRAY_FOR_EACH (port, container->ports, container->port_count) {
+		if (port->number < 1 || port->number > UINT16_MAX)
+			continue;
+		if (str_equal(port->name, "server"))
+			ports.rpc = (int)port->number;
+		else if (str_is_one_of(port->name, lan_names))
+			ports.gossip = (int)port->number;
+		else if (str_is_one_of(port->name, wan_names))
+			ports.wan_gossip = (int)port->number;
+	}
+	return ports;
+}
+
+enum server_addresses node_addresses_of_cluster(const struct cluster_state *state, struct server_ports *ret_ports)
+{
+	const bool at_nodes = node_addresses_advertised_by(state->agent.container);
+
+	*ret_ports = node_addresses_ports_of(state->agent.container);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct server_ports ports = node_addresses_ports_of(server->container);
+
+		if (!server->container || server->other)
+			continue;
+		if (node_addresses_advertised_by(server->container) != at_nodes || ports.rpc != ret_ports->rpc ||
+		    ports.gossip != ret_ports->gossip || ports.wan_gossip != ret_ports->wan_gossip)
+			return SERVERS_CHANGING_ADDRESSES;
+	}
+	return at_nodes ? SERVERS_AT_NODE_ADDRESSES : SERVERS_AT_POD_ADDRESSES;
+}
