@@ -28,9 +28,9 @@
 /* For one check of all clusters. */
 #define ALL_TIMEOUT_MS ((int64_t)60 * 1000)
 
-enum fail_on { FAIL_ON_DEGRADED, FAIL_ON_CRITICAL };
+enum fail_on { FAIL_ON_DEGRADED, FAIL_ON_CRITICAL, FAIL_ON_CLIENTS };
 
-static const char *const fail_on_choices[] = { "degraded", "critical", NULL };
+static const char *const fail_on_choices[] = { "degraded", "critical", "clients", NULL };
 
 struct health_options {
 	bool all;
@@ -63,8 +63,9 @@ static const struct option health_option_table[] = {
 	               "differs."),
 	OPTION(struct health_options, fail_on, OPTION_CHOICE, "fail-on", .choices = fail_on_choices,
 	       .default_text = "degraded",
-	       .help = "The least severe verdict that causes a non-zero exit code: degraded or critical. With "
-	               "critical, a DEGRADED cluster exits with code 0 instead of 3."),
+	       .help = "The least severe problem that causes a non-zero exit code: critical, degraded or clients. With "
+	               "critical, a DEGRADED cluster exits with code 0 instead of 3. With clients, an active fault of "
+	               "client agents, controllers or applications also exits with code 3."),
 	OPTION(struct health_options, no_headers, OPTION_FLAG, "no-headers",
 	       .help = "Print tables without their header line."),
 	OPTION(struct health_options, output, OPTION_STRING, "output", .letter = 'o', .choices = health_format_names,
@@ -95,6 +96,7 @@ struct check {
 	struct assessment assessment;
 	struct health_all all; /* instead, with --all-namespaces */
 	enum verdict verdict;
+	bool has_client_fault;
 };
 
 #define CHECK_INIT                                                                                                     \
@@ -128,6 +130,7 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 		if (health_all_observe(health->cluster, &ret_check->all, err) < 0)
 			return -1;
 		ret_check->verdict = health_all_verdict(&ret_check->all);
+		ret_check->has_client_fault = health_all_has_client_fault(&ret_check->all);
 		return 0;
 	}
 	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
@@ -138,11 +141,22 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	else if (examine(health->cluster, &ret_check->state, &ret_check->assessment, err) < 0)
 		return -1;
 	ret_check->verdict = ret_check->assessment.verdict;
+	ret_check->has_client_fault = findings_count_client_faults(&ret_check->assessment.findings) > 0;
 	return 0;
 }
 
-static int exit_code_of(const struct health *health, enum verdict verdict)
+/* With --fail-on=clients, a client fault counts like the verdict DEGRADED. */
+static enum verdict effective_verdict(const struct health *health, const struct check *check)
 {
+	if (check->verdict == VERDICT_HEALTHY && check->has_client_fault && health->options->fail_on == FAIL_ON_CLIENTS)
+		return VERDICT_DEGRADED;
+	return check->verdict;
+}
+
+static int exit_code_of(const struct health *health, const struct check *check)
+{
+	const enum verdict verdict = effective_verdict(health, check);
+
 	if (health->output.format == HEALTH_NAGIOS)
 		return (int)nagios_status_of(verdict);
 	if (verdict == VERDICT_DEGRADED && health->options->fail_on == FAIL_ON_CRITICAL)
@@ -220,8 +234,11 @@ static char *change_line(const struct check *check, const struct term *term)
 	plain.width = 0;
 	health_screen_verdict(&check->state, &check->assessment, &plain, &line);
 	line.data[--line.len] = '\0';
+	if (check->assessment.clients)
+		buf_addf(&codes, "; %s", check->assessment.clients);
 	for (size_t i = 0; i < findings->count; i++)
-		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED)
+		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED ||
+		    finding_is_client_fault(&findings->items[i]))
 			buf_addf(&codes, "; %s %s", findings->items[i].kind->code,
 			         findings->items[i].server ? findings->items[i].server : findings->items[i].kind->name);
 	shown = str_visible(buf_text(&codes), 0);
@@ -280,8 +297,8 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 		return 0;
 	if (status == 0) {
 		run->has_checked = true;
-		run->exit_code = exit_code_of(health, check.verdict);
-		run->healthy = check.verdict == VERDICT_HEALTHY;
+		run->exit_code = exit_code_of(health, &check);
+		run->healthy = effective_verdict(health, &check) == VERDICT_HEALTHY;
 		return show_check(run, &check, err);
 	}
 	if (err_is_transient(&failure) || (failure.kind == ERR_NOT_FOUND && health->options->wait)) {
@@ -327,7 +344,7 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 		return -1;
 	if (!health->options->all)
 		connect_notify_found(context, &check.state);
-	*ret_exit_code = exit_code_of(health, check.verdict);
+	*ret_exit_code = exit_code_of(health, &check);
 	return print_check(health, &check, false, err);
 }
 
@@ -359,6 +376,7 @@ static int read_output(const struct cmd_context *context, struct health_output *
 	const struct health_options *options = context->options;
 
 	ret_output->allow_missing = options->allow_missing;
+	ret_output->fails_on_clients = options->fail_on == FAIL_ON_CLIENTS;
 	if (health_output_parse(options->output, options->template, ret_output, err) < 0)
 		return -1;
 	if (options->watch && !health_output_can_watch(ret_output))
@@ -368,9 +386,10 @@ static int read_output(const struct cmd_context *context, struct health_output *
 	if (options->all && (options->members || option_was_given(context->words, "name")))
 		return err_set(err, ERR_USAGE, "--all-namespaces and --%s cannot be combined",
 		               options->members ? "members" : "name");
-	if (ret_output->format == HEALTH_NAGIOS && option_was_given(context->words, "fail-on"))
+	if (ret_output->format == HEALTH_NAGIOS && option_was_given(context->words, "fail-on") &&
+	    !ret_output->fails_on_clients)
 		return err_set(err, ERR_USAGE,
-		               "--fail-on and --output=nagios cannot be combined: its exit codes are fixed");
+		               "--fail-on and --output=nagios cannot be combined, except for --fail-on=clients");
 	return 0;
 }
 

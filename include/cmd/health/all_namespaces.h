@@ -43,6 +43,8 @@ int health_all_observe(const struct consul_cluster *like, struct health_all *ret
 /* The worst verdict; HEALTHY if there is no cluster. */
 enum verdict health_all_verdict(const struct health_all *all);
 
+bool health_all_has_client_fault(const struct health_all *all);
+
 /* A line for each cluster. */
 void health_all_screen(const struct health_all *all, bool with_header, const struct term *term, struct buf *out);
 

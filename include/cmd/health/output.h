@@ -33,6 +33,7 @@ extern const char *const health_format_names[];
 struct health_output {
 	enum health_format format;
 	bool allow_missing;     /* of keys in a template */
+	bool fails_on_clients; /* for nagios: a client fault is a WARNING */
 	struct jsonpath *path;  /* of HEALTH_JSONPATH */
 };
 

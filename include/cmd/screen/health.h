@@ -25,10 +25,13 @@ enum term_style health_screen_style(enum verdict verdict);
 void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
 			   struct buf *out);
 
+/* Adds "clients  agents 0/3 ready · injector 1/1" with a newline, unless the installation has only servers. */
+void health_screen_clients(const struct assessment *assessment, const struct term *term, struct buf *out);
+
 /*
  * The findings, and how to read more about them; nothing if there are none. Consequences stand under their cause. Unless wide,
- * findings of severity info are only counted, and so are standing warnings if the cluster is not HEALTHY; findings of the same
- * kind with the same cause are one. A command that is wider than the terminal goes on after a backslash, so that it can be
+ * findings of severity info are only counted, and so are standing warnings during an outage or a client fault; findings of the
+ * same kind with the same cause are one. A command that is wider than the terminal goes on after a backslash, so that it can be
  * pasted.
  */
 void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,

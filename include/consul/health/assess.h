@@ -65,6 +65,7 @@ struct assessment {
 	struct findings findings;
 	bool views_agree;              /* every answered member list has the same members and statuses */
 	char *summary;                 /* "3/3 voters · leader consul-0 · tolerates 1 failure" with " · " as separator */
+	char *clients;                 /* "agents 0/3 ready · injector 1/1"; NULL if the installation has only servers */
 };
 
 #define ASSESSMENT_INIT { 0 }

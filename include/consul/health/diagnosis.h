@@ -96,6 +96,8 @@ extern const struct diagnosis_check agent_api_checks[];
 extern const struct diagnosis_check join_checks[];
 extern const struct diagnosis_check network_checks[];
 extern const struct diagnosis_check client_checks[];
+extern const struct diagnosis_check installation_checks[];
+extern const struct diagnosis_check controller_checks[];
 extern const struct diagnosis_check client_agent_checks[];
 extern const struct diagnosis_check request_checks[];
 extern const struct diagnosis_check manifest_checks[];

@@ -87,6 +87,8 @@ struct finding {
 	const struct finding_kind *kind;
 	char *server;        /* the pod; NULL: several, or the whole cluster */
 	struct strv servers; /* all that it is about; none: the whole cluster */
+	const char *workload, *workload_namespace; /* the client that it is about, borrowed from the state; or NULL */
+	bool is_leftover;    /* it is about clients that are gone, so it is no client fault in spite of its class */
 	char *message;       /* what is wrong, one line */
 	char *cause;         /* one line; NULL: see the evidence and the explanation */
 	enum cause_basis basis;
@@ -115,6 +117,11 @@ bool finding_is(const struct finding *finding, enum finding_id id);
 
 /* Whether its kind has one of these classes. */
 bool finding_has_class(const struct finding *finding, unsigned int classes);
+
+/* Returns whether the finding says that clients are failing now. */
+bool finding_is_client_fault(const struct finding *finding);
+
+size_t findings_count_client_faults(const struct findings *findings);
 
 void findings_release(struct findings *findings);
 

@@ -142,16 +142,25 @@ enum verdict health_all_verdict(const struct health_all *all)
 	return all->count > 0 ? verdict_of(all->items[0]) : VERDICT_HEALTHY;
 }
 
+bool health_all_has_client_fault(const struct health_all *all)
+{
+	for (size_t i = 0; i < all->count; i++)
+		if (findings_count_client_faults(&all->items[i]->assessment.findings) > 0)
+			return true;
+	return false;
+}
+
 /* -------------------------------------------------------------------------------------------- showing */
 
-/* The codes that the verdict comes from. */
+/* Returns the codes that the verdict comes from, and the codes of client faults. */
 static char *codes_of(const struct health_one *one)
 {
 	const struct findings *findings = &one->assessment.findings;
 	_cleanup_strv_ struct strv codes = STRV_INIT;
 
 	for (size_t i = 0; i < findings->count; i++)
-		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED)
+		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED ||
+		    finding_is_client_fault(&findings->items[i]))
 			strv_add_once(&codes, findings->items[i].kind->code);
 	return codes.count > 0 ? strv_join(&codes, " ", " ") : xstrdup("-");
 }

@@ -128,7 +128,8 @@ int health_output_add(const struct health_output *output, const struct cluster_s
 
 		buf_addf(out, "%s.apps/%s\n", kube_workload_word(state->set.workload), name);
 	} else if (output->format == HEALTH_NAGIOS) {
-		_cleanup_free_ char *line = health_nagios(state, assessment), *shown = term_text(term, line);
+		_cleanup_free_ char *line = health_nagios(state, assessment, output->fails_on_clients),
+		                    *shown = term_text(term, line);
 
 		buf_addf(out, "%s\n", shown);
 	} else if (output->format == HEALTH_OPENMETRICS) {

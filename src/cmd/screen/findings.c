@@ -84,7 +84,10 @@ static void add_headline(const struct findings_screen *screen, const struct find
 	_cleanup_free_ char *message = term_visible(screen->term, finding->message);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
-	term_add_styled(&line, screen->term, styles[kind->severity], severity_name(kind->severity));
+	if (finding_is_client_fault(finding))
+		term_add_styled(&line, screen->term, TERM_RED, "fault");
+	else
+		term_add_styled(&line, screen->term, styles[kind->severity], severity_name(kind->severity));
 	buf_addf(&line, " %s  %s", kind->code, message);
 	add_wrapped(screen, buf_text(&line), "    ");
 }
@@ -213,6 +216,17 @@ static bool is_fault(const struct finding *finding)
 	return finding->kind->severity > SEVERITY_INFO && !finding_has_class(finding, CLASS_STANDING);
 }
 
+static bool is_active_fault(const struct finding *finding)
+{
+	return finding->kind->severity >= SEVERITY_DEGRADED || finding_is_client_fault(finding);
+}
+
+static bool is_any(const struct finding *finding)
+{
+	(void)finding;
+	return true;
+}
+
 static bool is_left_out(const struct health_screen_options *options, const struct finding *finding)
 {
 	return finding_is(finding, options->omitted) || (options->only_faults && !options->wide && !is_fault(finding));
@@ -220,6 +234,7 @@ static bool is_left_out(const struct health_screen_options *options, const struc
 
 static void choose_forms(struct findings_screen *screen, bool is_outage, size_t warnings_in_full)
 {
+	const bool has_client_fault = findings_count_client_faults(screen->findings) > 0;
 	size_t warnings = 0;
 
 	for (size_t i = 0; i < screen->findings->count; i++) {
@@ -230,11 +245,12 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 			screen->forms[i] = FORM_UNDER_OTHER;
 		else if (is_left_out(screen->options, finding))
 			screen->forms[i] = FORM_NONE;
-		else if (screen->options->wide || severity >= SEVERITY_DEGRADED)
+		else if (screen->options->wide || severity >= SEVERITY_DEGRADED ||
+		         (!is_outage && finding_is_client_fault(finding)))
 			screen->forms[i] = FORM_FULL;
 		else if (severity == SEVERITY_INFO)
 			screen->forms[i] = FORM_NOTE;
-		else if (is_outage && finding_has_class(finding, CLASS_STANDING))
+		else if ((is_outage || has_client_fault) && finding_has_class(finding, CLASS_STANDING))
 			screen->forms[i] = FORM_CODE;
 		else
 			screen->forms[i] = warnings++ < warnings_in_full ? FORM_FULL : FORM_TITLE;
@@ -250,10 +266,11 @@ static bool shows_any(const struct findings_screen *screen)
 }
 
 /*
- * The worst come first, and so does the cause of the worst. With only_faults, notes and standing warnings wait. Returns
- * first, or if that is NULL the first finding that it has printed.
+ * Prints the causes of the findings that pass the test, the worst first. Returns first or, if that is NULL, the first
+ * finding that it printed.
  */
-static const struct finding *add_roots(struct findings_screen *screen, bool only_faults, const struct finding *first)
+static const struct finding *add_roots(struct findings_screen *screen, bool (*is_due)(const struct finding *finding),
+                                       const struct finding *first)
 {
 	const struct findings *findings = screen->findings;
 
@@ -261,7 +278,7 @@ static const struct finding *add_roots(struct findings_screen *screen, bool only
 		const struct finding *root = findings_root(findings, finding);
 		enum form form = screen->forms[root - findings->items];
 
-		if (form == FORM_NONE || (form != FORM_FULL && root == finding) || (only_faults && !is_fault(finding)))
+		if (form == FORM_NONE || (form != FORM_FULL && root == finding) || !is_due(finding))
 			continue;
 		first = first ? first : root;
 		add_finding(screen, root);
@@ -280,8 +297,9 @@ void health_screen_some_findings(const struct assessment *assessment, size_t war
 	choose_forms(&screen, assessment->verdict != VERDICT_HEALTHY, warnings_in_full);
 	if (shows_any(&screen) && !options->only_faults)
 		buf_addc(out, '\n');
-	first = add_roots(&screen, true, NULL);
-	first = add_roots(&screen, false, first);
+	first = add_roots(&screen, is_active_fault, NULL);
+	first = add_roots(&screen, is_fault, first);
+	first = add_roots(&screen, is_any, first);
 	if (first && !options->only_faults) {
 		_cleanup_free_ char *more =
 		    xasprintf("More on a finding: %s explain %s", options->program, first->kind->code);

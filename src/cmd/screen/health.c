@@ -30,6 +30,19 @@ void health_screen_verdict(const struct cluster_state *state, const struct asses
 	term_add_line(out, term, buf_text(&line), "    ");
 }
 
+void health_screen_clients(const struct assessment *assessment, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *summary = assessment->clients ? term_visible(term, assessment->clients) : NULL;
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	if (!summary)
+		return;
+	term_add_styled(&line, term, findings_count_client_faults(&assessment->findings) > 0 ? TERM_RED : TERM_PLAIN,
+	                "clients");
+	buf_addf(&line, "  %s", summary);
+	term_add_line(out, term, buf_text(&line), "    ");
+}
+
 /* ------------------------------------------------------------------------------------- server table */
 
 static const struct table_column server_columns[] = {
@@ -188,6 +201,7 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
 	health_screen_verdict(state, assessment, term, &text);
+	health_screen_clients(assessment, term, &text);
 	buf_addc(&text, '\n');
 	add_server_table(state, assessment, options, term, &text);
 	add_encryption(state, term, &text);
@@ -199,6 +213,7 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 		/* The first line has left the screen. */
 		buf_addc(&text, '\n');
 		health_screen_verdict(state, assessment, term, &text);
+		health_screen_clients(assessment, term, &text);
 	}
 	buf_adds(out, buf_text(&text));
 }

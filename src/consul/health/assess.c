@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "consul/health/clients_summary.h"
 #include "consul/health/evidence/acl_denial.h"
 #include "consul/health/evidence/evidence.h"
 #include "util/format.h"
@@ -161,7 +162,7 @@ static void run_checks(struct diagnosis *diagnosis)
 		network_checks,  join_checks,         member_checks,     leader_checks,       capacity_checks,
 		commit_checks,   certificate_checks,  raft_checks,       setup_checks,        budget_checks,
 		snapshot_checks, update_checks,       encryption_checks, restart_risk_checks, owner_checks,
-		client_checks,   client_agent_checks, request_checks,
+		client_checks,   installation_checks, controller_checks, client_agent_checks, request_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
@@ -191,6 +192,8 @@ void assess(const struct cluster_state *state, struct assessment *ret_assessment
 	ret_assessment->verdict = judge(&diagnosis);
 	add_evidence(&diagnosis);
 	ret_assessment->summary = make_summary(&diagnosis);
+	ret_assessment->clients =
+	    clients_summary(&state->inventory, diagnosis.members_of ? &diagnosis.members_of->view : NULL);
 	for (size_t i = 0; i < ret_assessment->server_count; i++)
 		ret_assessment->servers[i].worst = diagnosis.infos[i].worst;
 	if (ret_assessment->findings.count > 1)
@@ -205,5 +208,6 @@ void assessment_release(struct assessment *assessment)
 	free(assessment->servers);
 	findings_release(&assessment->findings);
 	free(assessment->summary);
+	free(assessment->clients);
 	*assessment = (struct assessment)ASSESSMENT_INIT;
 }

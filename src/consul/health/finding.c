@@ -59,6 +59,20 @@ bool finding_has_class(const struct finding *finding, unsigned int classes)
 	return finding->kind->classes & classes;
 }
 
+bool finding_is_client_fault(const struct finding *finding)
+{
+	return finding_has_class(finding, CLASS_CLIENT_FAULT) && !finding->is_leftover;
+}
+
+size_t findings_count_client_faults(const struct findings *findings)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (finding, findings->items, findings->count)
+		count += finding_is_client_fault(finding);
+	return count;
+}
+
 void findings_release(struct findings *findings)
 {
 	ARRAY_FOR_EACH (finding, findings->items, findings->count) {

@@ -24,6 +24,7 @@
  * leader            1, or 0 if the servers do not agree on one
  * lag               log entries that the server furthest behind the leader lacks
  * findings          of warning or worse
+ * client_faults     findings that say that clients are failing now; omitted if the installation has only servers
  * certificate_days  whole days until the first certificate expires; negative after that
  *
  * Values that are not known are left out.
@@ -35,8 +36,8 @@ enum nagios_status { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN 
 /* HEALTHY, DEGRADED, CRITICAL. UNKNOWN, that no server answers, is critical, too. */
 enum nagios_status nagios_status_of(enum verdict verdict);
 
-/* The line without its end, UTF-8. New string. */
-char *health_nagios(const struct cluster_state *state, const struct assessment *assessment)
+/* Returns the line without its end, in UTF-8, as a new string. With fails_on_clients, a client fault is a WARNING. */
+char *health_nagios(const struct cluster_state *state, const struct assessment *assessment, bool fails_on_clients)
 	__attribute__((warn_unused_result));
 
 /* The same if the cluster could not be checked (NAGIOS_UNKNOWN). New string. */

@@ -1,32 +1,24 @@
-/* Findings 322 and 606: client agents that gossip has as failed, that do not run, or that log errors. */
+/* Findings 322 and 606: compares the client agents' pods with the gossip members, and reads the agents' logs. */
 #include "consul/health/evidence/log_quotes.h"
 
 #include <inttypes.h>
 
+#include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_patterns.h"
 #include "util/format.h"
+#include "util/json.h"
 
 /* What was seen of a failed agent. */
 enum sighting {
 	SEEN_RUNNING, /* the agent in a pod with its address goes on logging */
 	SEEN_POD,     /* a pod has its address */
+	SEEN_NAME,    /* the agent in a pod with another address has its name */
 	SEEN_JOINING, /* it failed soon after it had joined */
 	SEEN_GONE,    /* no pod on a working node has its address */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };
-
-static void look_at_pod(const struct client_pod *pod, struct finding *finding)
-{
-	finding->target.namespace_name = pod->pod.namespace_name;
-	if (pod->quote.words)
-		remedy_container_log(&pod->pod, pod->quote.container, false, finding);
-	else if (pod->agent && pod->agent->running)
-		remedy_container_log(&pod->pod, pod->agent->name, false, finding);
-	else
-		remedy_describe_client(&pod->pod, finding);
-}
 
 /* While the servers have a leader, an agent that finds none is at fault, or its network is. */
 static bool is_fault(const struct diagnosis *diagnosis, const struct log_group *group)
@@ -98,10 +90,12 @@ static enum sighting sighting_of(const struct diagnosis *diagnosis, const struct
 {
 	const struct client_pod *pod = pod_of(diagnosis, member);
 
-	if (pod && (pod->pod.node_lost || has_successor(diagnosis, pod, member)))
-		return SEEN_GONE;
-	if (pod)
+	if (pod && !pod->pod.node_lost && !has_successor(diagnosis, pod, member))
 		return still_logs(diagnosis, pod) ? SEEN_RUNNING : SEEN_POD;
+	if (inventory_find_agent(&diagnosis->state->inventory, member, inventory_pod_has_name, NULL))
+		return SEEN_NAME;
+	if (pod)
+		return SEEN_GONE;
 	if (short_stay_of(diagnosis, member))
 		return SEEN_JOINING;
 	return strv_contains(&diagnosis->state->inventory.inspected.searched, member->address) ? SEEN_GONE
@@ -128,13 +122,39 @@ static void describe_failed(const struct diagnosis *diagnosis, const struct memb
 	quote_logs(diagnosis, &quotes, finding);
 }
 
+/* force-leave would also remove the new agent as soon as it has joined. */
+static void explain_taken_name(const struct diagnosis *diagnosis, const struct member *member, struct finding *finding)
+{
+	const struct inventory *inventory = &diagnosis->state->inventory;
+	const struct inventory_workload *workload = NULL;
+	const struct inventory_pod *pod = inventory_find_agent(inventory, member, inventory_pod_has_name, &workload);
+	const struct finding *cause =
+	    finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, workload->namespace_name, workload->name);
+	const struct client_pod *inspected =
+	    client_pods_named(&inventory->inspected, workload->namespace_name, pod->name);
+	_cleanup_free_ char *object = xasprintf("pod/%s", pod->name);
+
+	finding_set_cause(finding, "the agent in pod %s has the name %s, but is not alive in gossip", pod->name,
+	                  member->name);
+	finding->cause_id = cause ? cause->id : 0;
+	if (inspected)
+		remedy_inspect_client(inspected, finding);
+	else
+		remedy_describe_object(workload->namespace_name, object, finding);
+}
+
 static void explain_failed(const struct diagnosis *diagnosis, enum sighting sighting, const struct member *first,
                            const struct strv *names, struct finding *finding)
 {
 	const struct client_pod *pod = pod_of(diagnosis, first);
 	_cleanup_free_ char *forget = remedy_forget_clients(diagnosis->state, names);
 
+	if (sighting == SEEN_NAME) {
+		explain_taken_name(diagnosis, first, finding);
+		return;
+	}
 	if (sighting == SEEN_GONE) {
+		finding->is_leftover = true;
 		finding_guess(finding, "an agent's pod or node is gone, and the agent did not leave; agents outside "
 		                       "Kubernetes were not checked. Remove only agents that will not return");
 		if (names->count > CLIENTS_NAMED_MAX)
@@ -150,7 +170,10 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 		return;
 	}
 	describe_failed(diagnosis, first, finding);
-	remedy_explain(finding);
+	if (pod)
+		remedy_inspect_client(pod, finding);
+	else
+		remedy_find_address(first->address, finding);
 	if (sighting != SEEN_POD)
 		finding_guess(finding,
 		              "the network: gossip (port 8301, TCP and UDP) does not get through between the addresses "
@@ -160,8 +183,6 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 		finding_guess(
 		    finding,
 		    "the agent there has ended, hangs or is cut off by the network; or the address was reused");
-	if (sighting == SEEN_POD && pod && pod->agent)
-		look_at_pod(pod, finding);
 }
 
 static void check_failed(struct diagnosis *diagnosis)
@@ -194,19 +215,6 @@ static void check_failed(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------- the agents' pods */
 
-static bool does_not_run(const struct diagnosis *diagnosis, const struct client_pod *pod)
-{
-	const struct kube_container *agent = pod->agent;
-	const int64_t now_s = diagnosis->state->taken_at;
-
-	if (!agent || agent->running || pod->pod.node_lost)
-		return false;
-	/* Kubernetes restarts a container at once that ends for the first time in a while. */
-	if (agent->terminated_reason)
-		return agent->was_terminated && now_s - agent->last_finished_at < RECENT_RESTART_S;
-	return agent->restarts > 0 || now_s - pod->pod.created_at >= STARTING_S;
-}
-
 /* Every member logs such lines while other agents come and go. */
 static bool is_about_others(const struct log_group *group)
 {
@@ -227,57 +235,210 @@ static bool logs_faults(const struct diagnosis *diagnosis, const struct client_p
 	return false;
 }
 
-/* One finding for the agents of one workload, from this pod on. */
-static void report_workload(struct diagnosis *diagnosis, const struct client_pod *first, const char *workload)
+/* The agents of one workload. The inventory does not have a workload that was found only by a pod's address. */
+struct agents {
+	const char *namespace_name, *name;
+	const struct inventory_workload *workload; /* NULL if it is not in the inventory */
+	const struct client_pod *example;          /* the first pod that logs faults */
+	struct log_quotes quotes;
+	size_t logging;       /* the number of pods that log faults */
+	struct strv outside;  /* the pods whose agent runs, but is not an alive member */
+	int64_t newest_start; /* of the pods in outside */
+};
+
+static void agents_release(struct agents *agents)
+{
+	log_quotes_release(&agents->quotes);
+	strv_release(&agents->outside);
+}
+
+static void read_logs(const struct diagnosis *diagnosis, struct agents *agents)
 {
 	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
-	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
-	_cleanup_strv_ struct strv names = STRV_INIT, outside = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-	const bool runs = !does_not_run(diagnosis, first);
-	struct finding *finding;
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count) {
-		_cleanup_free_ char *its = client_workload_text(diagnosis, pod);
-
-		if (!str_equal(its, workload) || !(runs ? logs_faults : does_not_run)(diagnosis, pod))
+		if (!str_equal(pod->workload, agents->name) ||
+		    !str_equal(pod->pod.namespace_name, agents->namespace_name) || !logs_faults(diagnosis, pod))
 			continue;
-		strv_add(&names, pod->pod.name);
-		if (!diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE))
-			strv_add(&outside, pod->pod.name);
-		log_quotes_add(&quotes, diagnosis, pod->pod.name, &pod->log);
+		agents->example = agents->example ? agents->example : pod;
+		agents->logging++;
+		log_quotes_add(&agents->quotes, diagnosis, pod->pod.name, &pod->log);
+		if (!agents->workload && diagnosis->members_of &&
+		    !diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE))
+			strv_add(&agents->outside, pod->pod.name);
 	}
-	finding =
-	    diagnosis_add(diagnosis, FINDING_AGENT_ERRORS, NULL, "%s: %s%zu client agent%s %s", workload,
-	                  pods->unread_agents > 0 ? "at least " : "", names.count, names.count == 1 ? " is" : "s are",
-	                  runs ? "logging errors again and again" : "not running");
-	quote_logs(diagnosis, &quotes, finding);
-	list = list_names(&outside);
-	if (runs && outside.count > 0 && diagnosis->members_of)
-		finding_add_evidence(finding, EVIDENCE_STATE, "%s lists no alive member with the address of %s",
-		                     diagnosis->members_of->name, list);
-	if (first->quote.words)
-		finding_add_container_quote(finding, &first->quote);
-	if (runs)
-		remedy_explain(finding);
-	else
-		look_at_pod(first, finding);
+}
+
+/* CON322 reports the pod of a failed member. */
+static bool is_listed(const struct agent_view *view, const struct inventory_pod *pod)
+{
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if ((member->status == MEMBER_ALIVE || member->status == MEMBER_FAILED) &&
+		    inventory_pod_is_member(pod, member))
+			return true;
+	return false;
+}
+
+static void find_outsiders(const struct diagnosis *diagnosis, struct agents *agents)
+{
+	ARRAY_FOR_EACH (pod, agents->workload->pods, agents->workload->pod_count) {
+		if (pod->started_at == 0 || diagnosis->state->taken_at - pod->started_at < JOIN_S || pod->deleting ||
+		    pod->node_lost || is_listed(&diagnosis->members_of->view, pod))
+			continue;
+		strv_add(&agents->outside, pod->name);
+		if (pod->started_at > agents->newest_start)
+			agents->newest_start = pod->started_at;
+	}
+}
+
+/* ACLs can hide members, and Consul Enterprise lists only one network segment and one partition. */
+static bool lists_all_members(const struct diagnosis *diagnosis)
+{
+	const struct self *self = &diagnosis->members_of->view.self;
+
+	return (self->acls_enabled == 0 || diagnosis->state->token.source == TOKEN_FOUND) &&
+	       !(self->version && strstr(self->version, "ent"));
+}
+
+static bool has_namesakes(const struct diagnosis *diagnosis, const struct agents *agents)
+{
+	const struct agent_view *view = &diagnosis->members_of->view;
+
+	ARRAY_FOR_EACH (pod, agents->workload->pods, agents->workload->pod_count)
+		ARRAY_FOR_EACH (member, view->members, view->member_count)
+			if (member->status == MEMBER_ALIVE && inventory_pod_has_name(pod, member) &&
+			    strv_contains(&agents->outside, pod->name))
+				return true;
+	return false;
+}
+
+/* Agents that are ready and quiet may belong to another cluster, or advertise an address that their pod does not have.
+ */
+static bool should_be_members(const struct diagnosis *diagnosis, const struct agents *agents)
+{
+	const struct inventory_workload *workload = agents->workload;
+
+	return workload && agents->outside.count > 0 && lists_all_members(diagnosis) &&
+	       !has_namesakes(diagnosis, agents) &&
+	       (workload->servers == ADDRESS_HERE || workload->is_ours ||
+	        (workload->release && workload->servers == ADDRESS_UNKNOWN));
+}
+
+static bool quotes_mention(const struct log_quotes *quotes, const char *const *words)
+{
+	ARRAY_FOR_EACH (quote, quotes->items, quotes->count)
+		if (quote->goes_on && str_has_any_nocase(quote->latest->words, words))
+			return true;
+	return false;
+}
+
+/* An agent that has never joined keeps trying, and logs that. */
+static bool are_stranded(const struct diagnosis *diagnosis, const struct agents *agents)
+{
+	if (agents->newest_start == 0 || quotes_mention(&agents->quotes, (const char *const[]){ "join", NULL }))
+		return false;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->running && info->server->container->started_at < agents->newest_start)
+			return false;
+	return quotes_mention(&agents->quotes,
+	                      (const char *const[]){ "No known Consul servers", "No servers available", NULL });
+}
+
+/* Only the stranded agents restart, because the others would lose their sessions. */
+static void explain_stranded(const struct diagnosis *diagnosis, const struct agents *agents, struct finding *finding)
+{
+	const struct inventory_workload *workload = agents->workload;
+	_cleanup_free_ char *pods = shell_quote_all(&agents->outside);
+
+	finding_set_cause(finding,
+	                  "every server has restarted since these agents started, and an agent uses retry_join "
+	                  "only when it starts; after the restart, applications may need to register again");
+	if (agents->outside.count == workload->pod_count) {
+		remedy_restart_workload(diagnosis, workload, finding);
+	} else if (inventory_can_restart(workload)) {
+		finding->target.namespace_name = workload->namespace_name;
+		finding_set_command(finding, "kubectl delete pod%s {namespace}", pods);
+	}
+}
+
+static void explain_wrong_address(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
+                                  struct finding *finding)
+{
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	client_server_addresses(json_get(workload->template, "spec"), &addresses);
+	list = list_names(&addresses);
+	if (diagnosis->state->set.service_name)
+		finding_guess(finding, "the agents join %s, but the Service of these servers is %s.%s.svc", list,
+		              diagnosis->state->set.service_name, diagnosis->state->namespace_name);
+}
+
+static struct finding *finding_for(struct diagnosis *diagnosis, const struct agents *agents)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const bool is_home = str_equal(agents->namespace_name, state->namespace_name);
+	const size_t count = agents->logging > 0 ? agents->logging : agents->outside.count;
+	struct finding *finding =
+	    finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, agents->namespace_name, agents->name);
+
+	if (finding || (agents->logging == 0 && !should_be_members(diagnosis, agents)))
+		return finding;
+	finding = diagnosis_add(diagnosis, FINDING_AGENT_ERRORS, NULL, "%s%s%s: %s%zu client agent%s %s", agents->name,
+	                        is_home ? "" : " in namespace ", is_home ? "" : agents->namespace_name,
+	                        agents->logging > 0 && state->inventory.inspected.unread_agents > 0 ? "at least " : "",
+	                        count, count == 1 ? " is" : "s are",
+	                        agents->logging > 0 ? "logging errors repeatedly" : "running, but not in the cluster");
+	finding_set_workload(finding, agents->namespace_name, agents->name);
+	return finding;
+}
+
+static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_name, const char *name)
+{
+	_cleanup_(agents_release) struct agents agents = {
+		.namespace_name = namespace_name,
+		.name = name,
+		.workload = inventory_find(&diagnosis->state->inventory, namespace_name, name),
+	};
+	_cleanup_free_ char *outside = NULL, *object = NULL;
+	struct finding *finding;
+
+	read_logs(diagnosis, &agents);
+	if (agents.workload && diagnosis->members_of)
+		find_outsiders(diagnosis, &agents);
+	finding = finding_for(diagnosis, &agents);
+	if (!finding)
+		return;
+	quote_logs(diagnosis, &agents.quotes, finding);
+	if (agents.example && !finding_has_cure(finding))
+		remedy_inspect_client(agents.example, finding);
+	if (agents.outside.count == 0)
+		return;
+	outside = list_names(&agents.outside);
+	finding_add_evidence(finding, EVIDENCE_STATE, "%s lists no alive member with the address of %s",
+	                     diagnosis->members_of->name, outside);
+	object = xasprintf("pod/%s", agents.outside.items[0]);
+	if (!finding->command)
+		remedy_describe_object(namespace_name, object, finding);
+	if (!finding->cause && are_stranded(diagnosis, &agents))
+		explain_stranded(diagnosis, &agents, finding);
+	else if (!finding->cause && agents.workload && agents.workload->servers == ADDRESS_ELSEWHERE)
+		explain_wrong_address(diagnosis, agents.workload, finding);
 }
 
 static void check_pods(struct diagnosis *diagnosis)
 {
-	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
-	_cleanup_strv_ struct strv reported = STRV_INIT;
+	const struct inventory *inventory = &diagnosis->state->inventory;
 
-	ARRAY_FOR_EACH (pod, pods->items, pods->count) {
-		_cleanup_free_ char *workload = client_workload_text(diagnosis, pod);
-
-		if (strv_contains(&reported, workload) || !diagnosis_works(diagnosis) ||
-		    (!does_not_run(diagnosis, pod) && !logs_faults(diagnosis, pod)))
-			continue;
-		strv_add(&reported, workload);
-		report_workload(diagnosis, pod, workload);
-	}
+	if (!diagnosis_works(diagnosis))
+		return;
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (workload->component == COMPONENT_AGENT)
+			check_agents_of(diagnosis, workload->namespace_name, workload->name);
+	ARRAY_FOR_EACH (pod, inventory->inspected.items, inventory->inspected.count)
+		if (pod->agent && !inventory_find(inventory, pod->pod.namespace_name, pod->workload) &&
+		    !finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, pod->pod.namespace_name, pod->workload))
+			check_agents_of(diagnosis, pod->pod.namespace_name, pod->workload);
 }
 
-const struct diagnosis_check client_agent_checks[] = { { .cluster = check_failed }, { .cluster = check_pods }, { 0 } };
+const struct diagnosis_check client_agent_checks[] = { { .cluster = check_pods }, { .cluster = check_failed }, { 0 } };

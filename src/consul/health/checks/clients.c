@@ -142,7 +142,7 @@ static void check_dns(struct diagnosis *diagnosis)
 	                     clients->dns_code == DNS_NXDOMAIN   ? "NXDOMAIN"
 	                     : clients->dns_code == DNS_SERVFAIL ? "SERVFAIL"
 	                                                         : "with an error");
-	remedy_explain(finding);
+	finding_set_lookup(finding, "kubectl consul logs {set}");
 	if (clients->dns_code != DNS_NXDOMAIN || leader->view.self.acls_enabled != 1 ||
 	    leader->view.self.acls_allow != 0)
 		return;
@@ -208,7 +208,7 @@ static void check_unhealthy_services(struct diagnosis *diagnosis)
 		if (service->output)
 			finding_add_evidence(finding, EVIDENCE_STATE, "a check of %s says: %s", service->name,
 			                     service->output);
-	remedy_explain(finding);
+	finding_set_lookup(finding, "kubectl consul reap --services --dry-run -o wide {set}");
 }
 
 /* ---------------------------------------------------------------------------------------- connections */

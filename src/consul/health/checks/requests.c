@@ -1,6 +1,7 @@
 /* Findings 137, 605 and 607: requests that fail again and again, in the logs of servers and client agents. */
 #include "consul/health/evidence/log_quotes.h"
 
+#include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_lines.h"
 #include "consul/model/parse.h"
@@ -60,7 +61,20 @@ static bool denies_several(const struct log_quotes *quotes)
 	return clients.count > 1;
 }
 
-static bool stops_work(const struct log_quotes *quotes, const struct log_quote *quote)
+/* Returns the controller or gateway that sent some of the requests, or NULL. */
+static const struct inventory_workload *component_among(const struct diagnosis *diagnosis, const struct strv *senders)
+{
+	ARRAY_FOR_EACH (address, senders->items, senders->count) {
+		const struct inventory_workload *workload = inventory_at(&diagnosis->state->inventory, *address);
+
+		if (workload && workload->component > COMPONENT_AGENT && workload->component < COMPONENT_MESH)
+			return workload;
+	}
+	return NULL;
+}
+
+static bool stops_work(const struct diagnosis *diagnosis, const struct log_quotes *quotes,
+                       const struct log_quote *quote)
 {
 	const enum request_failure failure = quote->latest->request.failure;
 
@@ -68,15 +82,16 @@ static bool stops_work(const struct log_quotes *quotes, const struct log_quote *
 		return false;
 	if (failure == REQUEST_MAY_NOT_WRITE)
 		return quote->senders.count != 1 || !parse_address_is_loopback(quote->senders.items[0]);
-	return failure != REQUEST_DENIED || denies_several(quotes);
+	return failure != REQUEST_DENIED || denies_several(quotes) || component_among(diagnosis, &quote->senders);
 }
 
 /* ------------------------------------------------------------------------------------------- warnings */
 
-static bool is_part(const struct log_quotes *quotes, const struct log_quote *quote, const struct failure *failure)
+static bool is_part(const struct diagnosis *diagnosis, const struct log_quotes *quotes, const struct log_quote *quote,
+                    const struct failure *failure)
 {
 	return str_equal(quote->latest->request.error_pattern, failure->request->error_pattern) &&
-	       stops_work(quotes, quote);
+	       stops_work(diagnosis, quotes, quote);
 }
 
 static void add_part(struct failure *failure, const struct log_quote *quote)
@@ -134,6 +149,27 @@ static void explain_not_registered(const struct diagnosis *diagnosis, const stru
 		                     instances->doubtful, PLURAL(instances->doubtful), services);
 }
 
+static void advise(const struct diagnosis *diagnosis, const struct failure *failure, struct finding *finding)
+{
+	const struct inventory_workload *component = component_among(diagnosis, &failure->senders);
+	const struct client_pod *sender = NULL;
+
+	ARRAY_FOR_EACH (address, failure->senders.items, failure->senders.count)
+		sender = sender ? sender : client_pods_at(&diagnosis->state->inventory.inspected, *address);
+	if (sender && !sender->has_node_address && sender->pod.created_at <= failure->last_at)
+		remedy_check_application(sender, finding);
+	else if (finding->addresses.count > 0)
+		remedy_find_address(finding->addresses.items[0], finding);
+	else
+		remedy_explain(finding);
+	if (!component || !strstr(failure->request->error_pattern, "ACL not found"))
+		return;
+	finding_set_workload(finding, component->namespace_name, component->name);
+	finding_set_cause(finding, "Consul does not know the ACL token of %s, which gets a token only when it starts",
+	                  component->name);
+	remedy_restart_workload(diagnosis, component, finding);
+}
+
 static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const struct failed_request *request)
 {
 	_cleanup_(failure_release) struct failure failure = { .request = request };
@@ -143,7 +179,7 @@ static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const s
 	    diagnosis, is_not_registered ? FINDING_NOT_REGISTERED : FINDING_REQUESTS_FAIL, NULL, "requests fail");
 
 	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
-		if (!is_part(quotes, quote, &failure))
+		if (!is_part(diagnosis, quotes, quote, &failure))
 			continue;
 		add_part(&failure, quote);
 		finding_add_quote(finding, diagnosis, quote);
@@ -157,7 +193,7 @@ static void warn(struct diagnosis *diagnosis, struct log_quotes *quotes, const s
 		explain_not_registered(diagnosis, &failure, finding);
 	else if (request->cause)
 		finding_set_cause(finding, "%s", request->cause);
-	remedy_explain(finding);
+	advise(diagnosis, &failure, finding);
 }
 
 /* ------------------------------------------------------------------------------------------- the note */
@@ -181,7 +217,7 @@ static void note_the_rest(struct diagnosis *diagnosis, struct log_quotes *quotes
 	if (!finding)
 		return;
 	finding_add_senders(finding, diagnosis, &all.senders, all.last_at);
-	remedy_explain(finding);
+	finding_set_lookup(finding, "kubectl consul logs {set}");
 }
 
 static void check_requests(struct diagnosis *diagnosis)
@@ -195,7 +231,7 @@ static void check_requests(struct diagnosis *diagnosis)
 		if (diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE))
 			log_quotes_add(&quotes, diagnosis, pod->pod.name, &pod->log);
 	ARRAY_FOR_EACH (quote, quotes.items, quotes.count)
-		if (!quote->finding_id && stops_work(&quotes, quote) && warnings++ < WARNINGS_MAX)
+		if (!quote->finding_id && stops_work(diagnosis, &quotes, quote) && warnings++ < WARNINGS_MAX)
 			warn(diagnosis, &quotes, &quote->latest->request);
 	note_the_rest(diagnosis, &quotes);
 }

@@ -304,12 +304,12 @@ static cJSON *failed_clients_json(const struct assessment *assessment)
 	return assessment->members_of ? counter_json(names.count) : NULL;
 }
 
-static cJSON *lost_json(const struct strv *lost)
+static cJSON *names_json(const struct strv *names)
 {
-	cJSON *list = lost->count > 0 ? cJSON_CreateArray() : NULL;
+	cJSON *list = names->count > 0 ? cJSON_CreateArray() : NULL;
 
-	for (size_t i = 0; i < lost->count; i++)
-		cJSON_AddItemToArray(list, json_string(lost->items[i]));
+	for (size_t i = 0; i < names->count; i++)
+		cJSON_AddItemToArray(list, json_string(names->items[i]));
 	return list;
 }
 
@@ -365,6 +365,9 @@ static cJSON *findings_json(const struct findings *findings)
 						       "severity", json_string(severity_name(finding->kind->severity)),
 						       "title", json_string(finding->kind->title),
 						       "server", json_string(finding->server),
+						       "clientFault", finding_is_client_fault(finding) ? json_bool(true) : NULL,
+						       "workload", finding->workload ? json_object("namespace", json_string(finding->workload_namespace),
+												   "name", json_string(finding->workload), NULL) : NULL,
 						       "message", json_string(finding->message),
 						       "cause", json_string(finding->cause),
 						       "causeIsGuess", finding->cause ? json_bool(finding->basis != CAUSE_SEEN) : NULL,
@@ -408,6 +411,45 @@ static cJSON *instances_json(const struct instance_counts *counts)
 			   NULL);
 }
 
+/* ------------------------------------------------------------------------------------------ clients */
+
+static cJSON *client_workload_json(const struct inventory_workload *workload)
+{
+	_cleanup_free_ char *ca = credential_text(&workload->credentials.ca);
+	_cleanup_free_ char *token = credential_text(&workload->credentials.token);
+
+	return json_object("component", json_string(component_name(workload->component)),
+			   "namespace", json_string(workload->namespace_name),
+			   "name", json_string(workload->name),
+			   "desired", json_int(workload->desired),
+			   "ready", json_int(workload->ready),
+			   "caFrom", json_string(ca),
+			   "tokenFrom", json_string(token),
+			   NULL);
+}
+
+static cJSON *clients_json(const struct cluster_state *state, const struct assessment *assessment)
+{
+	const struct inventory *inventory = &state->inventory;
+	const struct inventory_webhook *webhook = inventory_own_webhook(inventory, state->namespace_name);
+	_cleanup_strv_ struct strv others = STRV_INIT;
+	cJSON *workloads;
+
+	if (!assessment->clients && inventory->count == 0 && !webhook)
+		return NULL;
+	workloads = cJSON_CreateArray();
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		cJSON_AddItemToArray(workloads, client_workload_json(workload));
+	if (assessment->members_of)
+		inventory_members_without_pod(inventory, &assessment->members_of->view, &others);
+	return json_object("summary", json_string(assessment->clients),
+			   "workloads", workloads,
+			   "includesMeshPods", json_bool(inventory->has_holders),
+			   "webhook", json_string(webhook ? webhook->name : NULL),
+			   "membersWithoutPod", names_json(&others),
+			   NULL);
+}
+
 cJSON *health_json(const struct cluster_state *state, const struct assessment *assessment)
 {
 	const struct server *members_of = assessment->members_of, *peers_of = assessment->peers_of;
@@ -429,8 +471,9 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "writesCommit", flag_json(condition_writes_commit(state, assessment)),
 			   "recentElections", elections_json(state),
 			   "failedClients", failed_clients_json(assessment),
+			   "clients", clients_json(state, assessment),
 			   "serviceInstances", instances_json(&state->diagnostics.instances),
-			   "lostDatacenters", lost_json(&state->diagnostics.federation.lost),
+			   "lostDatacenters", names_json(&state->diagnostics.federation.lost),
 			   "aclReplication", replication_json(&state->diagnostics.federation),
 			   "encryption", encryption_json(state),
 			   "certificates", certificates_json(state),

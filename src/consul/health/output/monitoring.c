@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <math.h>
 
+#include "consul/health/clients_summary.h"
 #include "consul/health/conditions.h"
 #include "consul/model/tls/certificate.h"
 #include "consul/model/tls/encryption.h"
@@ -29,6 +30,7 @@ enum cluster_value {
 	WRITES_COMMIT,
 	ELECTIONS,
 	FAILED_CLIENTS,
+	CLIENT_FAULTS,
 	LOST_DATACENTERS,
 	REPLICATES,
 	SNAPSHOT_SAVED,
@@ -102,6 +104,7 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 		[WRITES_COMMIT] = when(commits >= 0, commits),
 		[ELECTIONS] = elections ? (double)elections->count : NAN,
 		[FAILED_CLIENTS] = when(assessment->members_of != NULL, count_failed_clients(assessment)),
+		[CLIENT_FAULTS] = (double)findings_count_client_faults(&assessment->findings),
 		[LOST_DATACENTERS] =
 		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
 		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
@@ -244,6 +247,21 @@ static void instance_samples(const struct metrics *metrics, const struct family 
 	}
 }
 
+static void client_pod_samples(const struct metrics *metrics, const struct family *family)
+{
+	for (enum component component = 0; component < COMPONENT_APPLICATION; component++) {
+		const struct component_count count = clients_count(&metrics->state->inventory, component);
+		_cleanup_buf_ struct buf desired = BUF_TEXT, ready = BUF_TEXT;
+
+		add_label(&desired, "component", component_name(component));
+		buf_adds(&ready, buf_text(&desired));
+		add_label(&desired, "state", "desired");
+		add_label(&ready, "state", "ready");
+		add_sample(metrics, family->name, "", &desired, when(count.workloads > 0, count.desired));
+		add_sample(metrics, family->name, "", &ready, when(count.workloads > 0, count.ready));
+	}
+}
+
 static void dead_passing_samples(const struct metrics *metrics, const struct family *family)
 {
 	const struct instance_counts *counts = &metrics->state->diagnostics.instances;
@@ -345,6 +363,10 @@ static const struct family families[] = {
 	{ "consul_raft_recent_elections", "gauge", NULL, "Elections of the last five minutes, after the last start of a server.",
 	  .cluster_value = ELECTIONS },
 	{ "consul_failed_clients", "gauge", NULL, "Client agents that gossip has as failed.", .cluster_value = FAILED_CLIENTS },
+	{ "consul_client_faults", "gauge", NULL, "Findings that say that clients are failing now.",
+	  .cluster_value = CLIENT_FAULTS },
+	{ "consul_client_pods", "gauge", NULL, "Desired and ready pods of agents, controllers, gateways and the mesh.",
+	  .samples = client_pod_samples },
 	{ "consul_service_instances", "gauge", NULL, "Service instances that the token sees, by whether their pods live.",
 	  .samples = instance_samples },
 	{ "consul_dead_passing_instances", "gauge", NULL, "Dead service instances that lookups still return.",
@@ -431,15 +453,16 @@ static void begin(struct buf *out, enum nagios_status status)
 	buf_addf(out, "CONSUL %s - ", words[status]);
 }
 
-/* The worst finding, if the cluster is not HEALTHY. */
+/* Adds the worst finding if the cluster is not HEALTHY, and otherwise the first client fault. */
 static void add_reason(struct buf *out, const struct assessment *assessment)
 {
-	const struct findings *findings = &assessment->findings;
-
-	if (assessment->verdict == VERDICT_HEALTHY || findings->count == 0)
+	ARRAY_FOR_EACH (finding, assessment->findings.items, assessment->findings.count) {
+		if (assessment->verdict == VERDICT_HEALTHY && !finding_is_client_fault(finding))
+			continue;
+		buf_addf(out, "; %s ", finding->kind->code);
+		add_text(out, finding->message);
 		return;
-	buf_addf(out, "; %s ", findings->items[0].kind->code);
-	add_text(out, findings->items[0].message);
+	}
 }
 
 /* -------------------------------------------------------------------------------- performance data */
@@ -494,22 +517,30 @@ static void add_certificate(struct buf *out, const struct cluster_state *state)
 		         encryption.warning_days * CERTIFICATE_CRITICAL_DAYS * CERTIFICATE_DAY_S / CERTIFICATE_WARN_S);
 }
 
-char *health_nagios(const struct cluster_state *state, const struct assessment *assessment)
+char *health_nagios(const struct cluster_state *state, const struct assessment *assessment, bool fails_on_clients)
 {
+	const size_t faults = findings_count_client_faults(&assessment->findings);
+	const bool warns = fails_on_clients && faults > 0 && assessment->verdict == VERDICT_HEALTHY;
 	struct buf out = BUF_TEXT;
 
-	begin(&out, nagios_status_of(assessment->verdict));
+	begin(&out, warns ? NAGIOS_WARNING : nagios_status_of(assessment->verdict));
 	add_text(&out, state->namespace_name);
 	buf_addc(&out, '/');
 	add_text(&out, state->set.name);
 	buf_adds(&out, ": ");
 	add_text(&out, assessment->summary);
+	if (assessment->clients) {
+		buf_adds(&out, "; clients: ");
+		add_text(&out, assessment->clients);
+	}
 	add_reason(&out, assessment);
 	buf_adds(&out, " |");
 	add_servers(&out, state, assessment);
 	add_raft(&out, assessment);
 	add_findings(&out, &assessment->findings);
 	add_certificate(&out, state);
+	if (assessment->clients || faults > 0)
+		buf_addf(&out, " client_faults=%zu;;;0", faults);
 	return buf_detach(&out);
 }
 

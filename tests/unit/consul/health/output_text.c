@@ -13,7 +13,7 @@ static char *nagios(const struct cluster_state *snapshot)
 	char *line;
 
 	assess(snapshot, &assessment);
-	line = health_nagios(snapshot, &assessment);
+	line = health_nagios(snapshot, &assessment, false);
 	assessment_release(&assessment);
 	return line;
 }

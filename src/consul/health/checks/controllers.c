@@ -1,0 +1,184 @@
+/* Findings 612 to 614: what the controllers of HashiCorp's chart do to the rest of the Kubernetes cluster and to
+ * Consul. */
+#include "consul/health/evidence/log_quotes.h"
+
+#include <inttypes.h>
+
+#include "consul/health/clients_summary.h"
+#include "consul/health/remedies/clients.h"
+#include "util/format.h"
+
+/* --------------------------------------------------------------------------------------------- webhook */
+
+static struct finding *add_webhook_finding(struct diagnosis *diagnosis, const struct inventory_webhook *webhook)
+{
+	_cleanup_free_ char *list = list_names(&webhook->rejected),
+	                    *age = diagnosis_age(diagnosis, webhook->event.last_at);
+	struct finding *finding;
+
+	if (!webhook->fails_closed)
+		return diagnosis_add(diagnosis, FINDING_WEBHOOK_UNREACHABLE, NULL,
+		                     "webhook \"%s\" is unreachable, so new pods start without a sidecar",
+		                     webhook->name);
+	if (webhook->rejected.count == 0)
+		return diagnosis_add(diagnosis, FINDING_WEBHOOK_UNREACHABLE, NULL,
+		                     "webhook \"%s\" is unreachable, and rejects every new pod that it selects",
+		                     webhook->name);
+	finding = diagnosis_add(diagnosis, FINDING_WEBHOOK_UNREACHABLE, NULL,
+	                        "webhook \"%s\" is unreachable, and rejects the new pods of %s", webhook->name, list);
+	finding_add_evidence(finding, EVIDENCE_EVENT, "event %s of %s, %s ago: %s", webhook->event.reason,
+	                     webhook->event.object, age, webhook->event.message);
+	return finding;
+}
+
+static void explain_missing_injector(const struct inventory_webhook *webhook, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(webhook->configuration);
+
+	finding_set_cause(finding,
+	                  "namespace %s has no Deployment of the connect injector; install the chart again, or delete "
+	                  "the webhook if the mesh is no longer used",
+	                  webhook->injector_namespace);
+	finding_set_command(finding, "kubectl delete mutatingwebhookconfiguration %s {context}", word);
+}
+
+static void explain_scaled_down(const struct inventory_workload *injector, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(injector->name);
+
+	finding_set_cause(finding, "%s is scaled to 0", injector->name);
+	finding->target.namespace_name = injector->namespace_name;
+	finding_set_command(finding, "kubectl scale %s --replicas=1 {namespace}", word);
+}
+
+static void explain_failed_calls(const struct inventory_webhook *webhook, const struct inventory_workload *injector,
+                                 struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(webhook->configuration);
+
+	if (injector->ready == 0) {
+		finding_set_cause(finding, "%s has no ready pod", injector->name);
+		remedy_describe_object(injector->namespace_name, injector->name, finding);
+		return;
+	}
+	if (strstr(webhook->event.message, "x509") || strstr(webhook->event.message, "tls: "))
+		finding_guess(finding, "the webhook's caBundle does not match the injector's certificate; the chart's "
+		                       "webhook-cert-manager maintains both");
+	else
+		finding_guess(finding,
+		              "the injector is ready, but a firewall or a NetworkPolicy blocks the API server's "
+		              "connections to the injector's port, or the controller has not retried yet");
+	finding_set_lookup(finding, "kubectl describe mutatingwebhookconfiguration %s {context}", word);
+}
+
+static void check_webhook(struct diagnosis *diagnosis)
+{
+	const struct inventory *inventory = &diagnosis->state->inventory;
+	const struct inventory_webhook *webhook = inventory_own_webhook(inventory, diagnosis->state->namespace_name);
+	const struct inventory_workload *injector = inventory_first(inventory, COMPONENT_INJECTOR);
+	const struct finding *cause =
+	    injector && injector->ready == 0
+	        ? finding_of_workload(diagnosis, FINDING_CONTROLLER_NOT_READY, injector->namespace_name, injector->name)
+	        : NULL;
+	const size_t cause_id = cause ? cause->id : 0;
+
+	if (!webhook || !webhook->configuration)
+		return;
+	if (!injector)
+		explain_missing_injector(webhook, add_webhook_finding(diagnosis, webhook));
+	else if (injector->desired == 0)
+		explain_scaled_down(injector, add_webhook_finding(diagnosis, webhook));
+	else if (cause_id)
+		add_webhook_finding(diagnosis, webhook)->cause_id = cause_id;
+	else if (webhook->rejected.count > 0)
+		explain_failed_calls(webhook, injector, add_webhook_finding(diagnosis, webhook));
+}
+
+/* ------------------------------------------------------------------------------------------------ logs */
+
+static const struct inventory_workload *workload_of(const struct diagnosis *diagnosis, const struct client_pod *pod)
+{
+	return inventory_find(&diagnosis->state->inventory, pod->pod.namespace_name, pod->workload);
+}
+
+static void quote(const struct diagnosis *diagnosis, const struct client_pod *pod, const struct repeated_line *line,
+                  struct finding *finding)
+{
+	_cleanup_free_ char *age = diagnosis_age(diagnosis, line->last_at);
+
+	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs (%" PRId64 " times, last %s ago): %s", pod->pod.name,
+	                     line->count, age, line->words);
+}
+
+static void report_rejection(struct diagnosis *diagnosis, const struct client_pod *pod,
+                             const struct inventory_workload *workload)
+{
+	const char *words = pod->controller.rejection.words;
+	_cleanup_free_ char *name = inventory_workload_text(workload, diagnosis->state->namespace_name);
+	struct finding *finding = diagnosis_add(diagnosis, FINDING_CONTROLLER_REJECTED, NULL,
+	                                        "%s is ready, but its requests fail repeatedly", name);
+
+	finding_set_workload(finding, workload->namespace_name, workload->name);
+	quote(diagnosis, pod, &pod->controller.rejection, finding);
+	remedy_inspect_client(pod, finding);
+	if (strstr(words, "ACL not found")) {
+		finding_set_cause(finding,
+		                  "Consul does not know its ACL token, and it gets a token only when it starts");
+		remedy_restart_workload(diagnosis, workload, finding);
+	} else if (strstr(words, "unknown authority")) {
+		finding_guess(finding,
+		              "the servers' CA has changed, and the controller loads the CA only when it starts");
+		remedy_restart_workload(diagnosis, workload, finding);
+	}
+}
+
+static void check_rejections(struct diagnosis *diagnosis)
+{
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
+
+	ARRAY_FOR_EACH (pod, pods->items, pods->count) {
+		const struct inventory_workload *workload = workload_of(diagnosis, pod);
+
+		if (workload && pod->controller.rejection.words && diagnosis_works(diagnosis) &&
+		    !finding_of_workload(diagnosis, FINDING_CONTROLLER_REJECTED, workload->namespace_name,
+		                         workload->name))
+			report_rejection(diagnosis, pod, workload);
+	}
+}
+
+/* To be removed more than once, a service must have been registered again in between. */
+static void check_flapping(struct diagnosis *diagnosis)
+{
+	const struct inventory *inventory = &diagnosis->state->inventory;
+	const size_t syncs = clients_count(inventory, COMPONENT_SYNC).workloads;
+	struct finding *finding = NULL;
+
+	ARRAY_FOR_EACH (pod, inventory->inspected.items, inventory->inspected.count) {
+		const struct inventory_workload *workload = workload_of(diagnosis, pod);
+
+		if (!workload || workload->component != COMPONENT_SYNC || !pod->controller.removal.words ||
+		    pod->controller.rejection.words || !diagnosis_works(diagnosis))
+			continue;
+		if (!finding) {
+			finding = diagnosis_add(diagnosis, FINDING_SERVICES_FLAP, NULL,
+			                        "services are being registered and deregistered repeatedly");
+			finding_set_workload(finding, workload->namespace_name, workload->name);
+		}
+		quote(diagnosis, pod, &pod->controller.removal, finding);
+	}
+	if (!finding)
+		return;
+	finding_guess(finding,
+	              "%s the same tag, and each removes the other's services; give each sync its own "
+	              "syncCatalog.k8sTag and syncCatalog.consulNodeName",
+	              syncs > 1 ? "these catalog syncs use"
+	                        : "this catalog sync and one in another Kubernetes cluster use");
+	finding_set_lookup(finding, "kubectl consul exec {set} -- catalog services -tags");
+}
+
+const struct diagnosis_check controller_checks[] = {
+	{ .cluster = check_webhook },
+	{ .cluster = check_rejections },
+	{ .cluster = check_flapping },
+	{ 0 },
+};

@@ -1,0 +1,163 @@
+/* Findings 606, 610 and 611: workloads of the inventory that are not ready. Each is judged from its controller down. */
+#include "consul/health/evidence/log_quotes.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedies/clients.h"
+#include "util/format.h"
+#include "util/json.h"
+
+/* Pods are briefly unready during a leader election, or while the scheduler waits for a pod to terminate. */
+#define UNREADY_S ((int64_t)30)
+/* A container that has ended this often is crashing, however young its pod is. */
+#define CRASHES 2
+
+static bool is_stuck(const struct inventory_pod *pod, int64_t now_s)
+{
+	if (pod->restarts >= CRASHES)
+		return pod->started_at == 0 || now_s - pod->ready_since_at >= UNREADY_S;
+	return now_s - pod->ready_since_at >= UNREADY_S &&
+	       now_s - pod->created_at >= (pod->problem ? UNREADY_S : STARTING_S);
+}
+
+static bool is_established(const struct inventory_workload *workload, int64_t now_s)
+{
+	return workload->uid && now_s - workload->created_at >= STARTING_S;
+}
+
+static bool matches_no_node(const struct inventory_workload *workload, int64_t now_s)
+{
+	return workload->component == COMPONENT_AGENT && str_starts_with(workload->name, "daemonset/") &&
+	       workload->desired == 0 && is_established(workload, now_s);
+}
+
+static bool cannot_create_pods(const struct inventory_workload *workload)
+{
+	return workload->ready < workload->desired &&
+	       (workload->failure || str_equal(workload->event.object, workload->name));
+}
+
+/* A rolling update also has missing and unready pods, but only for a short time. */
+static bool is_broken(const struct inventory_workload *workload, int64_t now_s)
+{
+	const struct inventory_pod *pod = inventory_unready_pod(workload);
+
+	if ((pod && is_stuck(pod, now_s)) || cannot_create_pods(workload) || matches_no_node(workload, now_s))
+		return true;
+	return workload->pod_count == 0 && workload->ready == 0 && workload->desired > 0 &&
+	       is_established(workload, now_s);
+}
+
+/* -------------------------------------------------------------------------------------------- evidence */
+
+static void add_node_selector(const struct inventory_workload *workload, struct finding *finding)
+{
+	_cleanup_strv_ struct strv pairs = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	JSON_FOR_EACH (label, json_at(workload->template, "spec.nodeSelector"))
+		if (cJSON_IsString(label))
+			strv_addf(&pairs, "%s=%s", label->string, label->valuestring);
+	list = strv_join(&pairs, ",", ",");
+	if (pairs.count > 0)
+		finding_add_evidence(finding, EVIDENCE_STATE, "the pod template has the nodeSelector %s", list);
+}
+
+static void add_event(const struct diagnosis *diagnosis, const struct inventory_event *event, struct finding *finding)
+{
+	_cleanup_free_ char *age = diagnosis_age(diagnosis, event->last_at);
+
+	if (event->object && !(finding->cause && strstr(finding->cause, event->message)))
+		finding_add_evidence(finding, EVIDENCE_EVENT, "event %s of %s, %s ago: %s", event->reason,
+		                     event->object, age, event->message);
+}
+
+static void explain_pod(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
+                        const struct inventory_pod *pod, struct finding *finding)
+{
+	const struct client_pod *inspected =
+	    client_pods_named(&diagnosis->state->inventory.inspected, workload->namespace_name, pod->name);
+	_cleanup_free_ char *object = xasprintf("pod/%s", pod->name);
+
+	if (pod->problem)
+		finding_set_cause(finding, "pod %s %s", pod->name, pod->problem);
+	if (!pod->node)
+		add_node_selector(workload, finding);
+	if (inspected && inspected->quote.words)
+		finding_add_container_quote(finding, &inspected->quote);
+	if (inspected && !pod->problem)
+		remedy_inspect_client(inspected, finding);
+	else
+		remedy_describe_object(workload->namespace_name, object, finding);
+}
+
+static void explain(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
+                    struct finding *finding)
+{
+	const struct inventory_pod *pod = inventory_unready_pod(workload);
+
+	finding_set_workload(finding, workload->namespace_name, workload->name);
+	remedy_describe_object(workload->namespace_name, workload->name, finding);
+	if (cannot_create_pods(workload)) {
+		finding_set_cause(finding, "Kubernetes cannot create its pods: %s",
+		                  workload->failure ? workload->failure : workload->event.message);
+	} else if (matches_no_node(workload, diagnosis->state->taken_at)) {
+		finding_set_cause(finding, "no node matches the DaemonSet's node selector, affinity and tolerations");
+		add_node_selector(workload, finding);
+	} else if (pod) {
+		explain_pod(diagnosis, workload, pod, finding);
+	}
+	add_event(diagnosis, &workload->event, finding);
+}
+
+/* -------------------------------------------------------------------------------------------- findings */
+
+static void report_workload(struct diagnosis *diagnosis, const struct inventory_workload *workload)
+{
+	_cleanup_free_ char *name = inventory_workload_text(workload, diagnosis->state->namespace_name);
+	const bool is_agent = workload->component == COMPONENT_AGENT;
+
+	explain(diagnosis, workload,
+	        diagnosis_add(diagnosis, is_agent ? FINDING_AGENT_ERRORS : FINDING_CONTROLLER_NOT_READY, NULL,
+	                      "%s: %" PRId64 " of %" PRId64 " %s%s ready", name, workload->ready, workload->desired,
+	                      is_agent ? "client agent" : "pod", PLURAL(workload->desired)));
+}
+
+/* Without a leader, clients are expected to be unready. */
+static void check_workloads(struct diagnosis *diagnosis)
+{
+	const struct inventory *inventory = &diagnosis->state->inventory;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (workload->component < COMPONENT_MESH && diagnosis_works(diagnosis) &&
+		    is_broken(workload, diagnosis->state->taken_at))
+			report_workload(diagnosis, workload);
+}
+
+/* One cause usually stops many mesh pods, so they share one finding, with the evidence of the first workload. */
+static void check_mesh_pods(struct diagnosis *diagnosis)
+{
+	const struct inventory *inventory = &diagnosis->state->inventory;
+	const struct inventory_workload *first = NULL;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (workload->component != COMPONENT_MESH || !is_broken(workload, diagnosis->state->taken_at))
+			continue;
+		first = first ? first : workload;
+		strv_take(&names, inventory_workload_text(workload, diagnosis->state->namespace_name));
+	}
+	if (!first || !diagnosis_works(diagnosis))
+		return;
+	list = list_names(&names);
+	explain(diagnosis, first,
+	        diagnosis_add(diagnosis, FINDING_MESH_PODS_WAITING, NULL,
+	                      "mesh pods cannot start, because a container of Consul does not complete: %s", list));
+}
+
+const struct diagnosis_check installation_checks[] = {
+	{ .cluster = check_workloads },
+	{ .cluster = check_mesh_pods },
+	{ 0 },
+};
