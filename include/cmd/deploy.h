@@ -11,6 +11,7 @@
 #include "cmd/cmd.h"
 #include "cmd/common/key_files.h"
 #include "cmd/schedule.h"
+#include "consul/deploy/agents_manifest.h"
 #include "consul/manifest/settings.h"
 #include "consul/deploy/upgrade.h"
 #include "consul/manifest/values.h"
@@ -48,7 +49,7 @@ struct deploy_options {
 	struct authority_files authority;
 	const char *key_in_use_path;
 	int print_client; /* enum clients_kind, if the option was given */
-	int keep_registrations; /* enum clients_keep */
+	struct agent_choices agent_choices;
 	bool reset_acls;
 	bool preflight;
 	bool skip_preflight;

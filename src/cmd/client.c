@@ -15,11 +15,22 @@ static const struct option agent_option_table[] = {
 	              .help = "Store registered services and checks in a hostPath volume, so that they survive a "
 	                      "rollout of the agents. By default, new agents get the volume if the namespace allows "
 	                      "it, and existing agents keep their current setting."),
+	CLIENT_OPTION(has_host_port, OPTION_FLAG, "host-port",
+	              .help = "Also serve the HTTP API on port 8500 of each node, without TLS, for applications that "
+	                      "connect to HOST_IP:8500, such as Vault. By default, existing agents keep their current "
+	                      "setting. To close the port, pass --host-port=false."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };
 
 static const struct option plain_option_table[] = { CLIENT_OPTION_DRY_RUN, { 0 } };
+
+static enum agent_choice choice_of(const struct cmd_context *context, const char *option, bool is_on)
+{
+	if (!option_was_given(context->words, option))
+		return AGENT_CHOICE_AUTO;
+	return is_on ? AGENT_CHOICE_YES : AGENT_CHOICE_NO;
+}
 
 static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
@@ -36,8 +47,9 @@ static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, 
 	    cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
-	if (option_was_given(context->words, "keep-registrations"))
-		deploy.keep_registrations = options->keeps_registrations ? CLIENTS_KEEP_YES : CLIENTS_KEEP_NO;
+	deploy.agent_choices.keep_registrations =
+	    choice_of(context, "keep-registrations", options->keeps_registrations);
+	deploy.agent_choices.host_port = choice_of(context, "host-port", options->has_host_port);
 	while (!str_ends_with(context->command->name, deploy_client_choices[deploy.print_client]))
 		deploy.print_client++;
 	return deploy_run(context, &deploy, cluster->name, ret_exit_code, err);

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
+#include "consul/deploy/agents_manifest.h"
 #include "consul/deploy/request.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
@@ -14,9 +15,6 @@
 #include "util/err.h"
 
 enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
-
-/* Whether client agents keep their registrations on the node. Auto: as the agents that exist do, else if such a pod is admitted. */
-enum clients_keep { CLIENTS_KEEP_AUTO, CLIENTS_KEEP_YES, CLIENTS_KEEP_NO };
 
 /*
  * The YAML of this kind for the cluster of request (consul/manifest/clients.h), without secrets. Creates the Secret that it
@@ -26,7 +24,7 @@ enum clients_keep { CLIENTS_KEEP_AUTO, CLIENTS_KEEP_YES, CLIENTS_KEEP_NO };
  * is needed. Client agents that run load a renewed certificate (consul/security/client_agents.h). Blocks.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
-		 enum clients_keep keep, const struct cluster_state *state, struct access *access,
+		 struct agent_choices choices, const struct cluster_state *state, struct access *access,
 		 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 	__attribute__((warn_unused_result));
 

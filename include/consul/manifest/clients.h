@@ -42,6 +42,15 @@ char *clients_host_path(const struct manifest_settings *settings) __attribute__(
  */
 bool clients_keep_registrations(const struct manifest_settings *settings, cJSON *daemon_set);
 
+/* Returns the entry for the HTTP port in the agent container of a DaemonSet, or NULL. daemon_set may be NULL. Borrowed. */
+const cJSON *clients_http_port(const cJSON *daemon_set);
+
+/*
+ * Changes the DaemonSet of clients_agent so that the HTTP port is also published on this port of the node. Port 0 removes an
+ * existing host port, whichever tool added it. host_ip limits the port to one address of the node, or is NULL.
+ */
+void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip);
+
 /* A part of a pod template: the environment of the container consul-dataplane, and its volume. Needs mesh. */
 cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 

@@ -11,12 +11,17 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* Of one server's agent. Names are sorted, and fit to be shown. */
+/* What belongs to one agent, which is a server or a client agent. Names are sorted, and safe to print. */
 struct registrations {
 	struct strv services; /* each name once, without "consul" */
 	struct strv checks;   /* that belong to no service */
 	struct strv sessions; /* the name of each, else its id */
 	struct err err;       /* why the lists may lack something */
+
+	struct strv healthy;     /* the services that have an instance without a critical check; only from the catalog */
+	struct strv session_ids; /* sorted */
+	struct strv locked_keys; /* the keys that these sessions hold */
+	char *locks_gap;         /* why locked_keys may be incomplete; NULL if all keys were searched */
 
 	bool can_copy;       /* the agent has files for them, and these can be read */
 	struct err copy_err; /* why they cannot be read; empty if that was not tried */

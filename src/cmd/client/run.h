@@ -21,6 +21,7 @@ struct client_options {
 	struct strv policies;
 	struct strv key_prefixes;
 	bool keeps_registrations;
+	bool has_host_port;
 	bool remove;
 	enum change_dry_run dry_run;
 };

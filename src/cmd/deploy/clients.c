@@ -23,8 +23,8 @@ int deploy_print_client(struct deploy_run *run, struct err *err)
 
 	progress.would_write = run->options->dry_run != CMD_DRY_RUN_NONE ? &has_secret : NULL;
 	if (deploy_observe(run, name, &state, err) < 0 ||
-	    clients_text(run->cluster->client, &run->request, kind, (enum clients_keep)run->options->keep_registrations,
-	                 &state, &run->cluster->access, &progress, deploy_deadline_ms(run), &text, err) < 0)
+	    clients_text(run->cluster->client, &run->request, kind, run->options->agent_choices, &state,
+	                 &run->cluster->access, &progress, deploy_deadline_ms(run), &text, err) < 0)
 		return -1;
 	manual_print_text(context->output, deploy_client_choices[kind], values, "");
 	fputs(text, context->output);

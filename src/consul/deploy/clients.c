@@ -8,10 +8,6 @@
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
 #include "parts.h"
-#include "kube/objects/dry_run_pod.h"
-#include "kube/objects/sync_marks.h"
-#include "kube/objects/template.h"
-#include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
@@ -88,125 +84,6 @@ int deploy_find_agents_authority(const struct deploy_request *request, const str
 	                    secret);
 }
 
-static char *documents(const cJSON *objects)
-{
-	struct buf out = BUF_TEXT;
-
-	JSON_FOR_EACH (object, objects) {
-		_cleanup_json_ cJSON *printed = cJSON_Duplicate(object, true);
-		_cleanup_free_ char *text = NULL;
-
-		sync_marks_disable_substitution(printed);
-		text = yaml_text(printed);
-		buf_addf(&out, "---\n%s", text);
-	}
-	return buf_detach(&out);
-}
-
-/* Pod Security lists each rule that a pod breaks. */
-enum { REFUSAL_SHOWN_BYTES = 100 };
-
-static int try_pod(struct kube_batch *batch, const cJSON *daemon_set, struct kube_pod_test *ret_test, struct err *err)
-{
-	struct kube_dry_run run = { .batch = batch,
-		                    .namespace_name = json_string_at(daemon_set, "metadata.namespace") };
-	_cleanup_free_ char *name = xasprintf("%s-check", json_string_at(daemon_set, "metadata.name"));
-
-	return kube_dry_run_pod(&run, "DaemonSet",
-	                        kube_template_pod(json_at(daemon_set, "spec.template"), daemon_set, name), ret_test,
-	                        err);
-}
-
-/* Adds the volumes to daemon_set. *ret_reason: why the agents cannot have them, a new string; else it stays NULL. */
-static int try_to_keep(struct kube_batch *batch, const struct manifest_settings *settings, enum clients_keep keep,
-                       cJSON *daemon_set, char **ret_reason, struct err *err)
-{
-	_cleanup_free_ char *refusal = NULL;
-	struct kube_pod_test test;
-
-	if (!clients_keep_registrations(settings, daemon_set)) {
-		*ret_reason = xstrdup("the pods have no runAsUser who could own a hostPath volume");
-		return 0;
-	}
-	if (try_pod(batch, daemon_set, &test, err) < 0)
-		return -1;
-	/* A quota is asked last, and does not count volumes. */
-	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
-		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
-	if (refusal)
-		*ret_reason = xasprintf("a pod with the volume for them was refused: %s", refusal);
-	else if (test.admission == KUBE_ADMISSION_UNKNOWN && keep == CLIENTS_KEEP_AUTO)
-		*ret_reason = xasprintf("add --keep-registrations if the namespace allows a hostPath volume, which "
-		                        "could not be checked: %s",
-		                        test.reason);
-	return 0;
-}
-
-/* The agents that exist decide, since a change of their volumes would itself erase the registrations. */
-static int choose_volumes(struct kube_batch *batch, const struct manifest_settings *settings, enum clients_keep keep,
-                          const struct kube_call *live, cJSON *daemon_set, char **ret_reason, struct err *err)
-{
-	if (keep == CLIENTS_KEEP_NO)
-		*ret_reason = xstrdup("--keep-registrations=false was given");
-	else if (keep == CLIENTS_KEEP_YES || live->err.kind == ERR_NOT_FOUND ||
-	         json_named(json_at(live->json, "spec.template.spec.volumes"), CLIENTS_SERVICES_VOLUME))
-		return try_to_keep(batch, settings, err_is_set(&live->err) ? keep : CLIENTS_KEEP_YES, daemon_set,
-		                   ret_reason, err);
-	else
-		*ret_reason = xasprintf("%s; if the namespace allows a hostPath volume, --keep-registrations adds one, "
-		                        "with one more such rollout",
-		                        err_is_set(&live->err) ? "the DaemonSet cannot be read"
-		                                               : "the agents that run keep them in their pods");
-	return 0;
-}
-
-/* Existing agents keep their labels, because a change would restart them. */
-static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *daemon_set)
-{
-	if (live->err.kind == ERR_NOT_FOUND ? injector_shares_label(set)
-	                                    : injector_skips(json_at(live->json, "spec.template")))
-		injector_add_label(json_member(json_member(json_member(daemon_set, "spec"), "template"), "metadata"));
-}
-
-static int agents_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
-                       enum clients_keep keep, const struct progress *progress, char **ret_text, struct err *err)
-{
-	_cleanup_json_ cJSON *plain = clients_agent(settings, set), *keeping = NULL;
-	_cleanup_free_ char *reason = NULL, *path = clients_host_path(settings);
-	const int last = cJSON_GetArraySize(plain) - 1;
-	cJSON *daemon_set = cJSON_GetArrayItem(plain, last);
-	struct kube_call *live = kube_batch_get(batch, kube_object_path(KUBE_DAEMONSETS, settings->namespace_name,
-	                                                                json_string_at(daemon_set, "metadata.name")));
-	struct kube_pod_test test;
-
-	if (kube_batch_wait(batch, err) < 0)
-		return -1;
-	if (err_is_transient(&live->err))
-		return err_move(err, &live->err);
-	choose_label(set, live, daemon_set);
-	keeping = cJSON_Duplicate(plain, true);
-	if (choose_volumes(batch, settings, keep, live, cJSON_GetArrayItem(keeping, last), &reason, err) < 0 ||
-	    try_pod(batch, cJSON_GetArrayItem(reason ? plain : keeping, last), &test, err) < 0)
-		return -1;
-	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ROOM)
-		progress_notify(progress, "Warning: the namespace would refuse a new pod of this manifest: %s",
-		                test.reason);
-	if (reason && keep == CLIENTS_KEEP_YES)
-		return err_set(err, ERR_REFUSED, "--keep-registrations: %s", reason);
-	if (reason)
-		progress_notify(progress,
-		                "Warning: a rollout of the agents erases their registered services and checks, and "
-		                "ends their sessions: %s",
-		                reason);
-	else
-		progress_notify(progress,
-		                "Agents of this manifest keep registered services and checks in %s of their node. A "
-		                "rollout still ends their sessions.",
-		                path);
-	*ret_text = documents(reason ? plain : keeping);
-	return 0;
-}
-
 static char *dataplane_text(const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *json = clients_dataplane(settings);
@@ -260,7 +137,7 @@ static int helm_text(struct kube_batch *batch, const struct deploy_request *requ
 }
 
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
-                 enum clients_keep keep, const struct cluster_state *state, struct access *access,
+                 struct agent_choices choices, const struct cluster_state *state, struct access *access,
                  const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 {
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = { 0 };
@@ -285,7 +162,7 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 		text = dataplane_text(&settings);
 	else if ((clients_have_certificate(&settings) &&
 	          deploy_find_agents_authority(request, &existing, &keys, err) < 0) ||
-	         agents_text(&batch, &settings, existing.set, keep, progress, &text, err) < 0)
+	         agents_manifest_text(&batch, &settings, existing.set, choices, progress, &text, err) < 0)
 		return -1;
 	if (progress->would_write)
 		*progress->would_write = keys.acls || keys.authority;

@@ -287,6 +287,21 @@ bool clients_keep_registrations(const struct manifest_settings *settings, cJSON 
 	return true;
 }
 
+const cJSON *clients_http_port(const cJSON *daemon_set)
+{
+	return json_named(json_get(json_named(json_at(daemon_set, "spec.template.spec.containers"), "consul"), "ports"), "http");
+}
+
+void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip)
+{
+	cJSON *spec = json_member(json_member(json_member(daemon_set, "spec"), "template"), "spec");
+	cJSON *agent = cJSON_GetArrayItem(json_member(spec, "containers"), 0);
+	cJSON *http = cJSON_GetArrayItem(json_member(agent, "ports"), 0);
+
+	json_set(http, "hostPort", json_int(port));
+	json_set(http, "hostIP", json_string(host_ip));
+}
+
 /* ------------------------------------------------------------------------------- consul-dataplane */
 
 static int grpc_port(const struct manifest_settings *settings)
