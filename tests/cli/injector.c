@@ -209,7 +209,7 @@ Test(injector, health_says_if_it_may_not_read_the_webhooks)
 
 	deploy(MESH);
 	apiserver_add(kept.server, denied, NULL, NULL);
-	cr_expect(health_says("you may not list mutatingwebhookconfigurations"));
+	cr_expect(health_says("the MutatingWebhookConfiguration of the connect injector (permission denied)"));
 }
 
 Test(injector, health_reads_no_webhooks_without_the_mesh)

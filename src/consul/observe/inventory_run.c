@@ -119,9 +119,11 @@ static void note_gaps(const struct inventory_run *run)
 	if (run->is_thorough)
 		inventory_add_gap(inventory, "agents and controllers in other namespaces", &run->narrowed);
 	if (run->home || inventory_first(inventory, COMPONENT_INJECTOR))
-		inventory_add_gap(inventory, "the webhook of HashiCorp's connect injector", &run->webhooks->err);
+		inventory_add_gap(inventory, "the MutatingWebhookConfiguration of the connect injector",
+		                  &run->webhooks->err);
 	if (run->home)
-		inventory_add_gap(inventory, "the webhook of HashiCorp's connect injector", &run->home->err);
+		inventory_add_gap(inventory, "whether the injector's webhook selects the servers' Namespace",
+		                  &run->home->err);
 }
 
 int inventory_run_finish(struct inventory_run *run, const cJSON *pods, int64_t until_ms, struct err *err)

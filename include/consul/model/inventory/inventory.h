@@ -99,6 +99,7 @@ struct inventory_webhook {
 	/* Only after inventory_investigate: the workloads whose pods it rejected recently, and the newest such event. */
 	struct strv rejected;
 	struct inventory_event event;
+	char *event_namespace;
 };
 
 /* A part of the installation that could not be read. */

@@ -51,6 +51,25 @@ static void explain_scaled_down(const struct inventory_workload *injector, struc
 	finding_set_command(finding, "kubectl scale %s --replicas=1 {namespace}", word);
 }
 
+static bool became_ready_after(const struct inventory_workload *injector, int64_t at)
+{
+	ARRAY_FOR_EACH (pod, injector->pods, injector->pod_count)
+		if (pod->ready && pod->ready_since_at < at)
+			return false;
+	return injector->pod_count > 0;
+}
+
+static void explain_pending_retry(const struct inventory_webhook *webhook, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(webhook->event.object);
+
+	replace_string(&finding->message, xasprintf("webhook \"%s\" rejected a pod of %s, which is still missing",
+	                                            webhook->name, webhook->rejected.items[0]));
+	finding_guess(finding, "the injector has become ready since then, and Kubernetes can take 17 minutes to retry");
+	finding->target.namespace_name = webhook->event_namespace;
+	finding_set_command(finding, "kubectl rollout restart %s {namespace}", word);
+}
+
 static void explain_failed_calls(const struct inventory_webhook *webhook, const struct inventory_workload *injector,
                                  struct finding *finding)
 {
@@ -61,13 +80,17 @@ static void explain_failed_calls(const struct inventory_webhook *webhook, const 
 		remedy_describe_object(injector->namespace_name, injector->name, finding);
 		return;
 	}
+	if (became_ready_after(injector, webhook->event.last_at)) {
+		explain_pending_retry(webhook, finding);
+		return;
+	}
 	if (strstr(webhook->event.message, "x509") || strstr(webhook->event.message, "tls: "))
 		finding_guess(finding, "the webhook's caBundle does not match the injector's certificate; the chart's "
 		                       "webhook-cert-manager maintains both");
 	else
 		finding_guess(finding,
 		              "the injector is ready, but a firewall or a NetworkPolicy blocks the API server's "
-		              "connections to the injector's port, or the controller has not retried yet");
+		              "connections to the injector's port");
 	finding_set_lookup(finding, "kubectl describe mutatingwebhookconfiguration %s {context}", word);
 }
 

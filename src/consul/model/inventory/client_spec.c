@@ -65,8 +65,7 @@ void client_server_addresses(const cJSON *spec, struct strv *addresses)
 	static const char *const flags[] = { "retry-join", "join", "addresses", "server-address", "server-addr", NULL };
 	static const char *const variables[] = { "CONSUL_ADDRESSES", "DP_CONSUL_ADDRESSES", "CONSUL_HTTP_ADDR", NULL };
 
-	FOR_EACH_CONTAINER(container, spec)
-	{
+	FOR_EACH_CONTAINER (container, spec) {
 		client_flag_values(container, flags, addresses);
 		JSON_FOR_EACH (variable, json_get(container, "env"))
 			if (str_is_one_of(json_string_at(variable, "name"), variables) &&

@@ -63,8 +63,7 @@ static bool find_login(const cJSON *spec, struct credential *ret_token)
 	static const char *const flags[] = { "login-auth-method", "acl-auth-method", NULL };
 	_cleanup_strv_ struct strv methods = STRV_INIT;
 
-	FOR_EACH_CONTAINER(container, spec)
-	{
+	FOR_EACH_CONTAINER (container, spec) {
 		add_variable_values(container, variables, &methods);
 		client_flag_values(container, flags, &methods);
 	}
@@ -120,8 +119,7 @@ static enum credential_kind find_known(const cJSON *spec, const char *namespace_
 static void find_credential(const cJSON *spec, const char *namespace_name, const struct known_sources *known,
                             const struct credential_names *names, struct credential *ret_credential)
 {
-	FOR_EACH_CONTAINER(container, spec)
-	{
+	FOR_EACH_CONTAINER (container, spec) {
 		ret_credential->kind = find_in_container(spec, container, names, &ret_credential->source);
 		if (ret_credential->kind != CREDENTIAL_UNKNOWN)
 			return;
@@ -169,8 +167,7 @@ void credentials_release(struct held_credentials *credentials)
 
 const char *credentials_copied_ca(const cJSON *spec)
 {
-	FOR_EACH_CONTAINER(container, spec)
-	{
+	FOR_EACH_CONTAINER (container, spec) {
 		const char *pem = json_string_at(json_named(json_get(container, "env"), COPIED_CA_VARIABLE), "value");
 
 		if (!str_is_empty(pem))

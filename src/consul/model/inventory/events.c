@@ -167,5 +167,6 @@ void webhook_add_rejection(struct inventory_webhook *webhook, struct rejection *
 	if (webhook->event.object)
 		return;
 	webhook->event = rejection->event;
+	webhook->event_namespace = xstrdup(rejection->namespace_name);
 	rejection->event = (struct inventory_event){ 0 };
 }

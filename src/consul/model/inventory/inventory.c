@@ -220,6 +220,7 @@ void inventory_release(struct inventory *inventory)
 		free(webhook->configuration);
 		free(webhook->name);
 		free(webhook->injector_namespace);
+		free(webhook->event_namespace);
 		strv_release(&webhook->rejected);
 		inventory_event_release(&webhook->event);
 	}
