@@ -3,6 +3,7 @@
 
 #include "support/cluster_state.h"
 #include "support/far.h"
+#include "support/installation.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -111,7 +112,23 @@ Test(far, a_cluster_of_deploy_takes_five_round_trips)
 		start(count, true);
 		apiserver_add(cluster_api(cluster), own_set, NULL, plain_port);
 		assert_trips(5);
+		cr_assert_eq(apiserver_count(cluster_api(cluster), "GET", "*/daemonsets"), 0);
 	}
+}
+
+Test(far, agents_and_controllers_add_one_round_trip)
+{
+	static const struct scripted_workload workloads[] = {
+		{ .name = "agents", .component = "client", .desired = 3 },
+		{ .name = "injector", .component = "connect-injector", .desired = 1 },
+		{ 0 },
+	};
+	static struct installation_script script = { .workloads = workloads, .failure_policy = "Fail" };
+
+	start(3, true);
+	apiserver_add(cluster_api(cluster), own_set, NULL, plain_port);
+	installation_add(cluster, &script);
+	assert_trips(6);
 }
 
 Test(far, servers_with_http_and_https_take_five)

@@ -36,7 +36,7 @@ shows_it() {
 # Of what the state has caused, a recent restart stays for a while.
 is_cured() {
 	plugin health -n "$namespace" "${options[@]}"
-	[ "$code" = 0 ] && ! grep -qE '^warning CON(119|13[56]|205|313|322|52[68]|530|60[125-9])' <<<"$out"
+	[ "$code" = 0 ] && ! grep -qE '^(warning|fault) CON(119|13[56]|205|313|322|52[68]|530|60[125-9]|61)' <<<"$out"
 }
 
 until_seen() { # NAME FUNCTION

@@ -41,6 +41,7 @@ foreign_objects() { # FILTER [FLAG…]
 
 apply_bare() { foreign_objects "$@" | kube apply -f -; } # FILTER [FLAG…]: without flags to bootstrap and to join
 apply_foreign() { apply_bare "$1" -bootstrap-expect=3 -retry-join="consul.$namespace.svc" "${@:2}"; } # FILTER [FLAG…]
+apply_single() { apply_bare ".set.spec.replicas = 1${1:+ | $1}" -bootstrap-expect=1 "${@:2}" && until_true 300 has_leader consul-0; }
 
 # A StatefulSet does not replace pods that are not ready.
 replace_pods() { delete_pods -l app=consul; }
@@ -54,6 +55,19 @@ run_application() { # NAME REPLICAS [VARIABLE=VALUE…]
 		jq '.spec.template.spec |= (.terminationGracePeriodSeconds = 1 |
 			.containers[0] += {name: "app", env: [$ARGS.positional[] | capture("(?<name>[^=]+)=(?<value>.*)")]})' --args "${@:3}" |
 		kube apply -f -
+}
+
+# A stand-in for a workload of HashiCorp's chart. The jq filter changes it: it has pod and container.
+chart_workload() { # KIND NAME COMPONENT FILTER
+	jq -n --arg image "$E2E_IMAGE" --args '
+		def pod: .spec.template.spec;
+		def container: pod.containers[0];
+		$ARGS.positional as [$kind, $name, $component] | {chart: "consul-helm", release: "mesh", component: $component} as $labels |
+		{apiVersion: "apps/v1", kind: $kind, metadata: {name: $name, labels: $labels}, spec: {
+			selector: {matchLabels: $labels},
+			template: {metadata: {labels: $labels}, spec: {
+				terminationGracePeriodSeconds: 1, containers: [{name: "main", image: $image, args: ["sleep", "86400"]}]}}}
+		} | '"$4" "${@:1:3}" | kube apply -f -
 }
 
 last_said() { grep -qE -- "$2" <<<"$(kube logs -l "app=$1" --tail 1)"; } # NAME PATTERN

@@ -1,0 +1,293 @@
+/* health on a whole installation: the summary line, the faults of clients, and what monitoring sees of them. */
+#include "cli.h"
+
+#include <criterion/criterion.h>
+
+#include "support/installation.h"
+#include "util/json.h"
+#include "util/str.h"
+
+#define AGENTS   .name = "agents", .component = "client", .desired = 3
+#define INJECTOR .name = "injector", .component = "connect-injector"
+#define SYNC     .component = "sync-catalog", .desired = 1
+
+#define WORKLOADS(...) ((const struct scripted_workload[]){ __VA_ARGS__, { 0 } })
+
+#define REJECTION(namespace_)                                                                                          \
+	"[{\"reason\":\"FailedCreate\",\"involvedObject\":{\"kind\":\"ReplicaSet\",\"name\":\"shop-5d\","              \
+	"\"namespace\":\"" namespace_ "\"},"                                                                           \
+	"\"message\":\"Error creating: Internal error occurred: failed calling webhook \\\"" INSTALLATION_WEBHOOK      \
+	"\\\": failed to call webhook: context deadline exceeded\"}]"
+
+static struct cluster *cluster;
+static struct installation_script script;
+static struct run_result result;
+
+static void begin(void)
+{
+	cluster = cluster_start(&(struct cluster_options){ .count = 3, .verifies = true, .no_budget = true });
+	installation_add(cluster, &script);
+}
+
+static void end(void)
+{
+	run_result_release(&result);
+	cluster_stop(cluster);
+}
+
+TestSuite(installation, .init = begin, .fini = end);
+
+static void run(const char *const *words)
+{
+	run_result_release(&result);
+	cli_run_on(cluster, words, &result);
+}
+
+static void expect_no_fault(const char *option)
+{
+	run(RUN_ARGV("health", "--fail-on=clients", option));
+	cli_assert_verdict(&result, "HEALTHY", 0);
+	cr_assert_null(strstr(result.output, "fault"), "%s", result.output);
+}
+
+/* The verdict and the default exit code describe the servers. */
+static void expect_fault(const char *headline)
+{
+	run(RUN_ARGV("health", "--fail-on=clients"));
+	cli_assert_verdict(&result, "HEALTHY", 3);
+	run(RUN_ARGV("health"));
+	cli_assert_verdict(&result, "HEALTHY", 0);
+	cli_assert_says(&result, headline);
+}
+
+static void serve_shop(int existing_pods)
+{
+	static struct apiserver_route routes[] = { { .path = "*/deployments/shop" }, { 0 } };
+	static bool is_added;
+
+	routes[0].answer.body = existing_pods ? "{\"spec\":{\"replicas\":1},\"status\":{\"replicas\":1}}"
+	                                      : "{\"spec\":{\"replicas\":1},\"status\":{}}";
+	if (!is_added)
+		apiserver_add(cluster_api(cluster), routes, NULL, NULL);
+	is_added = true;
+}
+
+Test(installation, has_no_line_for_clients_if_there_are_only_servers)
+{
+	expect_no_fault(NULL);
+	cr_assert_null(strstr(result.output, "\nclients"), "%s", result.output);
+}
+
+Test(installation, summarizes_a_healthy_installation_without_listing_mesh_pods)
+{
+	script.workloads = WORKLOADS({ AGENTS }, { INJECTOR, .desired = 1 }, { SYNC, .name = "sync" },
+	                             { .name = "gateway", .component = "mesh-gateway", .desired = 2 });
+	script.failure_policy = "Fail";
+	script.mesh_pods = 600;
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "clients agents 3/3 ready · injector 1/1 · sync 1/1 · gateways 2/2");
+	cr_assert_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/pods"), 0);
+	expect_no_fault("--deep");
+	cli_assert_says(&result, "mesh pods 600/600");
+}
+
+Test(installation, gives_new_pods_time_to_start)
+{
+	script.workloads = WORKLOADS({ AGENTS, .unready = 1, .missing = 1, .age_s = 1 });
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "agents 1/3 ready");
+}
+
+Test(installation, restarts_agents_that_have_lost_all_servers)
+{
+	script.workloads =
+	    WORKLOADS({ AGENTS, .unready = 3,
+	                .log = "[ERROR] agent: Coordinate update error: error=\"No known Consul servers\"" });
+	expect_fault("fault CON606 daemonset/agents: 0 of 3 client agents ready");
+	cli_assert_says(&result, "clients agents 0/3 ready");
+	cli_assert_says(&result, "next kubectl rollout restart daemonset/agents -n consul");
+
+	script.workloads =
+	    WORKLOADS({ AGENTS, .unready = 1,
+	                .log = "[ERROR] agent: Coordinate update error: error=\"No known Consul servers\"" });
+	expect_fault("next kubectl delete pod agents-0 -n consul");
+}
+
+Test(installation, reports_running_agents_that_are_not_members)
+{
+	script.workloads = WORKLOADS({ AGENTS, .is_outside = true });
+	expect_fault("3 client agents are running, but not in the cluster");
+
+	script.workloads = WORKLOADS({ AGENTS, .is_outside = true, .address = "consul.elsewhere.svc" });
+	expect_no_fault(NULL);
+
+	script.workloads = WORKLOADS({ AGENTS, .unready = 3, .address = "consul.elsewhere.svc" });
+	expect_fault("the agents join consul.elsewhere.svc, but the Service of these servers is consul.consul.svc");
+}
+
+Test(installation, counts_members_that_have_no_pod)
+{
+	script.workloads = WORKLOADS({ AGENTS });
+	script.members =
+	    "[{\"Name\":\"vm1\",\"Addr\":\"192.0.2.7\",\"Port\":8301,\"Status\":1,\"Tags\":{\"role\":\"node\"}}]";
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "agents 3/3 ready · 1 other member alive");
+}
+
+Test(installation, never_forces_out_a_name_that_a_pod_has)
+{
+	script.members =
+	    "[{\"Name\":\"worker-0\",\"Addr\":\"10.8.8.8\",\"Port\":8301,\"Status\":4,\"Tags\":{\"role\":\"node\"}}]";
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "force-leave -prune -- worker-0");
+
+	script.workloads = WORKLOADS({ AGENTS, .unready = 1, .crashes = true, .log = "==> Error parsing client.json" });
+	expect_fault("container main says: ");
+	cli_assert_says(&result, "the agent in pod agents-0 has the name worker-0");
+	cr_assert_null(strstr(result.output, "force-leave"), "%s", result.output);
+}
+
+Test(installation, quotes_why_a_controller_cannot_create_pods)
+{
+	script.workloads = WORKLOADS({ AGENTS, .missing = 3 });
+	script.events = "[{\"reason\":\"FailedCreate\",\"ago\":90,\"message\":\"an older reason\","
+	                "\"involvedObject\":{\"kind\":\"DaemonSet\",\"name\":\"agents\",\"namespace\":\"consul\"}},"
+	                "{\"reason\":\"FailedCreate\",\"message\":\"violates PodSecurity baseline: hostPort\","
+	                "\"involvedObject\":{\"kind\":\"DaemonSet\",\"name\":\"agents\",\"namespace\":\"consul\"}}]";
+	expect_fault("Kubernetes cannot create its pods: violates PodSecurity baseline: hostPort");
+	cli_assert_says(&result, "next kubectl describe daemonset/agents -n consul");
+}
+
+Test(installation, includes_workloads_in_other_namespaces_only_if_they_name_these_servers)
+{
+	script.workloads = WORKLOADS(
+	    { SYNC, .name = "sync", .namespace_name = "mesh", .unready = 1, .crashes = true,
+	      .log = "panic: no such flag" },
+	    { INJECTOR, .desired = 1, .unready = 1, .namespace_name = "other", .address = "consul.other.svc" });
+	expect_fault("fault CON610 deployment/sync in namespace mesh: 0 of 1 pod ready");
+	cli_assert_says(&result, "no such flag");
+	cli_assert_says(&result, "next kubectl logs sync-0 -n mesh -c main");
+	cr_assert_null(strstr(result.output, "injector"), "%s", result.output);
+}
+
+Test(installation, names_a_pending_injector_and_the_pods_that_its_webhook_rejects)
+{
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1, .unready = 1, .pending = "0/3 nodes are available" });
+	script.failure_policy = "Fail";
+	script.events = REJECTION("web");
+	serve_shop(0);
+	expect_fault("pod injector-0 is Pending: 0/3 nodes are available");
+	cli_assert_says(&result, "rejects the new pods of deployment/shop in namespace web");
+}
+
+Test(installation, reports_a_webhook_whose_injector_is_scaled_down_or_gone)
+{
+	script.failure_policy = "Fail";
+	expect_fault("next kubectl delete mutatingwebhookconfiguration mesh-consul-connect-injector");
+	script.workloads = WORKLOADS({ INJECTOR });
+	expect_fault("next kubectl scale deployment/injector --replicas=1 -n consul");
+	script.failure_policy = "Ignore";
+	expect_fault("new pods start without a sidecar");
+}
+
+Test(installation, believes_a_rejection_only_while_the_workload_misses_pods)
+{
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 });
+	script.failure_policy = "Fail";
+	script.events = REJECTION("consul");
+	serve_shop(0);
+	expect_fault("guess the injector is ready, but a firewall");
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1, .age_s = 1 });
+	expect_fault("next kubectl rollout restart deployment/shop -n consul");
+	serve_shop(1);
+	expect_no_fault(NULL);
+}
+
+Test(installation, reads_the_logs_of_ready_controllers)
+{
+	script.workloads = WORKLOADS(
+	    { INJECTOR, .desired = 1, .log = "ERROR Reconciler error: Unexpected response code: 403 (ACL not found)" });
+	expect_fault("fault CON613 deployment/injector is ready, but its requests fail repeatedly");
+	cli_assert_says(&result, "next kubectl rollout restart deployment/injector -n consul");
+
+	script.workloads = WORKLOADS(
+	    { SYNC, .name = "sync", .log = "[INFO]  to-consul/sink: deregistering service: service-id=web-1" });
+	expect_fault("fault CON614 services are being registered and deregistered repeatedly");
+
+	script.workloads =
+	    WORKLOADS({ INJECTOR, .desired = 1, .log = "ERROR Reconciler error: the object has been modified" });
+	expect_no_fault(NULL);
+}
+
+Test(installation, a_denied_controller_is_a_fault_although_it_is_a_single_client)
+{
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 });
+	cluster_set_server(
+	    cluster, 0,
+	    &(struct cluster_server){ .says = "[ERROR] agent.http: Request error: method=PUT url=/v1/catalog/register "
+	                                      "from=10.9.0.1:4 error=\"ACL not found\"" });
+	expect_fault("fault CON605 requests from deployment/injector fail");
+	cli_assert_says(&result, "next kubectl rollout restart deployment/injector -n consul");
+}
+
+Test(installation, a_deep_check_reports_mesh_pods_that_cannot_start)
+{
+	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 });
+	script.mesh_pods = 4;
+	script.mesh_pods_wait = true;
+	run(RUN_ARGV("health", "--deep", "--fail-on=clients"));
+	cli_assert_verdict(&result, "HEALTHY", 3);
+	cli_assert_says(&result, "fault CON611");
+	cli_assert_says(&result, "deployment/app0 in namespace team-0 and deployment/app1 in namespace team-1");
+}
+
+Test(installation, shrinks_advice_to_one_line_during_a_fault)
+{
+	script.workloads = WORKLOADS({ AGENTS });
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "warning CON5");
+	script.workloads = WORKLOADS({ AGENTS, .unready = 3 });
+	expect_fault("standing warning");
+	cr_assert_null(strstr(result.output, "warning CON5"), "%s", result.output);
+}
+
+Test(installation, falls_back_to_the_namespace_and_says_what_was_not_checked)
+{
+	static const struct apiserver_route forbidden[] = {
+		{ .path = "/apis/apps/v1/d*s",
+		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "forbidden") } },
+		{ 0 },
+	};
+
+	apiserver_add(cluster_api(cluster), forbidden, NULL, NULL);
+	script.workloads = WORKLOADS({ AGENTS, .missing = 3 });
+	expect_fault("0 of 3 client agents ready");
+	run(RUN_ARGV("health", "-owide"));
+	cli_assert_says(&result, "agents and controllers in other namespaces (permission denied)");
+}
+
+Test(installation, monitoring_sees_the_fault)
+{
+	_cleanup_json_ cJSON *json = NULL;
+
+	script.workloads = WORKLOADS({ AGENTS, .unready = 3 }, { INJECTOR, .desired = 1 });
+	run(RUN_ARGV("health", "-onagios"));
+	cr_assert_eq(result.exit_code, 0);
+	cli_assert_says(&result, "clients: agents 0/3 ready · injector 1/1; CON606");
+	run(RUN_ARGV("health", "-onagios", "--fail-on=clients"));
+	cr_assert_eq(result.exit_code, 1);
+	cr_assert(str_starts_with(result.output, "CONSUL WARNING") && strstr(result.output, " client_faults=1;"), "%s",
+	          result.output);
+	run(RUN_ARGV("health", "-A", "--fail-on=clients"));
+	cr_assert_eq(result.exit_code, 3, "%s%s", result.output, result.error_output);
+	cli_assert_says(&result, "CON606");
+	run(RUN_ARGV("health", "-oopenmetrics"));
+	cli_assert_valid(&result, "openmetrics", NULL);
+	cli_assert_says(&result, "component=\"agent\",state=\"ready\"} 0");
+	run(RUN_ARGV("health", "-ojson"));
+	cli_assert_valid(&result, "json", "src/consul/health/health.schema.json");
+	json = cJSON_Parse(result.output);
+	cr_assert_str_eq(json_string_at(cJSON_GetArrayItem(json_at(json, "clients.workloads"), 1), "tokenFrom"),
+	                 "login");
+	cli_assert_says(&result, "\"clientFault\": true");
+}

@@ -1,0 +1,181 @@
+/* consul/model/inventory: what the spec of a client's pod says, and which pods belong to an installation. */
+#include <criterion/criterion.h>
+
+#include "consul/model/inventory/collect.h"
+#include "unit/consul/sample.h"
+#include "util/buf.h"
+#include "util/clock.h"
+#include "util/json.h"
+
+static cJSON *parse(const char *text)
+{
+	_cleanup_free_ char *json = xstrdup(text);
+	cJSON *parsed;
+
+	for (char *at = json; *at; at++)
+		*at = *at == '\'' ? '"' : *at;
+	parsed = cJSON_Parse(json);
+	cr_assert_not_null(parsed, "%s", json);
+	return parsed;
+}
+
+Test(inventory, matches_addresses_by_service_and_namespace)
+{
+	static const struct {
+		const char *address, *pod_namespace;
+		enum address_match match;
+	} rows[] = {
+		{ "consul", "home", ADDRESS_HERE },
+		{ "consul", "web", ADDRESS_ELSEWHERE },
+		{ "https://consul.home.svc.cluster.local:8501", "web", ADDRESS_HERE },
+		{ "consul-0.consul.home.svc:8301", "web", ADDRESS_HERE },
+		{ "consul.homeland.svc", "home", ADDRESS_ELSEWHERE },
+		{ "${NAME}-server-0.${NAME}-server.${NAMESPACE}.svc", "home", ADDRESS_UNKNOWN },
+		{ "provider=k8s", "home", ADDRESS_UNKNOWN },
+		{ "10.0.0.1:8301", "home", ADDRESS_UNKNOWN },
+	};
+	_cleanup_strv_ struct strv services = STRV_INIT;
+
+	strv_add(&services, "consul");
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_strv_ struct strv addresses = STRV_INIT;
+
+		strv_add(&addresses, rows[i].address);
+		cr_expect_eq(client_addresses_match(&addresses, rows[i].pod_namespace, &services, "home"),
+		             rows[i].match, "%s", rows[i].address);
+	}
+}
+
+Test(inventory, expands_the_node_name_or_admits_that_it_cannot)
+{
+	static const char *const rows[][2] = {
+		{ "consul agent -node=$(NODE)", "worker" },
+		{ "consul agent \\\\\\n -node \\\"k8s-${NODE}\\\"", "k8s-worker" },
+		{ "consul agent -node-meta=a:b", "pod" },
+		{ "consul agent -node=$OTHER", NULL },
+		{ "consul agent -node=$(cat /name)", NULL },
+		{ "consul agent -node=${NODE", NULL },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_free_ char *text = xasprintf(
+		    "{'metadata':{'name':'pod'},'spec':{'nodeName':'worker','containers':[{'command':['sh','-c','%s'],"
+		    "'env':[{'name':'NODE','valueFrom':{'fieldRef':{'fieldPath':'spec.nodeName'}}}]}]}}",
+		    rows[i][0]);
+		_cleanup_json_ cJSON *pod = parse(text);
+		_cleanup_free_ char *name = client_member_name(pod, pod_agent_container(pod));
+
+		cr_expect(str_equal(name, rows[i][1]), "%s", rows[i][0]);
+	}
+}
+
+Test(inventory, follows_a_path_to_its_secret_or_configmap)
+{
+	static const struct {
+		const char *path, *name, *key;
+		bool is_fixed;
+	} rows[] = {
+		{ "/tls/ca.crt", "plain", "ca.crt", false }, { "/tls/more/ca.pem", "listed", "tls.crt", false },
+		{ "/tls/more/x", "rest", "x", false },       { "/etc/ca.pem", "plain", "ca.crt", true },
+		{ "/tlsx/ca.crt", NULL, NULL, false },       { "/tls", NULL, NULL, false },
+	};
+	_cleanup_json_ cJSON *spec = parse(
+	    "{'containers':[{'volumeMounts':[{'name':'a','mountPath':'/tls/'},{'name':'b','mountPath':'/tls/more'},"
+	    "{'name':'a','mountPath':'/etc/ca.pem','subPath':'ca.crt'}]}],"
+	    "'volumes':[{'name':'a','secret':{'secretName':'plain'}},{'name':'b','projected':{'sources':["
+	    "{'configMap':{'name':'rest'}},{'secret':{'name':'listed','items':[{'key':'tls.crt','path':'ca.pem'}]}}]}}]"
+	    "}");
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_(kube_source_release) struct kube_source source = { 0 };
+
+		cr_expect_eq(kube_source_of_file(spec, json_first(json_get(spec, "containers")), rows[i].path, &source),
+		             rows[i].name != NULL, "%s", rows[i].path);
+		cr_expect(str_equal(source.name, rows[i].name) && str_equal(source.key, rows[i].key) &&
+		              source.is_fixed == rows[i].is_fixed,
+		          "%s", rows[i].path);
+	}
+}
+
+Test(inventory, tells_where_the_ca_and_the_token_come_from)
+{
+	static const char *const rows[][3] = {
+		{ "{'initContainers':[{'env':[{'name':'CONSUL_CACERT_PEM','value':'PEM'}]}],"
+		  "'containers':[{'args':['-login-auth-method=m']}]}",
+		  "pod spec", "login" },
+		{ "{'containers':[{'envFrom':[{'secretRef':{'name':'consul-app-web'}}]}]}", "secret/consul-app-web",
+		  "secret/consul-app-web" },
+		{ "{'containers':[{'env':[{'name':'CONSUL_HTTP_TOKEN','valueFrom':{'secretKeyRef':{'name':'own','key':'"
+		  "t'}}}]}]}",
+		  NULL, "secret/own" },
+		{ "{'containers':[{'envFrom':[{'secretRef':{'name':'database'}}]}]}", NULL, NULL },
+	};
+	_cleanup_(known_sources_release) struct known_sources known = { 0 };
+
+	known_sources_add(&known, "web", "secret", "consul-app-web", "ca.crt", false);
+	known_sources_add(&known, "web", "secret", "consul-app-web", "CONSUL_HTTP_TOKEN", true);
+	known_sources_add(&known, "other", "secret", "database", "ca.crt", false);
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_json_ cJSON *spec = parse(rows[i][0]);
+		_cleanup_(credentials_release) struct held_credentials held = credentials_read(spec, "web", &known);
+		_cleanup_free_ char *ca = credential_text(&held.ca), *token = credential_text(&held.token);
+
+		cr_expect(str_equal(ca, rows[i][1]) && str_equal(token, rows[i][2]), "%s", rows[i][0]);
+	}
+}
+
+#define POD(name_, labels_, args_, more_)                                                                              \
+	"{'metadata':{'name':'" name_ "','namespace':'ns','uid':'u','labels':{" labels_ "}},'spec':{" more_            \
+	"'containers':[{'name':'c','image':'consul','args':[" args_ "]}]},'status':{'phase':'Running'}}"
+
+Test(inventory, leaves_the_clients_of_other_servers_in_the_namespace_to_them)
+{
+	/* clang-format off */
+	_cleanup_json_ cJSON *pods = parse("{'items':["
+		POD("other-0", "'release':'other'", "'agent','-server'", "'subdomain':'other',") ","
+		POD("by-release", "'release':'other'", "'agent'", "") ","
+		POD("by-address", "", "'agent','-retry-join=other'", "") ","
+		POD("by-instance", "'app.kubernetes.io/name':'consul-agent','app.kubernetes.io/component':'client',"
+				   "'app.kubernetes.io/instance':'other'", "'agent'", "") ","
+		POD("misspelled", "", "'agent','-retry-join=konsul'", "") "]}");
+	/* clang-format on */
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct collector collector;
+
+	sample_init(&state, 3);
+	collector_init(&collector, &state);
+	collect_neighbors(pods, NULL, &state);
+	collect_pods(&collector, pods);
+	collect_pods(&collector, pods);
+	collector_finish(&collector);
+	cr_assert_eq(state.inventory.count, 1);
+	cr_expect_str_eq(state.inventory.workloads[0].name, "pod/misspelled");
+	cr_expect_eq(state.inventory.workloads[0].desired, 1);
+}
+
+static void read_log(const char *line, bool differs, int64_t last_ago_s, struct controller_log *ret_log)
+{
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	for (int64_t i = 3; i >= 0; i--) {
+		_cleanup_free_ char *time = clock_format_rfc3339(SAMPLE_NOW - last_ago_s - 30 * i);
+
+		buf_addf(&text, "%s %s %s%d\n", time, time, line, differs ? (int)i : 0);
+	}
+	controller_log_release(ret_log);
+	controller_log_read(buf_text(&text), SAMPLE_NOW, ret_log);
+}
+
+Test(inventory, a_service_flaps_only_if_the_same_instance_was_removed_again_recently)
+{
+	_cleanup_(controller_log_release) struct controller_log log = { 0 };
+
+	read_log("[INFO]  deregistering service: service-id=web-", false, 10, &log);
+	cr_expect_eq(log.removal.count, 4);
+	read_log("[INFO]  deregistering service: service-id=web-", true, 10, &log);
+	cr_expect_null(log.removal.words, "a rollout removes different instances");
+	read_log("[INFO]  deregistering service: service-id=web-", false, 200, &log);
+	cr_expect_null(log.removal.words, "it has stopped");
+	read_log("http: TLS handshake error from 10.0.0.1: remote error: tls: bad certificate ", false, 10, &log);
+	cr_expect_null(log.rejection.words);
+}
