@@ -1,6 +1,7 @@
 #include "consul/observe/applications.h"
 
 #include "consul/agent/acl_rights.h"
+#include "consul/observe/locks.h"
 #include "util/json.h"
 
 #define RIGHTS "read on all services, nodes and sessions"
@@ -79,75 +80,140 @@ static void add_name(struct strv *names, const char *name, const char *except)
 
 /* ------------------------------------------------------------------------------------- registrations */
 
-static void take_lists(const struct agent_call calls[LISTS], struct server *server)
+/* A critical check without a service belongs to the node, and affects all its services. */
+static bool is_healthy(const cJSON *service, const cJSON *checks)
 {
-	struct registrations *own = &server->registrations;
+	JSON_FOR_EACH (check, checks) {
+		const char *id = json_string_at(check, "ServiceID");
+
+		if (str_equal(json_string_at(check, "Status"), "critical") &&
+		    (str_is_empty(id) || str_equal(id, json_string_at(service, "ID"))))
+			return false;
+	}
+	return true;
+}
+
+/* Returns false if the catalog has no such node. */
+static bool take_lists(const struct agent_call calls[LISTS], struct registrations *own)
+{
 	_cleanup_json_ cJSON *services = answer_of(&calls[LIST_SERVICES], lists[LIST_SERVICES].what, &own->err);
 	_cleanup_json_ cJSON *checks = answer_of(&calls[LIST_CHECKS], lists[LIST_CHECKS].what, &own->err);
 	_cleanup_json_ cJSON *sessions = answer_of(&calls[LIST_SESSIONS], lists[LIST_SESSIONS].what, &own->err);
 	const bool is_catalog = !str_equal(calls[LIST_SERVICES].path, lists[LIST_SERVICES].own_path);
 
-	JSON_FOR_EACH (service, is_catalog ? json_get(services, "Services") : services)
+	JSON_FOR_EACH (service, is_catalog ? json_get(services, "Services") : services) {
 		add_name(&own->services, json_string_at(service, "Service"), "consul");
+		if (is_catalog && checks && is_healthy(service, checks))
+			add_name(&own->healthy, json_string_at(service, "Service"), "consul");
+	}
 	JSON_FOR_EACH (check, checks)
 		if (str_is_empty(json_string_at(check, "ServiceID")))
 			add_name(&own->checks, json_string_at(check, "CheckID"), "serfHealth");
 	JSON_FOR_EACH (session, sessions) {
-		const char *name =
-		    json_string_at(session, str_is_empty(json_string_at(session, "Name")) ? "ID" : "Name");
+		const char *id = json_string_at(session, "ID"), *name = json_string_at(session, "Name");
 
-		strv_take(&own->sessions, str_visible(name ? name : "", NAME_SHOWN_BYTES));
+		if (!id)
+			continue;
+		strv_add(&own->session_ids, id);
+		strv_take(&own->sessions, str_visible(str_is_empty(name) ? id : name, NAME_SHOWN_BYTES));
 	}
-	if (is_catalog && cJSON_IsNull(services) && !err_is_set(&own->err))
-		err_set(&own->err, ERR_UNAVAILABLE,
-		        "the server does not answer, and the catalog has no node of its name");
 	strv_sort(&own->services);
+	strv_sort(&own->healthy);
 	strv_sort(&own->checks);
 	strv_sort(&own->sessions);
+	strv_sort(&own->session_ids);
+	return !is_catalog || !cJSON_IsNull(services);
 }
 
 /* paths owns the path of the call. A stale read needs no leader. */
+static struct agent_call catalog_call(const struct server *asked, const char *node, enum list list, struct strv *paths)
+{
+	struct buf path = BUF_TEXT;
+
+	buf_adds(&path, lists[list].node_path);
+	buf_add_url(&path, node);
+	buf_adds(&path, "?stale");
+	strv_take(paths, buf_detach(&path));
+	return (struct agent_call)AGENT_CALL(.server = asked, .path = paths->items[paths->count - 1]);
+}
+
 static struct agent_call call_for(const struct server *server, const struct server *source, enum list list,
                                   bool of_catalog, struct strv *paths)
 {
 	const bool answers = !of_catalog && server->view.self_known && server->view.via == VIA_TUNNEL;
-	struct buf path = BUF_TEXT;
 
-	if (answers && lists[list].own_path) {
-		buf_adds(&path, lists[list].own_path);
-	} else {
-		buf_adds(&path, lists[list].node_path);
-		buf_add_url(&path, server->view.self.name ? server->view.self.name : server->name);
-		buf_adds(&path, "?stale");
-	}
-	strv_take(paths, buf_detach(&path));
-	return (struct agent_call)AGENT_CALL(.server = answers ? server : source,
-	                                     .path = paths->items[paths->count - 1]);
+	if (answers && lists[list].own_path)
+		return (struct agent_call)AGENT_CALL(.server = server, .path = lists[list].own_path);
+	return catalog_call(answers ? server : source, server->view.self.name ? server->view.self.name : server->name,
+	                    list, paths);
+}
+
+/* Finds the server to ask, and records in each owner why its lists will be incomplete. *ret_source may be NULL. */
+static int begin_reading(struct kube_client *client, const struct access *access, const struct cluster_state *state,
+                         struct registrations *const *owners, size_t count, int64_t deadline_ms,
+                         const struct server **ret_source, struct err *err)
+{
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	*ret_source = find_source(state, &reason);
+	if (*ret_source && applications_check_rights(client, access, *ret_source, true, deadline_ms, &reason, err) < 0)
+		return -1;
+	for (size_t i = 0; err_is_set(&reason) && i < count; i++)
+		err_copy(&owners[i]->err, &reason);
+	return 0;
 }
 
 int applications_read(struct kube_client *client, const struct access *access, bool of_catalog,
                       struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	const size_t count = state->server_count * LISTS;
-	_cleanup_free_ struct agent_call *calls = xcalloc(count + 1, sizeof(*calls));
-	_cleanup_err_ struct err reason = ERR_INIT;
+	const size_t count = state->server_count;
+	_cleanup_free_ struct agent_call *calls = xcalloc(count * LISTS + 1, sizeof(*calls));
+	_cleanup_free_ struct registrations **owners = xcalloc(count + 1, sizeof(struct registrations *));
 	_cleanup_strv_ struct strv paths = STRV_INIT;
-	const struct server *source = find_source(state, &reason);
+	const struct server *source;
 	int status;
 
-	if (source && applications_check_rights(client, access, source, true, deadline_ms, &reason, err) < 0)
+	for (size_t i = 0; i < count; i++)
+		owners[i] = &state->servers[i].registrations;
+	if (begin_reading(client, access, state, owners, count, deadline_ms, &source, err) < 0)
 		return -1;
-	for (size_t i = 0; err_is_set(&reason) && i < state->server_count; i++)
-		err_copy(&state->servers[i].registrations.err, &reason);
 	if (!source)
 		return 0;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count * LISTS; i++)
 		calls[i] = call_for(&state->servers[i / LISTS], source, (enum list)(i % LISTS), of_catalog, &paths);
-	status = agent_call_all(client, access, calls, count, deadline_ms, err);
-	for (size_t i = 0; status == 0 && i < state->server_count; i++)
-		take_lists(&calls[i * LISTS], &state->servers[i]);
-	agent_calls_release(calls, count);
-	return status;
+	status = agent_call_all(client, access, calls, count * LISTS, deadline_ms, err);
+	for (size_t i = 0; status == 0 && i < count; i++)
+		if (!take_lists(&calls[i * LISTS], owners[i]) && !err_is_set(&owners[i]->err))
+			err_set(&owners[i]->err, ERR_UNAVAILABLE,
+			        "the server does not answer, and the catalog has no node of its name");
+	agent_calls_release(calls, count * LISTS);
+	if (status < 0 || of_catalog)
+		return status;
+	return locks_read(client, access, source, owners, count, deadline_ms, err);
+}
+
+int applications_read_nodes(struct kube_client *client, const struct access *access, const struct cluster_state *state,
+                            const struct node_query *query, int64_t deadline_ms, struct err *err)
+{
+	const size_t count = query->count;
+	_cleanup_free_ struct agent_call *calls = xcalloc(count * LISTS + 1, sizeof(*calls));
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+	const struct server *source;
+	int status;
+
+	if (begin_reading(client, access, state, query->results, count, deadline_ms, &source, err) < 0)
+		return -1;
+	if (!source)
+		return 0;
+	for (size_t i = 0; i < count * LISTS; i++)
+		calls[i] = catalog_call(source, query->nodes[i / LISTS], (enum list)(i % LISTS), &paths);
+	status = agent_call_all(client, access, calls, count * LISTS, deadline_ms, err);
+	for (size_t i = 0; status == 0 && i < count; i++)
+		take_lists(&calls[i * LISTS], query->results[i]);
+	agent_calls_release(calls, count * LISTS);
+	if (status < 0 || !query->wants_locks)
+		return status;
+	return locks_read(client, access, source, query->results, count, deadline_ms, err);
 }
 
 /* ------------------------------------------------------------------------------------------- proxies */

@@ -5,6 +5,8 @@
 #include "util/clock.h"
 #include "util/format.h"
 
+enum { LOCKS_SHOWN_MAX = 50 };
+
 enum agent_fate goal_fate_of(const struct goal *goal, const struct cluster_state *state, const struct server *server)
 {
 	const struct data_volume home = data_volume_of(state, server);
@@ -57,22 +59,67 @@ static void note_services(const struct server *server, enum agent_fate fate, str
 		          fate == AGENT_CRASHES ? "may be missing from lookups" : "missing from lookups");
 }
 
-/* A server that does not leave may be back before gossip finds that it has failed. */
-static void note_sessions(const struct server *server, enum agent_fate fate, struct strv *notes)
+char *applications_locks_text(const struct registrations *own)
 {
-	const struct strv *sessions = &server->registrations.sessions;
-	const bool may_stay =
-	    fate == AGENT_CRASHES || (fate == AGENT_RESTARTS && server->view.self.leave_on_terminate != 1);
-	_cleanup_strv_ struct strv names = STRV_INIT;
+	const struct strv *keys = &own->locked_keys;
+	_cleanup_strv_ struct strv shown = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
+	for (size_t i = 0; i < keys->count && i < LOCKS_SHOWN_MAX; i++)
+		strv_add(&shown, keys->items[i]);
+	if (keys->count > shown.count)
+		strv_addf(&shown, "%zu more", keys->count - shown.count);
+	list = strv_join(&shown, ", ", " and ");
+	return keys->count > 0 ? xasprintf("the lock%s on %s", PLURAL(keys->count), list) : NULL;
+}
+
+void applications_note_sessions(const char *agent, const struct registrations *own, bool may_stay, struct strv *notes)
+{
+	const struct strv *sessions = &own->sessions;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *locks = applications_locks_text(own), *effect = NULL;
+
+	if (sessions->count == 0)
+		return;
 	for (size_t i = 0; i < sessions->count; i++)
 		if (i == 0 || !str_equal(sessions->items[i], sessions->items[i - 1]))
 			strv_addf(&names, "\"%s\"", sessions->items[i]);
 	list = list_names(&names);
-	if (sessions->count > 0)
-		strv_addf(notes, "%s has %zu session%s (%s): %s, with any locks", server->name, sessions->count,
-		          PLURAL(sessions->count), list, may_stay ? "may be lost" : "lost");
+	if (locks)
+		effect = xasprintf(", with %s", locks);
+	else
+		effect = xstrdup(own->locks_gap ? ", with any locks" : "; no key is locked now");
+	strv_addf(notes, "%s has %zu session%s (%s): %s%s", agent, sessions->count, PLURAL(sessions->count), list,
+	          may_stay ? "may be lost" : "lost", effect);
+}
+
+void applications_note_locks_gap(const struct registrations *own, struct strv *notes)
+{
+	_cleanup_free_ char *note = NULL;
+
+	if (!own->locks_gap)
+		return;
+	note = xasprintf("not all keys were checked for locks: %s", own->locks_gap);
+	strv_add_once(notes, note);
+}
+
+/* A server that does not leave may be back before gossip finds that it has failed. */
+static bool may_keep_sessions(const struct server *server, enum agent_fate fate)
+{
+	return fate == AGENT_CRASHES || (fate == AGENT_RESTARTS && server->view.self.leave_on_terminate != 1);
+}
+
+static void note_duplicates(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes)
+{
+	for (size_t i = 0; state->server_count > 1 && i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (fates[i] == AGENT_STAYS || !returns(server, fates[i]) || server->registrations.services.count == 0)
+			continue;
+		strv_add(notes, "if an application registers its service again and reaches another server, the catalog "
+		                "lists the instance twice, until it is deregistered on the first server");
+		return;
+	}
 }
 
 static void note_only_server(const struct cluster_state *state, const struct server *server, struct strv *notes)
@@ -111,13 +158,18 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 		if (fates[i] == AGENT_STAYS)
 			continue;
 		note_services(&state->servers[i], fates[i], notes);
-		note_sessions(&state->servers[i], fates[i], notes);
+		applications_note_sessions(state->servers[i].name, &state->servers[i].registrations,
+		                           may_keep_sessions(&state->servers[i], fates[i]), notes);
 	}
+	note_duplicates(state, fates, notes);
 	if (notes->count > before)
 		strv_add(notes, "applications avoid that if they use a client agent: kubectl consul explain clients");
 	if (state->server_count > 0 && fates[0] != AGENT_STAYS)
 		note_only_server(state, &state->servers[0], notes);
 	note_unchecked(state, fates, notes);
+	for (size_t i = 0; i < state->server_count; i++)
+		if (fates[i] != AGENT_STAYS)
+			applications_note_locks_gap(&state->servers[i].registrations, notes);
 }
 
 void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes)

@@ -60,6 +60,12 @@ Test(applications, each_goal_names_the_servers_that_it_stops)
 	cr_expect(says(&restart, "(\"cron\"): may be lost"));
 }
 
+Test(applications, a_restart_warns_of_duplicate_instances)
+{
+	cr_expect(says(&restart, "lists the instance twice"));
+	cr_expect_not(says(&shrink, "twice"));
+}
+
 Test(applications, a_copy_is_announced_only_if_the_files_were_read)
 {
 	struct registrations *own = &state.servers[4].registrations;

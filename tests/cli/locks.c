@@ -1,0 +1,127 @@
+/* Plans name the keys that sessions have locked, and the search for these keys is bounded. */
+#include "cli.h"
+
+#include <string.h>
+
+#include <criterion/criterion.h>
+
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define LEADER_KEY "{\"KV\":{\"Key\":\"service/leader\",\"Session\":\"s1\"}}"
+#define OTHER_KEY  "{\"KV\":{\"Key\":\"service/other\",\"Session\":\"elsewhere\"}}"
+
+/* The store has the folder service/ with three keys, of which one is deleted after the listing, and the folder big/. */
+struct store {
+	const char *sessions;
+	size_t big_count;
+	const char *headers;
+	size_t keys_read;
+};
+
+static void answer_listing(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct store *store = context;
+
+	answer->headers = store->headers;
+	if (str_equal(request->path, "/v1/kv/")) {
+		answer->body = "[\"big/\",\"service/\"]";
+	} else if (strstr(request->path, "service")) {
+		answer->body = "[\"service/deleted\",\"service/leader\",\"service/other\"]";
+	} else {
+		answer->scratch.max = BUF_TEXT_MAX;
+		buf_adds(&answer->scratch, "[\"big/\"");
+		for (size_t i = 0; i < store->big_count; i++)
+			buf_addf(&answer->scratch, ",\"big/%zu\"", i);
+		buf_adds(&answer->scratch, "]");
+		answer->body = buf_text(&answer->scratch);
+	}
+}
+
+static void answer_transaction(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct store *store = context;
+	_cleanup_json_ cJSON *operations = cJSON_Parse(request->body);
+	size_t index = 0;
+
+	answer->body = strstr(request->body, "service/leader") ? "{\"Results\":[" LEADER_KEY "," OTHER_KEY "]}"
+	                                                       : "{\"Results\":[]}";
+	JSON_FOR_EACH (operation, operations) {
+		if (str_equal(json_string_at(operation, "KV.Key"), "service/deleted")) {
+			answer->scratch.max = BUF_TEXT_MAX;
+			buf_addf(&answer->scratch, "{\"Errors\":[{\"OpIndex\":%zu}]}", index);
+			answer->status = 409;
+			answer->body = buf_text(&answer->scratch);
+		}
+		index++;
+	}
+	store->keys_read += index;
+}
+
+/* Returns the number of listings. */
+static size_t plan_restart(struct store *store, struct run_result *ret_result)
+{
+	const struct apiserver_route routes[] = {
+		{ .pod = "*",
+		  .path = "/v1/session/node/consul-1",
+		  .answer.body = store->sessions ? store->sessions : "[{\"ID\":\"s1\",\"Name\":\"pg\"}]" },
+		{ .pod = "*", .path = "/v1/session/node/*", .answer.body = "[]" },
+		{ .pod = "*", .path = "/v1/agent/services", .answer.body = "{}" },
+		{ .pod = "*", .path = "/v1/agent/checks", .answer.body = "{}" },
+		{ .pod = "*", .path = "/v1/kv/*", .query = "separator=/", .make = answer_listing, .context = store },
+		{ .pod = "*", .path = "/v1/txn", .make = answer_transaction, .context = store },
+		{ 0 },
+	};
+	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
+	size_t listings;
+
+	cli_run_on(cluster, RUN_ARGV("restart", "--dry-run"), ret_result);
+	cr_assert_eq(ret_result->exit_code, 0, "%s", ret_result->error_output);
+	listings = apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*");
+	cluster_stop(cluster);
+	return listings;
+}
+
+Test(locks, a_plan_names_only_the_keys_of_the_affected_sessions)
+{
+	struct run_result result;
+
+	plan_restart(&(struct store){ .big_count = 100 }, &result);
+	cli_assert_says(&result, "lost, with the lock on service/leader");
+	cr_expect_not(cli_says(&result, "service/other") || cli_says(&result, "not all keys"), "%s", result.output);
+	run_result_release(&result);
+}
+
+Test(locks, a_large_folder_is_skipped_and_named)
+{
+	static const size_t sizes[] = { 5000, 300000 };
+
+	ARRAY_FOR_EACH (size, sizes, ARRAY_SIZE(sizes)) {
+		struct store store = { .big_count = *size };
+		struct run_result result;
+
+		plan_restart(&store, &result);
+		cli_assert_says(&result, "lost, with the lock on service/leader");
+		cli_assert_says(&result, "skipped keys in big/");
+		cr_expect_leq(store.keys_read, 2048);
+		run_result_release(&result);
+	}
+}
+
+Test(locks, keys_that_acls_hide_are_reported)
+{
+	struct run_result result;
+
+	plan_restart(&(struct store){ .headers = "X-Consul-Results-Filtered-By-ACLs: true\r\n" }, &result);
+	cli_assert_says(&result, "not all keys were checked for locks: the ACL token may not read all keys");
+	run_result_release(&result);
+}
+
+Test(locks, without_a_session_no_key_is_listed)
+{
+	struct run_result result;
+
+	cr_expect_eq(plan_restart(&(struct store){ .sessions = "[]" }, &result), 0);
+	run_result_release(&result);
+}
