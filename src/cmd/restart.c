@@ -1,4 +1,4 @@
-/* `kubectl consul restart`: all servers or some restart, one at a time, the leader last. */
+/* `kubectl consul restart`: restarts servers one at a time, the leader last. restart/agents.c handles --agents. */
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
@@ -7,6 +7,7 @@
 #include "consul/observe/applications.h"
 #include "consul/observe/helm_release.h"
 #include "consul/run/poller.h"
+#include "restart/agents.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -17,6 +18,7 @@
 
 struct restart_options {
 	const char *older_than;
+	bool agents;
 	bool yes;
 	bool skip_preflight;
 	bool force;
@@ -24,9 +26,12 @@ struct restart_options {
 };
 
 static const struct option restart_option_table[] = {
+	OPTION(struct restart_options, agents, OPTION_FLAG, "agents",
+	       .help = "Restart the client agents instead of the servers, one node at a time. The arguments are then "
+	               "nodes or agent pods."),
 	OPTION(struct restart_options, older_than, OPTION_STRING, "older-than", .value_name = "TIME",
-	       .help = "Only restart servers whose pods were created before this time. Accepts a timestamp such as "
-	               "2026-01-31T10:00:00Z, or an age such as 2h. By default, all servers are restarted."),
+	       .help = "Only restart pods that were created before this time. Accepts a timestamp such as "
+	               "2026-01-31T10:00:00Z, or an age such as 2h. By default, all pods are restarted."),
 	OPTION(struct restart_options, force, OPTION_FLAG, "force",
 	       .help = "Roll out an update that a partition holds back, even if Consul does not support that upgrade "
 	               "or downgrade."),
@@ -101,6 +106,19 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 	return err_label(err, "refused");
 }
 
+static int run_for_agents(const struct cmd_context *context, struct err *err)
+{
+	const struct restart_options *options = context->options;
+	const struct restart_agents_request request = { .older_than = options->older_than,
+		                                        .yes = options->yes,
+		                                        .dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
+		                                        .skip_preflight = options->skip_preflight };
+
+	if (options->force)
+		return err_set(err, ERR_USAGE, "--force applies only to servers, and cannot be used with --agents");
+	return restart_agents(context, &request, err);
+}
+
 static int run_restart(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct restart_options *options = context->options;
@@ -118,10 +136,14 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
 	(void)ret_exit_code;
+	if (options->agents)
+		return run_for_agents(context, err);
 	if (connect_open(context, &cluster, err) < 0 || observe_noticed(cluster, &state, err) < 0 ||
 	    change_read_older_than(options->older_than, state.taken_at, &change.goal.created_before, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
+	if (restart_check_not_agents(context, cluster, &state, err) < 0)
+		return -1;
 	if (pods->count > 0 || options->older_than ||
 	    !(cluster_state_has_held_update(&state) || state.owner.is_rolling)) {
 		change.older_than_s = change.goal.created_before;
@@ -136,7 +158,7 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 const struct command cmd_restart = {
 	.name = "restart",
 	.group = "Cluster Management Commands",
-	.summary = "Restart some or all servers, one at a time",
+	.summary = "Restart servers or client agents, one at a time",
 	.operands = "[POD...]",
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,

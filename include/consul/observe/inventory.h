@@ -23,6 +23,10 @@
 int inventory_read_holders(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Adds only the agent pods that the first step has not listed, such as those in other namespaces. Fails if it cannot. */
+int inventory_read_agent_pods(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Returns the current Secrets of `client` as a new array, which json_free_secret frees. If they cannot be listed in all
  * namespaces, sets ret_gap, and returns those in the servers' namespace.

@@ -111,6 +111,27 @@ static int read_pods_of_controllers(const struct holders_run *run, struct err *e
 	return 0;
 }
 
+int inventory_read_agent_pods(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms,
+                              struct err *err)
+{
+	_cleanup_collector_ struct collector collector = { 0 };
+
+	collector_init(&collector, state);
+	for (size_t i = 0; i < state->inventory.count; i++) {
+		const struct inventory_workload *workload = &state->inventory.workloads[i];
+		_cleanup_free_ char *path = NULL;
+
+		if (workload->component != COMPONENT_AGENT || str_is_empty(workload->selector) ||
+		    (workload->pods_known && !state->mounts_unknown))
+			continue;
+		path = kube_selector_path(KUBE_PODS, workload->namespace_name, workload->selector);
+		if (kube_read_pages(client, path, deadline_ms, collect_page, &collector, err) < 0)
+			return err_wrap(err, "cannot list the pods of the client agents");
+		state->inventory.workloads[i].pods_known = true;
+	}
+	return 0;
+}
+
 /* ---------------------------------------------------------------------------------------------- the step */
 
 static bool has_no_credentials(const struct cluster_state *state)

@@ -34,8 +34,7 @@ static bool is_running(const cJSON *pod)
 
 static void advise_restart(struct command_target target, const struct progress *progress)
 {
-	_cleanup_free_ char *command =
-	    printed_text(target, "kubectl rollout restart daemonset %s-agent {namespace}", target.set_name);
+	_cleanup_free_ char *command = printed_command(target, "restart --agents");
 
 	progress_notify(
 	    progress,

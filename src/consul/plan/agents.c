@@ -1,0 +1,355 @@
+#include "consul/plan/agents.h"
+
+#include "consul/plan/applications.h"
+#include "util/format.h"
+
+/* The data directory of HashiCorp's image, of the chart, and of `client agent`. */
+#define USUAL_DATA_DIR "/consul/data"
+
+bool agents_are_in(const struct inventory_workload *workload)
+{
+	return workload->component == COMPONENT_AGENT && str_starts_with(workload->name, "daemonset/");
+}
+
+/* Returns the leader's view, or NULL if it has no member list. */
+static const struct agent_view *leader_view(const struct cluster_state *state)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	return leader && leader->view.members_known ? &leader->view : NULL;
+}
+
+static const struct member *alive_member(const struct cluster_state *state, const struct inventory_pod *pod)
+{
+	const struct agent_view *view = leader_view(state);
+
+	for (size_t i = 0; view && i < view->member_count; i++)
+		if (view->members[i].status == MEMBER_ALIVE && inventory_pod_is_member(pod, &view->members[i]))
+			return &view->members[i];
+	return NULL;
+}
+
+static const char *fault_of(const struct cluster_state *state, const struct inventory_pod *pod)
+{
+	if (!pod->ready)
+		return "not ready";
+	return alive_member(state, pod) ? NULL : "not a member";
+}
+
+static bool is_chosen(const struct agents_plan *plan, const struct inventory_pod *pod)
+{
+	return plan->nodes.count == 0 || (pod->node && strv_contains(&plan->nodes, pod->node));
+}
+
+/* -------------------------------------------------------------------------------------------- the plan */
+
+static int check_agents_exist(const struct cluster_state *state, struct err *err)
+{
+	const struct inventory *inventory = &state->inventory;
+	const struct inventory_workload *other = inventory_first(inventory, COMPONENT_AGENT);
+	_cleanup_strv_ struct strv gaps = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (agents_are_in(workload))
+			return 0;
+	err_set(err, ERR_NOT_FOUND, "found no DaemonSet that runs client agents for %s/%s", state->namespace_name,
+	        state->set.name);
+	if (other) {
+		text = inventory_workload_text(other, state->namespace_name);
+		return err_hint(err, "%s runs client agents, but --agents restarts only DaemonSets", text);
+	}
+	inventory_describe_gaps(inventory, &gaps);
+	text = strv_join(&gaps, "\n", "\n");
+	return err_hint(err, "%s", gaps.count > 0 ? text : "to restart the servers, omit --agents");
+}
+
+static int choose_node(const struct cluster_state *state, const char *name, struct strv *nodes, struct err *err)
+{
+	_cleanup_strv_ struct strv known = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		ARRAY_FOR_EACH (pod, workload->pods, agents_are_in(workload) ? workload->pod_count : 0) {
+			if (!pod->node)
+				continue;
+			if (str_equal(pod->node, name) || str_equal(pod->name, name)) {
+				strv_add_once(nodes, pod->node);
+				return 0;
+			}
+			strv_add_once(&known, pod->node);
+		}
+	}
+	strv_sort(&known);
+	list = list_names(&known);
+	err_set(err, ERR_NOT_FOUND, "\"%s\" is neither a node with a client agent nor a scheduled agent pod", name);
+	return known.count > 0 ? err_hint(err, "client agents run on %s", list) : -1;
+}
+
+static const char *member_name_of(const struct cluster_state *state, const struct inventory_pod *pod)
+{
+	const struct member *member = alive_member(state, pod);
+
+	if (member)
+		return member->name;
+	if (pod->member_name)
+		return pod->member_name;
+	return pod->node ? pod->node : pod->name;
+}
+
+static void add_steps(const struct cluster_state *state, const struct inventory_workload *workload,
+                      struct agents_plan *plan)
+{
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		if (!is_chosen(plan, pod) || pod->created_at >= plan->created_before || !pod->uid)
+			continue;
+		if (pod->node_lost)
+			strv_addf(&plan->notes, "%s is skipped, because its node %s is not ready", pod->name,
+			          pod->node);
+		if (pod->node_lost || pod->deleting)
+			continue;
+		*ARRAY_PUSH(plan->steps, plan->count) = (struct agent_step){
+			.namespace_name = xstrdup(workload->namespace_name),
+			.workload = xstrdup(workload->name),
+			.pod = xstrdup(pod->name),
+			.uid = xstrdup(pod->uid),
+			.node = xstrdup_null(pod->node),
+			.member = xstrdup(member_name_of(state, pod)),
+			.fault = fault_of(state, pod),
+		};
+	}
+}
+
+int agents_plan_make(const struct cluster_state *state, const struct strv *names, int64_t created_before,
+                     struct agents_plan *ret_plan, struct err *err)
+{
+	_cleanup_strv_ struct strv others = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	ret_plan->created_before = created_before;
+	if (check_agents_exist(state, err) < 0)
+		return -1;
+	for (size_t i = 0; i < names->count; i++)
+		if (choose_node(state, names->items[i], &ret_plan->nodes, err) < 0)
+			return -1;
+	if (!leader_view(state)) {
+		err_set(err, ERR_REFUSED,
+		        "no server responds as the leader with a member list, so the plugin cannot "
+		        "confirm that a restarted agent has joined");
+		printed_hint_command(err, cluster_state_target(state), "check the servers first", "health");
+		return err_label(err, "refused");
+	}
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		if (agents_are_in(workload))
+			add_steps(state, workload, ret_plan);
+		else if (workload->component == COMPONENT_AGENT)
+			strv_take(&others, inventory_workload_text(workload, state->namespace_name));
+	}
+	list = list_names(&others);
+	if (others.count > 0)
+		strv_addf(&ret_plan->notes, "agents that do not run in a DaemonSet are not restarted: %s", list);
+	inventory_describe_gaps(&state->inventory, &ret_plan->notes);
+	return 0;
+}
+
+enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set)
+{
+	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
+	_cleanup_free_ char *path = NULL;
+	const struct kube_mount *mount;
+	const struct kube_volume *volume;
+
+	agent_settings_of_set(daemon_set, NULL, &agent);
+	if (!agent.container)
+		return STORAGE_UNKNOWN;
+	path = xasprintf("%s/services", agent.data_dir ? agent.data_dir : USUAL_DATA_DIR);
+	mount = kube_container_mount(agent.container, path);
+	volume = mount ? kube_volume_find(daemon_set->volumes, daemon_set->volume_count, mount->volume) : NULL;
+	if (!volume)
+		return agent.data_dir ? STORAGE_ERASED : STORAGE_UNKNOWN;
+	return volume->life == KUBE_VOLUME_LASTS ? STORAGE_KEPT : STORAGE_ERASED;
+}
+
+static int rank_of(const struct agent_step *step)
+{
+	if (step->fault)
+		return 0;
+	if (step->registrations.sessions.count == 0)
+		return 1;
+	return step->registrations.locked_keys.count == 0 ? 2 : 3;
+}
+
+static int compare_steps(const void *a, const void *b)
+{
+	const struct agent_step *left = a, *right = b;
+	const int order = str_compare_natural(left->member, right->member);
+
+	if (rank_of(left) != rank_of(right))
+		return rank_of(left) - rank_of(right);
+	return order ? order : strcmp(left->pod, right->pod);
+}
+
+static void note_services(const struct agent_step *step, const char *place, struct strv *notes)
+{
+	static const char *const effects[] = {
+		[STORAGE_KEPT] = "unavailable until the agent is back",
+		[STORAGE_ERASED] = "lost until registered again, because the agent stores registrations in its pod",
+		[STORAGE_UNKNOWN] = "unavailable until the agent is back, and may have to be registered again",
+	};
+	const struct strv *services = &step->registrations.services;
+	_cleanup_free_ char *list = list_names(services);
+
+	if (services->count > 0)
+		strv_addf(notes, "%s has the service%s %s: %s", place, PLURAL(services->count), list,
+		          effects[step->storage]);
+}
+
+void agents_plan_finish(struct agents_plan *plan, struct strv *notes)
+{
+	_cleanup_strv_ struct strv unchecked = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	const struct err *reason = NULL;
+	bool has_sessions = false;
+
+	if (plan->count > 1)
+		qsort(plan->steps, plan->count, sizeof(*plan->steps), compare_steps);
+	ARRAY_FOR_EACH (step, plan->steps, plan->count) {
+		const char *place = step->node ? step->node : step->pod;
+
+		note_services(step, place, notes);
+		applications_note_sessions(place, &step->registrations, false, notes);
+		has_sessions |= step->registrations.sessions.count > 0;
+		if (err_is_set(&step->registrations.err)) {
+			strv_add(&unchecked, place);
+			reason = &step->registrations.err;
+		}
+	}
+	if (has_sessions)
+		strv_add(notes, "an application that loses its lock can fail over, so consider pausing its automatic "
+		                "failover first");
+	ARRAY_FOR_EACH (step, plan->steps, plan->count)
+		applications_note_locks_gap(&step->registrations, notes);
+	list = list_names(&unchecked);
+	if (reason)
+		strv_addf(notes, "not checked, and not waited for: the services and sessions on %s (%s)", list,
+		          reason->message);
+}
+
+void agents_plan_release(struct agents_plan *plan)
+{
+	ARRAY_FOR_EACH (step, plan->steps, plan->count) {
+		free(step->namespace_name);
+		free(step->workload);
+		free(step->pod);
+		free(step->uid);
+		free(step->node);
+		free(step->member);
+		registrations_release(&step->registrations);
+	}
+	free(plan->steps);
+	strv_release(&plan->nodes);
+	strv_release(&plan->notes);
+	*plan = (struct agents_plan){ 0 };
+}
+
+/* --------------------------------------------------------------------------------------- the next step */
+
+static const struct inventory_pod *pod_of(const struct cluster_state *state, const struct agent_step *step)
+{
+	const struct inventory_workload *workload =
+	    inventory_find(&state->inventory, step->namespace_name, step->workload);
+
+	for (size_t i = 0; workload && i < workload->pod_count; i++)
+		if (str_equal(workload->pods[i].uid, step->uid))
+			return &workload->pods[i];
+	return NULL;
+}
+
+struct agent_step *agents_next(const struct cluster_state *state, const struct agents_plan *plan, bool *ret_is_broken)
+{
+	struct agent_step *first = NULL;
+
+	*ret_is_broken = false;
+	ARRAY_FOR_EACH (step, plan->steps, plan->count) {
+		const struct inventory_pod *pod = pod_of(state, step);
+
+		if (!pod || pod->deleting || pod->node_lost)
+			continue;
+		/* Without a member list, every agent would appear to be broken. */
+		if (leader_view(state) && fault_of(state, pod)) {
+			*ret_is_broken = true;
+			return step;
+		}
+		first = first ? first : step;
+	}
+	return first;
+}
+
+static char *pod_wait(const struct cluster_state *state, const struct inventory_pod *pod)
+{
+	_cleanup_free_ char *name = pod->node ? xasprintf("%s on %s", pod->name, pod->node) : xstrdup(pod->name);
+
+	if (pod->deleting)
+		return xasprintf("%s is terminating", name);
+	if (pod->problem)
+		return xasprintf("%s %s", name, pod->problem);
+	if (!pod->ready)
+		return xasprintf("%s is not ready", name);
+	if (!leader_view(state))
+		return xstrdup("the servers have no leader");
+	return alive_member(state, pod) ? NULL : xasprintf("%s is not an alive member of the cluster", name);
+}
+
+/* The desired count of a DaemonSet excludes nodes that are not ready. */
+static char *workload_wait(const struct cluster_state *state, const struct agents_plan *plan,
+                           const struct inventory_workload *workload)
+{
+	int64_t present = 0;
+
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		char *reason = !pod->node_lost && is_chosen(plan, pod) ? pod_wait(state, pod) : NULL;
+
+		if (reason)
+			return reason;
+		present += !pod->node_lost;
+	}
+	if (plan->nodes.count > 0 || present >= workload->desired)
+		return NULL;
+	return xasprintf("%s has only %lld of %lld pods", workload->name, (long long)present,
+	                 (long long)workload->desired);
+}
+
+char *agents_obstacle(const struct cluster_state *state, const struct agents_plan *plan)
+{
+	if (!leader_view(state))
+		return xstrdup("the servers have no leader");
+	/* A DaemonSet that could not be listed this time must not count as restarted. */
+	ARRAY_FOR_EACH (step, plan->steps, plan->count)
+		if (!inventory_find(&state->inventory, step->namespace_name, step->workload))
+			return xasprintf("%s was not found", step->workload);
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		char *reason = agents_are_in(workload) ? workload_wait(state, plan, workload) : NULL;
+
+		if (reason)
+			return reason;
+	}
+	return NULL;
+}
+
+char *agents_step_wait(const struct cluster_state *state, const struct agent_step *step)
+{
+	const struct inventory_workload *workload =
+	    inventory_find(&state->inventory, step->namespace_name, step->workload);
+
+	if (pod_of(state, step))
+		return xasprintf("%s is terminating", step->pod);
+	if (!step->node)
+		return NULL;
+	for (size_t i = 0; workload && i < workload->pod_count; i++)
+		if (str_equal(workload->pods[i].node, step->node))
+			return pod_wait(state, &workload->pods[i]);
+	for (size_t i = 0; workload && i < workload->pod_count; i++)
+		if (!workload->pods[i].node && workload->pods[i].problem)
+			return pod_wait(state, &workload->pods[i]);
+	return xasprintf("%s has no pod on %s", step->workload, step->node);
+}

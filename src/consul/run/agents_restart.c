@@ -1,0 +1,431 @@
+#include "consul/run/agents_restart.h"
+
+#include "consul/model/labels.h"
+#include "consul/observe/applications.h"
+#include "consul/observe/inventory.h"
+#include "consul/plan/applications.h"
+#include "consul/run/poller.h"
+#include "kube/objects/delete.h"
+#include "kube/objects/dry_run_pod.h"
+#include "kube/objects/template.h"
+#include "kube/rest/patch.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/json.h"
+
+#define ANNOTATION_AWAITED MANIFEST_ANNOTATION_PREFIX "awaited-services"
+
+#define AGAIN_MS ((int64_t)2000)
+#define READ_MS  ((int64_t)30 * 1000)
+#define GRACE_MS ((int64_t)60 * 1000)
+
+/* If an agent stopped without leaving, the catalog shows its old services until the new agent has synchronized. */
+#define SETTLE_MS ((int64_t)5000)
+
+void agents_restart_release(struct agents_restart *restart)
+{
+	cluster_state_release(&restart->state);
+	agents_plan_release(&restart->plan);
+	strv_release(&restart->notes);
+	free(restart->record_path);
+	cJSON_Delete(restart->awaited);
+}
+
+static int observe_with(struct agents_restart *restart, unsigned wants, struct err *err)
+{
+	struct consul_cluster *cluster = restart->cluster;
+	struct cluster_state seen = CLUSTER_STATE_INIT;
+
+	if (cluster_observe(cluster, wants, CLUSTER_OBSERVE_MS, &seen, err) < 0 ||
+	    inventory_read_agent_pods(cluster->client, &seen, cluster_deadline(cluster, READ_MS), err) < 0) {
+		cluster_state_release(&seen);
+		return -1;
+	}
+	cluster_state_release(&restart->state);
+	restart->state = seen;
+	restart->wants = wants;
+	return 0;
+}
+
+/* Only the slower observation finds agents in another namespace when none of them is a member. */
+int agents_restart_observe(struct agents_restart *restart, struct err *err)
+{
+	if (restart->wants)
+		return observe_with(restart, restart->wants, err);
+	if (observe_with(restart, OBSERVE_INVENTORY, err) < 0)
+		return -1;
+	if (inventory_first(&restart->state.inventory, COMPONENT_AGENT))
+		return 0;
+	return observe_with(restart, OBSERVE_INVENTORY | OBSERVE_HOLDERS, err);
+}
+
+/* ------------------------------------------------------------------------------------ awaited services */
+
+static void take_awaited(struct agents_restart *restart, const cJSON *daemon_set)
+{
+	const char *text = json_string_at(daemon_set, "metadata.annotations|" ANNOTATION_AWAITED);
+	cJSON *awaited = text ? json_parse_or_null(text, strlen(text)) : NULL;
+
+	cJSON_Delete(restart->awaited);
+	restart->awaited = cJSON_IsObject(awaited) ? TAKE(awaited) : cJSON_CreateObject();
+	cJSON_Delete(awaited);
+}
+
+/* Returns "the service web on node-1" for those of a node's awaited services that are not healthy, or NULL. */
+static char *missing_text(const cJSON *node, const struct strv *healthy)
+{
+	_cleanup_strv_ struct strv missing = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *name = str_visible(node->string, 0);
+
+	JSON_FOR_EACH (service, node)
+		if (cJSON_IsString(service) && !strv_contains(healthy, service->valuestring))
+			strv_take(&missing, str_visible(service->valuestring, 0));
+	list = list_names(&missing);
+	return missing.count > 0 ? xasprintf("the service%s %s on %s", PLURAL(missing.count), list, name) : NULL;
+}
+
+/* -------------------------------------------------------------------------------------------- planning */
+
+static int check_admission(struct kube_batch *batch, const struct inventory_workload *workload, const cJSON *daemon_set,
+                           struct strv *notes, struct err *err)
+{
+	struct kube_dry_run run = { .batch = batch, .namespace_name = workload->namespace_name };
+	_cleanup_free_ char *name = xasprintf("%s-check", strchr(workload->name, '/') + 1);
+	cJSON *pod = kube_template_pod(json_at(daemon_set, "spec.template"), daemon_set, name);
+	struct kube_pod_test test;
+
+	if (kube_dry_run_pod(&run, "DaemonSet", pod, &test, err) < 0)
+		return -1;
+	if (test.admission == KUBE_ADMISSION_UNKNOWN)
+		strv_addf(notes, "not checked whether Kubernetes admits new pods of %s: %s", workload->name,
+		          test.reason);
+	/* A full quota has room again when the old pod is gone. */
+	if (test.admission != KUBE_ADMISSION_REFUSED && test.admission != KUBE_ADMISSION_NO_ACCOUNT)
+		return 0;
+	err_set(err, ERR_REFUSED, "a stopped agent would not come back, because Kubernetes rejects new pods of %s: %s",
+	        workload->name, test.reason);
+	err_hint(err, "correct the DaemonSet or the namespace's policy; to restart the agents anyway, add "
+	              "--skip-preflight");
+	return err_label(err, "refused");
+}
+
+/* The template says nothing about the volumes of pods that have an older template. */
+static void take_template(struct agents_restart *restart, const struct inventory_workload *workload, const cJSON *json)
+{
+	_cleanup_(kube_statefulset_release) struct kube_statefulset daemon_set = KUBE_STATEFULSET_INIT;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	const bool has_old_pods = json_int_at(json, "status.updatedNumberScheduled", 0) <
+	                          json_int_at(json, "status.currentNumberScheduled", 0);
+	enum agent_storage storage = STORAGE_UNKNOWN;
+
+	if (kube_workload_decode(json, KUBE_DAEMONSET, &daemon_set, &unreadable) == 0)
+		storage = agents_storage_of(&daemon_set);
+	ARRAY_FOR_EACH (step, restart->plan.steps, restart->plan.count)
+		if (str_equal(step->workload, workload->name) &&
+		    str_equal(step->namespace_name, workload->namespace_name))
+			step->storage = has_old_pods && storage == STORAGE_KEPT ? STORAGE_UNKNOWN : storage;
+	if (has_old_pods && !str_equal(json_string_at(json, "spec.updateStrategy.type"), "OnDelete"))
+		strv_addf(&restart->notes,
+		          "Kubernetes has not finished a rolling update of %s, and can restart agents in another order",
+		          workload->name);
+}
+
+static int read_daemon_set(struct agents_restart *restart, const struct inventory_workload *workload,
+                           bool checks_admission, struct err *err)
+{
+	const struct consul_cluster *cluster = restart->cluster;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, READ_MS));
+	struct kube_call *call = kube_batch_get(
+	    &batch, kube_object_path(KUBE_DAEMONSETS, workload->namespace_name, strchr(workload->name, '/') + 1));
+
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	if (err_is_transient(&call->err))
+		return err_move(err, &call->err);
+	if (!restart->record_path) {
+		restart->record_path = xstrdup(call->path);
+		take_awaited(restart, call->json);
+	}
+	if (!call->json) {
+		strv_addf(&restart->notes, "not checked whether new pods of %s can start: %s", workload->name,
+		          call->err.message);
+		return 0;
+	}
+	take_template(restart, workload, call->json);
+	if (!checks_admission || restart->plan.count == 0)
+		return 0;
+	return check_admission(&batch, workload, call->json, &restart->notes, err);
+}
+
+static int read_nodes(const struct agents_restart *restart, const struct node_query *query, struct err *err)
+{
+	const struct consul_cluster *cluster = restart->cluster;
+
+	return applications_read_nodes(cluster->client, &cluster->access, &restart->state, query,
+	                               cluster_deadline(cluster, READ_MS), err);
+}
+
+static int read_registrations(struct agents_restart *restart, struct err *err)
+{
+	const size_t count = restart->plan.count;
+	_cleanup_free_ const char **nodes = xcalloc(count + 1, sizeof(char *));
+	_cleanup_free_ struct registrations **results = xcalloc(count + 1, sizeof(struct registrations *));
+
+	for (size_t i = 0; i < count; i++) {
+		nodes[i] = restart->plan.steps[i].member;
+		results[i] = &restart->plan.steps[i].registrations;
+	}
+	return read_nodes(restart, &(struct node_query){ nodes, results, count, .wants_locks = true }, err);
+}
+
+int agents_restart_plan(struct agents_restart *restart, const struct strv *names, int64_t created_before,
+                        bool checks_admission, struct err *err)
+{
+	const struct inventory *inventory = &restart->state.inventory;
+	_cleanup_free_ char *obstacle = NULL;
+	bool is_broken;
+
+	if (agents_plan_make(&restart->state, names, created_before, &restart->plan, err) < 0)
+		return -1;
+	strv_add_all(&restart->notes, &restart->plan.notes);
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (agents_are_in(workload) && read_daemon_set(restart, workload, checks_admission, err) < 0)
+			return -1;
+	if (read_registrations(restart, err) < 0)
+		return -1;
+	agents_plan_finish(&restart->plan, &restart->notes);
+	JSON_FOR_EACH (node, restart->awaited) {
+		_cleanup_free_ char *services = missing_text(node, &(struct strv)STRV_INIT);
+
+		if (services)
+			strv_addf(&restart->notes, "the restart waits for %s, whose agent an earlier run stopped",
+			          services);
+	}
+	agents_next(&restart->state, &restart->plan, &is_broken);
+	obstacle = is_broken ? NULL : agents_obstacle(&restart->state, &restart->plan);
+	if (obstacle)
+		strv_addf(&restart->notes, "the restart waits first, because %s", obstacle);
+	return 0;
+}
+
+bool agents_restart_has_work(const struct agents_restart *restart)
+{
+	_cleanup_free_ char *obstacle = agents_obstacle(&restart->state, &restart->plan);
+
+	return restart->plan.count > 0 || obstacle || json_first(restart->awaited);
+}
+
+/* --------------------------------------------------------------------------------------------- running */
+
+struct rollout {
+	struct agents_restart *restart;
+	const struct agents_restart_options *options;
+	struct poller poller;
+	const struct agent_step *current; /* whose pod was deleted, and whose agent is not confirmed yet */
+	int64_t settled_ms;               /* when the current agent counts as synchronized; 0 until it is back */
+	bool waits_for_services;
+	bool has_warned;
+};
+
+/* Without the permission, only the continuation after an interruption is affected. */
+static int record_awaited(struct rollout *rollout, struct err *err)
+{
+	const struct agents_restart *restart = rollout->restart;
+	const struct kube_patch patch = { .path = restart->record_path,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = cluster_deadline(restart->cluster, READ_MS) };
+	_cleanup_free_ char *text = json_text(restart->awaited);
+	_cleanup_err_ struct err failure = ERR_INIT;
+	cJSON *annotations;
+
+	if (progress_before_write(&rollout->options->progress, err) < 0)
+		return -1;
+	annotations = json_object(ANNOTATION_AWAITED,
+	                          json_first(restart->awaited) ? json_string(text) : cJSON_CreateNull(), NULL);
+	if (kube_patch(restart->cluster->client, &patch,
+	               json_object("metadata", json_object("annotations", annotations, NULL), NULL), NULL,
+	               &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	if (!rollout->has_warned)
+		progress_notify(
+		    &rollout->options->progress,
+		    "Warning: cannot record the awaited services on the DaemonSet, so a resumed run may not "
+		    "wait for them: %s",
+		    failure.message);
+	rollout->has_warned = true;
+	return 0;
+}
+
+static int forget_awaited(struct rollout *rollout, const cJSON *node, struct err *err)
+{
+	_cleanup_free_ char *name = xstrdup(node->string);
+
+	json_set(rollout->restart->awaited, name, NULL);
+	return record_awaited(rollout, err);
+}
+
+static int read_node(const struct agents_restart *restart, const char *node, bool wants_locks,
+                     struct registrations *ret_registrations, struct err *err)
+{
+	return read_nodes(restart, &(struct node_query){ &node, &ret_registrations, 1, wants_locks }, err);
+}
+
+/* Sets *ret_reason if an awaited service is not back. */
+static int check_services(struct rollout *rollout, char **ret_reason, struct err *err)
+{
+	const cJSON *node;
+
+	while ((node = json_first(rollout->restart->awaited))) {
+		_cleanup_(registrations_release) struct registrations now = { 0 };
+		_cleanup_free_ char *missing = NULL;
+
+		if (read_node(rollout->restart, node->string, false, &now, err) < 0)
+			return -1;
+		missing = missing_text(node, &now.healthy);
+		if (missing) {
+			*ret_reason = err_is_set(&now.err)
+			                  ? xasprintf("cannot check %s: %s", missing, now.err.message)
+			                  : xasprintf("the catalog has no healthy instance of %s", missing);
+			rollout->waits_for_services = true;
+			return 0;
+		}
+		if (forget_awaited(rollout, node, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+static int await_services(struct rollout *rollout, const struct agent_step *step, const struct strv *services,
+                          struct err *err)
+{
+	cJSON *names;
+
+	if (services->count == 0)
+		return 0;
+	names = cJSON_CreateArray();
+	for (size_t i = 0; i < services->count; i++)
+		cJSON_AddItemToArray(names, json_string(services->items[i]));
+	json_set(rollout->restart->awaited, step->member, names);
+	return record_awaited(rollout, err);
+}
+
+/* Services and locks can have moved since the plan was shown, so they are read again. */
+static int stop_agent(struct rollout *rollout, const struct agent_step *step, struct err *err)
+{
+	struct agents_restart *restart = rollout->restart;
+	const struct progress *progress = &rollout->options->progress;
+	_cleanup_(registrations_release) struct registrations now = { 0 };
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, step->namespace_name, step->pod), *locks = NULL;
+	const struct registrations *own;
+	bool is_deleted;
+
+	if (read_node(restart, step->member, true, &now, err) < 0)
+		return -1;
+	own = err_is_set(&now.err) ? &step->registrations : &now;
+	locks = applications_locks_text(own);
+	if (await_services(rollout, step, &own->healthy, err) < 0 || progress_before_write(progress, err) < 0)
+		return -1;
+	progress_notify(progress, "step %zu: restart %s%s%s%s%s", restart->restarted + 1, step->pod,
+	                step->node ? " on " : "", step->node ? step->node : "", locks ? ", which releases " : "",
+	                locks ? locks : "");
+	if (kube_delete_as_seen(restart->cluster->client, path, step->uid, NULL,
+	                        cluster_deadline(restart->cluster, READ_MS), &is_deleted, err) < 0)
+		return -1;
+	restart->restarted++;
+	rollout->current = step;
+	rollout->settled_ms = 0;
+	if (rollout->options->is_per_agent)
+		rollout->poller.deadline_ms = clock_monotonic_ms() + rollout->options->timeout_ms;
+	return 0;
+}
+
+static char *current_wait(struct rollout *rollout)
+{
+	char *reason = rollout->current ? agents_step_wait(&rollout->restart->state, rollout->current) : NULL;
+
+	if (reason || !rollout->current) {
+		rollout->settled_ms = 0;
+		return reason;
+	}
+	if (rollout->settled_ms == 0)
+		rollout->settled_ms = clock_monotonic_ms() + SETTLE_MS;
+	return clock_monotonic_ms() < rollout->settled_ms ? xstrdup("the new agent is synchronizing") : NULL;
+}
+
+static int take_turn(void *context, bool *ret_over, struct err *err)
+{
+	struct rollout *rollout = context;
+	struct agents_restart *restart = rollout->restart;
+	bool is_broken;
+	const struct agent_step *next = agents_next(&restart->state, &restart->plan, &is_broken);
+	_cleanup_free_ char *reason = current_wait(rollout);
+
+	rollout->waits_for_services = false;
+	if (!reason && !is_broken)
+		reason = agents_obstacle(&restart->state, &restart->plan);
+	if (!reason && !is_broken && check_services(rollout, &reason, err) < 0)
+		return -1;
+	if (reason) {
+		poller_wait(&rollout->poller, reason);
+		return 0;
+	}
+	if (rollout->current && rollout->current->node)
+		progress_notify(&rollout->options->progress, "the agent on %s is back", rollout->current->node);
+	rollout->current = NULL;
+	*ret_over = !next;
+	/* A pod that is created before this time would be restarted again by a resumed run. */
+	if (!next || restart->state.taken_at < restart->plan.created_before)
+		return 0;
+	return stop_agent(rollout, next, err);
+}
+
+static int observe_turn(void *context, struct err *err)
+{
+	return agents_restart_observe(((struct rollout *)context)->restart, err);
+}
+
+static void show_wait(void *context, const char *text, bool again)
+{
+	const struct agents_restart_options *options = ((struct rollout *)context)->options;
+
+	options->wait(options->progress.context, text, again);
+}
+
+/* A service may have been removed on purpose. The user has now been told, so the next run does not wait for it. */
+static int explain_timeout(struct rollout *rollout, struct err *err)
+{
+	const struct command_target target = cluster_target(rollout->restart->cluster);
+	_cleanup_err_ struct err ignored = ERR_INIT;
+
+	if (!rollout->waits_for_services)
+		return printed_hint_command(err, target, "to find the cause", "health");
+	if (forget_awaited(rollout, json_first(rollout->restart->awaited), &ignored) < 0)
+		return -1;
+	return err_hint(err, "Check the application, and restart it if it registers its service only when it starts. "
+	                     "The next run does not wait for this service.");
+}
+
+int agents_restart_run(struct agents_restart *restart, const struct agents_restart_options *options, struct err *err)
+{
+	struct rollout rollout = { .restart = restart, .options = options };
+	_cleanup_json_ cJSON *daemon_set = NULL;
+	int status;
+
+	/* Another run may have changed the record before this run took the Lease. */
+	if (kube_get_optional(restart->cluster->client, restart->record_path,
+	                      cluster_deadline(restart->cluster, READ_MS), &daemon_set, err) < 0)
+		return -1;
+	if (daemon_set)
+		take_awaited(restart, daemon_set);
+	rollout.poller = poller_on(restart->cluster, AGAIN_MS, clock_monotonic_ms() + options->timeout_ms);
+	rollout.poller.wait = show_wait;
+	rollout.poller.context = &rollout;
+	rollout.poller.grace_ms = GRACE_MS;
+	status = poller_run(&rollout.poller, observe_turn, take_turn, err);
+	if (status < 0 && err->kind == ERR_TIMEOUT && poller_is_late(&rollout.poller))
+		explain_timeout(&rollout, err);
+	poller_release(&rollout.poller);
+	return status;
+}
