@@ -22,4 +22,27 @@ struct kube_connection {
 /* policies: an array. If they deny it, adds the names of those that isolate the pod. */
 bool kube_policies_deny(const cJSON *policies, const struct kube_connection *connection, struct strv *names);
 
+/* One end of a connection between any two namespaces. Borrowed. */
+struct kube_flow_end {
+	const char *namespace_name;
+	const cJSON *namespace_labels; /* NULL if they are unknown */
+	const cJSON *pod;              /* a pod or a template; if it has an IP address, ipBlocks are compared with it */
+};
+
+struct kube_flow {
+	struct kube_flow_end from, to;
+	const char *protocol;
+	int port;
+};
+
+enum kube_direction { KUBE_EGRESS, KUBE_INGRESS };
+
+/*
+ * Like kube_policies_deny, for one direction. policies are those of the source's namespace for egress, and those of the
+ * destination's namespace for ingress. If the pod at the other end is NULL, the function returns whether they deny the flow
+ * for every pod of that namespace.
+ */
+bool kube_policies_deny_flow(const cJSON *policies, const struct kube_flow *flow, enum kube_direction direction,
+			     struct strv *names);
+
 #endif

@@ -1,6 +1,7 @@
 #include "kube/objects/network_policy.h"
 
 #include "kube/objects/selector.h"
+#include "util/cidr.h"
 #include "util/json.h"
 
 static bool has_protocol(const cJSON *port, const struct kube_connection *connection)
@@ -35,24 +36,47 @@ static bool has_port(const cJSON *ports, const struct kube_connection *connectio
 	return !json_first(ports);
 }
 
-static bool is_peer(const cJSON *peer, const cJSON *pod, const cJSON *namespace_labels)
+/* What is known about the end of a connection that the policies do not select. */
+struct other_end {
+	const cJSON *pod; /* NULL: its labels are unknown */
+	const cJSON *namespace_labels;
+	const char *address; /* NULL: unknown */
+	bool is_elsewhere;   /* it is not in the namespace of the policies */
+};
+
+static bool is_in_block(const cJSON *block, const char *address)
+{
+	const char *range = json_string_at(block, "cidr");
+
+	if (!address || !range)
+		return true;
+	JSON_FOR_EACH (exception, json_get(block, "except"))
+		if (cJSON_IsString(exception) && cidr_contains(exception->valuestring, address))
+			return false;
+	return str_ends_with(range, "/0") || cidr_contains(range, address);
+}
+
+static bool is_peer(const cJSON *peer, const struct other_end *other)
 {
 	const cJSON *namespaces = json_get(peer, "namespaceSelector"), *pods = json_get(peer, "podSelector");
 
-	if (!pod)
-		return namespaces || json_get(peer, "ipBlock");
-	if (namespaces && namespace_labels && !kube_selector_matches(namespaces, namespace_labels))
+	if (json_get(peer, "ipBlock"))
+		return is_in_block(json_get(peer, "ipBlock"), other->address);
+	if (!namespaces && other->is_elsewhere)
 		return false;
-	return !pods || kube_selector_matches(pods, json_at(pod, "metadata.labels"));
+	if (namespaces && other->namespace_labels && !kube_selector_matches(namespaces, other->namespace_labels))
+		return false;
+	return !pods || !other->pod || kube_selector_matches(pods, json_at(other->pod, "metadata.labels"));
 }
 
-static bool allows(const cJSON *rule, const struct kube_connection *connection, bool is_ingress)
+static bool allows(const cJSON *rule, const struct kube_connection *connection, bool is_ingress,
+                   const struct other_end *other)
 {
 	const cJSON *peers = json_get(rule, is_ingress ? "from" : "to");
 	bool has_peer = !json_first(peers);
 
 	JSON_FOR_EACH (peer, peers)
-		has_peer |= is_peer(peer, is_ingress ? connection->from : connection->to, connection->namespace_labels);
+		has_peer |= is_peer(peer, other);
 	return has_peer && has_port(json_get(rule, "ports"), connection);
 }
 
@@ -65,7 +89,8 @@ static bool has_type(const cJSON *spec, bool is_ingress)
 	return !json_get(spec, "policyTypes") && (is_ingress || json_first(json_get(spec, "egress")));
 }
 
-static bool deny(const cJSON *policies, const struct kube_connection *connection, bool is_ingress, struct strv *names)
+static bool deny(const cJSON *policies, const struct kube_connection *connection, bool is_ingress,
+                 const struct other_end *other, struct strv *names)
 {
 	const cJSON *labels = json_at(is_ingress ? connection->to : connection->from, "metadata.labels");
 	_cleanup_strv_ struct strv isolating = STRV_INIT;
@@ -79,7 +104,7 @@ static bool deny(const cJSON *policies, const struct kube_connection *connection
 			continue;
 		strv_add(&isolating, name);
 		JSON_FOR_EACH (rule, json_get(spec, is_ingress ? "ingress" : "egress"))
-			if (allows(rule, connection, is_ingress))
+			if (allows(rule, connection, is_ingress, other))
 				return false;
 	}
 	for (size_t i = 0; i < isolating.count; i++)
@@ -89,7 +114,30 @@ static bool deny(const cJSON *policies, const struct kube_connection *connection
 
 bool kube_policies_deny(const cJSON *policies, const struct kube_connection *connection, struct strv *names)
 {
-	const bool at_source = deny(policies, connection, false, names);
+	const struct other_end source = { .pod = connection->from, .namespace_labels = connection->namespace_labels };
+	const struct other_end destination = {
+		.pod = connection->to,
+		.namespace_labels = connection->to ? connection->namespace_labels : NULL,
+		.is_elsewhere = !connection->to,
+	};
+	const bool at_source = deny(policies, connection, false, &destination, names);
 
-	return (connection->to && deny(policies, connection, true, names)) || at_source;
+	return (connection->to && deny(policies, connection, true, &source, names)) || at_source;
+}
+
+bool kube_policies_deny_flow(const cJSON *policies, const struct kube_flow *flow, enum kube_direction direction,
+                             struct strv *names)
+{
+	const bool is_ingress = direction == KUBE_INGRESS;
+	const struct kube_flow_end *own = is_ingress ? &flow->to : &flow->from;
+	const struct kube_flow_end *peer = is_ingress ? &flow->from : &flow->to;
+	const struct kube_connection connection = { NULL, flow->from.pod, flow->to.pod, flow->protocol, flow->port };
+	const struct other_end other = {
+		.pod = peer->pod,
+		.namespace_labels = peer->namespace_labels,
+		.address = json_string_at(peer->pod, "status.podIP"),
+		.is_elsewhere = !str_equal(own->namespace_name, peer->namespace_name),
+	};
+
+	return deny(policies, &connection, is_ingress, &other, names);
 }
