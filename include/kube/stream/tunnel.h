@@ -89,6 +89,7 @@ struct kube_tunnel_call {
 	void *sink_context;
 	int64_t idle_ms; /* each piece of the file, or for the sink, moves the deadline that far ahead; 0: nothing does */
 	bool wants_certificate; /* https: sets certificate */
+	bool wants_chain;       /* certificate also contains the intermediate CAs that the server presents */
 	/*
 	 * Not 0: the call sends no request. A TLS handshake with this port of the pod sets certificate, beside the requests
 	 * that are queued with it; its failure does not concern them.

@@ -1,10 +1,9 @@
 #include "consul/observe/client_access.h"
 
+#include "consul/agent/dns.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
 #include "kube/objects/selector.h"
-#include "kube/stream/exchange.h"
-#include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -85,38 +84,12 @@ void client_access_take_services(const cJSON *services, const cJSON *pods, const
 
 /* ----------------------------------------------------------------------------------------------- DNS */
 
-/* RFC 1035, 4.1 and 4.2.2: over TCP a message follows its length, and has RCODE in its fourth byte. */
-enum { LENGTH_BYTES = 2, HEADER_BYTES = 12, LABEL_MAX = 63, QUESTION_MAX = 255 };
-
-/* For the SRV records of the name, which exist with IPv4 and IPv6. False: that is no name. */
-static bool add_question(const char *name, struct buf *out)
-{
-	static const unsigned char header[LENGTH_BYTES + HEADER_BYTES] = { 0, 0, 'k', 'c', 0, 0, 0, 1 };
-	static const unsigned char end[] = { 0, 0, 33, 0, 1 };
-	int status = buf_add(out, header, sizeof(header));
-
-	while (status == 0 && *name) {
-		size_t length = strcspn(name, ".");
-		unsigned char byte = (unsigned char)length;
-
-		if (length == 0 || length > LABEL_MAX)
-			return false;
-		status = buf_add(out, &byte, 1) < 0 ? -1 : buf_add(out, name, length);
-		name += length + (name[length] == '.');
-	}
-	if (status < 0 || buf_add(out, end, sizeof(end)) < 0)
-		return false;
-	out->data[1] = (char)(out->len - LENGTH_BYTES);
-	return true;
-}
-
 int client_access_ask_dns(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
 	const struct agent_network *network = leader ? &leader->view.self.network : NULL;
 	struct client_access *clients = &state->diagnostics.clients;
-	_cleanup_buf_ struct buf question = BUF_INIT(QUESTION_MAX);
-	unsigned char answer[LENGTH_BYTES + HEADER_BYTES] = { 0 };
+	struct dns_answer answer;
 	_cleanup_free_ char *name = NULL;
 	int64_t port;
 
@@ -127,15 +100,13 @@ int client_access_ask_dns(struct kube_client *client, struct cluster_state *stat
 		return 0;
 	free(parse_split_address(network->dns_address, &port));
 	name = xasprintf("consul.service.%s", network->dns_domain);
-	if (port <= 0 || port > UINT16_MAX || !add_question(name, &question))
+	if (port <= 0 || port > UINT16_MAX || !agent_dns_is_name(name))
 		return 0;
-	if (kube_exchange(client,
-	                  &(struct kube_exchange){ state->namespace_name, leader->name, (uint16_t)port, question.data,
-	                                           question.len, answer, sizeof(answer) },
-	                  deadline_ms, &clients->dns_err) < 0)
+	if (agent_dns_ask(client, state->namespace_name, leader->name, (uint16_t)port, name, deadline_ms, &answer,
+	                  &clients->dns_err) < 0)
 		return clients->dns_err.kind == ERR_INTERRUPTED ? err_move(err, &clients->dns_err) : 0;
 	clients->dns_name = xstrndup(name, strlen(name) - str_ends_with(name, "."));
 	clients->dns_server = xstrdup(leader->name);
-	clients->dns_code = answer[LENGTH_BYTES + 3] & 0xf;
+	clients->dns_code = answer.code;
 	return 0;
 }

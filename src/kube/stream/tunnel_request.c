@@ -130,18 +130,20 @@ static bool was_not_sent(const struct tunnel_request *request, CURLcode code)
 	       !request->was_put_back && !request->lane->ends;
 }
 
-/* The leaf is the first list; its entry "Cert:PEM" has the certificate. */
-static char *presented_certificate(CURL *easy)
+/* Each certificate is one list, beginning with the leaf. The entry "Cert:PEM" of a list has the certificate. */
+static char *presented_certificate(CURL *easy, bool wants_chain)
 {
 	static const char name[] = "Cert:";
 	struct curl_certinfo *chain = NULL;
+	_cleanup_buf_ struct buf pem = BUF_TEXT;
 
-	if (curl->easy_getinfo(easy, CURLINFO_CERTINFO, &chain) != CURLE_OK || !chain || chain->num_of_certs < 1)
+	if (curl->easy_getinfo(easy, CURLINFO_CERTINFO, &chain) != CURLE_OK || !chain)
 		return NULL;
-	for (const struct curl_slist *entry = chain->certinfo[0]; entry; entry = entry->next)
-		if (str_starts_with(entry->data, name))
-			return xstrdup(entry->data + strlen(name));
-	return NULL;
+	for (int i = 0; i < chain->num_of_certs && (i == 0 || wants_chain); i++)
+		for (const struct curl_slist *entry = chain->certinfo[i]; entry; entry = entry->next)
+			if (str_starts_with(entry->data, name))
+				buf_adds(&pem, entry->data + strlen(name));
+	return pem.len > 0 ? buf_detach(&pem) : NULL;
 }
 
 static void on_done(void *context, CURL *easy, CURLcode code)
@@ -150,14 +152,14 @@ static void on_done(void *context, CURL *easy, CURLcode code)
 	struct err err = ERR_INIT;
 
 	if (code == CURLE_OK && request->call->handshake_port) {
-		request->call->certificate = presented_certificate(easy);
+		request->call->certificate = presented_certificate(easy, request->call->wants_chain);
 		tunnel_end_handshake(request);
 		return;
 	}
 	if (code == CURLE_OK) {
 		curl->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &request->call->http_status);
 		if (request->call->wants_certificate)
-			request->call->certificate = presented_certificate(easy);
+			request->call->certificate = presented_certificate(easy, request->call->wants_chain);
 	} else if (was_not_sent(request, code)) {
 		lane_spend(request->lane);
 		tunnel_put_back(request);
