@@ -38,6 +38,7 @@ enum complete {
 	COMPLETE_SET,           /* StatefulSets in the namespace that run Consul servers */
 	COMPLETE_SERVER,        /* their pods */
 	COMPLETE_REMAINS,       /* servers that are gone, of which something is left */
+	COMPLETE_WORKLOAD,      /* [NAMESPACE/]KIND/NAME, in any namespace */
 	COMPLETE_SIZE,          /* a good number of servers */
 	COMPLETE_TOPIC, /* of explain */
 	COMPLETE_COMMAND,

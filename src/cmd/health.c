@@ -6,6 +6,7 @@
 #include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/health/all_namespaces.h"
+#include "cmd/health/from.h"
 #include "cmd/health/output.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
@@ -41,6 +42,7 @@ struct health_options {
 	bool no_headers;
 	bool allow_missing;
 	enum fail_on fail_on;
+	const char *from;
 	const char *output;
 	const char *template;
 };
@@ -58,6 +60,11 @@ static const struct option health_option_table[] = {
 	       .help = "Also check each server's data volume, memory, CPU limit and connections, as well as Consul DNS "
 	               "and service instances. Implied by -o wide, -o nagios and -o openmetrics. If a problem is "
 	               "found, all of these checks except DNS run automatically."),
+	OPTION(struct health_options, from, OPTION_STRING, "from", .value_name = "KIND/NAME",
+	       .complete = COMPLETE_WORKLOAD,
+	       .help =
+	           "Check whether an application can use Consul, such as deployment/shop. The workload or pod can be "
+	           "in any namespace; to select one, use NAMESPACE/KIND/NAME. Exits with code 3 if a step fails."),
 	OPTION(struct health_options, members, OPTION_FLAG, "members",
 	       .help = "Show the gossip member list, like `consul members`. Also reports the servers whose member list "
 	               "differs."),
@@ -399,7 +406,11 @@ static int run_health(const struct cmd_context *context, int *ret_exit_code, str
 	struct health health = { .context = context, .options = options, .output = HEALTH_OUTPUT_INIT };
 	int status = -1;
 
-	if (read_output(context, &health.output, err) == 0 && connect_open(context, &health.cluster, err) == 0)
+	if (read_output(context, &health.output, err) < 0)
+		status = -1;
+	else if (options->from)
+		status = health_from(context, options->from, &health.output, ret_exit_code, err);
+	else if (connect_open(context, &health.cluster, err) == 0)
 		status = options->watch || options->wait ? check_repeatedly(&health, ret_exit_code, err)
 		                                         : check_once(&health, ret_exit_code, err);
 	health_output_release(&health.output);

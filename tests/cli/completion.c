@@ -34,6 +34,9 @@ static const char classes[] =
 static const struct apiserver_route routes[] = {
 	{ .method = "GET", .path = "/api/v1/namespaces", .answer = { .body = namespaces } },
 	{ .method = "GET", .path = "/apis/storage.k8s.io/v1/storageclasses", .answer = { .body = classes } },
+	{ .method = "GET",
+	  .path = "/apis/apps/v1/deployments",
+	  .answer = { .body = "{\"items\":[{\"metadata\":{\"namespace\":\"web\",\"name\":\"shop\"}}]}" } },
 	{ 0 },
 };
 
@@ -141,6 +144,8 @@ Test(completion, names_come_from_the_kubeconfig_and_from_the_cluster)
 		  "slow\n"
 		  ":4\n" },
 		{ { "health", "--name", "" }, "consul\t3 servers\n:4\n" },
+		{ { "health", "--from", "dep" }, "deployment/shop\tweb\n:4\n" },
+		{ { "health", "--from", "web/" }, "web/deployment/shop\n:4\n" },
 		{ { "failover", "--pod", "" }, "consul-0\tleader\nconsul-1\tfollower\nconsul-2\tfollower\n:4\n" },
 		{ { "failover", "--pod", "consul-1" }, "consul-1\tfollower\n:4\n" },
 		{ { "health", "-n", "elsewhere", "--name", "" }, ":4\n" },

@@ -32,6 +32,7 @@ enum kube_resource {
 	KUBE_NODES,
 	KUBE_PODS,
 	KUBE_QUOTAS,
+	KUBE_REPLICASETS,
 	KUBE_REVISIONS, /* ControllerRevisions */
 	KUBE_SECRETS,
 	KUBE_SERVICES,

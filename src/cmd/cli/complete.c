@@ -132,6 +132,7 @@ static void want(const struct program *program, enum complete kind, struct compl
 	case COMPLETE_SET:
 	case COMPLETE_SERVER:
 	case COMPLETE_REMAINS:
+	case COMPLETE_WORKLOAD:
 		completion->kind = kind;
 		break;
 	}

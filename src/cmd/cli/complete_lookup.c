@@ -9,9 +9,10 @@
 #include "cmd/common/connect.h"
 #include "consul/discovery/statefulset.h"
 #include "consul/health/assess.h"
+#include "consul/model/app/reference.h"
 #include "consul/plan/plan.h"
 #include "kube/config/kubeconfig.h"
-#include "kube/rest/resource.h"
+#include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -105,6 +106,60 @@ static void add_sets(struct lookup *lookup)
 		add_set(lookup, item);
 }
 
+/* Offers both KIND/NAME and, once the user has typed a namespace and a slash, NAMESPACE/KIND/NAME. */
+static void add_workload(struct completion *completion, const struct app_kind *kind, const cJSON *item)
+{
+	const char *name = json_string_at(item, "metadata.name"),
+	           *namespace_name = json_string_at(item, "metadata.namespace");
+	_cleanup_free_ char *plain = NULL, *qualified = NULL;
+
+	if (!name || !namespace_name)
+		return;
+	plain = xasprintf("%s/%s", kind->word, name);
+	qualified = xasprintf("%s/%s", namespace_name, plain);
+	if (!strv_contains(&completion->values, plain))
+		complete_add(completion, plain, namespace_name);
+	if (strchr(completion->typed, '/'))
+		complete_add(completion, qualified, NULL);
+}
+
+/* Pods, Jobs and ReplicaSets are numerous, so they are listed only after the user has typed their kind. */
+static bool is_kind_wanted(const struct app_kind *kind, const char *typed)
+{
+	_cleanup_free_ char *first = xasprintf("%s/", kind->word), *second = xasprintf("/%s/", kind->word);
+
+	return kind->can_restart || kind->resource == KUBE_CRONJOBS || str_starts_with(typed, first) ||
+	       strstr(typed, second);
+}
+
+static void add_workloads(struct lookup *lookup)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(lookup->cluster->client, lookup->deadline_ms);
+	_cleanup_err_ struct err err = ERR_INIT;
+	const struct kube_call metadata = { .wants_metadata = true };
+	size_t index = 0;
+
+	for (const struct app_kind *kind = app_kinds; kind->word; kind++) {
+		if (!is_kind_wanted(kind, lookup->completion->typed))
+			continue;
+		kube_batch_add(&batch, kube_list_path(kind->resource, NULL, "limit=500"), metadata);
+		kube_batch_add(&batch, kube_list_path(kind->resource, lookup->cluster->namespace_name, "limit=500"),
+		               metadata);
+	}
+	if (kube_batch_wait(&batch, &err) < 0)
+		return;
+	for (const struct app_kind *kind = app_kinds; kind->word; kind++) {
+		const cJSON *list;
+
+		if (!is_kind_wanted(kind, lookup->completion->typed))
+			continue;
+		list = batch.calls[index]->json ? batch.calls[index]->json : batch.calls[index + 1]->json;
+		index += 2;
+		JSON_FOR_EACH (item, json_get(list, "items"))
+			add_workload(lookup->completion, kind, item);
+	}
+}
+
 /* ------------------------------------------------------------------------------------------ servers */
 
 static void add_servers(const struct cluster_state *state, struct completion *completion)
@@ -161,6 +216,8 @@ static void add_from_cluster(struct lookup *lookup)
 			add_names(lookup, STORAGE_CLASSES_PATH, storage_class_note);
 		else if (lookup->completion->kind == COMPLETE_SET)
 			add_sets(lookup);
+		else if (lookup->completion->kind == COMPLETE_WORKLOAD)
+			add_workloads(lookup);
 		else
 			add_observed(lookup);
 	}

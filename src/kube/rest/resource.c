@@ -31,6 +31,7 @@ static const struct kube_resource_type types[] = {
 	[KUBE_NODES] = { "/api/v1", "nodes", "Node", true },
 	[KUBE_PODS] = { "/api/v1", "pods", "Pod", false },
 	[KUBE_QUOTAS] = { "/api/v1", "resourcequotas", "ResourceQuota", false },
+	[KUBE_REPLICASETS] = { "/apis/apps/v1", "replicasets", "ReplicaSet", false },
 	[KUBE_REVISIONS] = { "/apis/apps/v1", "controllerrevisions", "ControllerRevision", false },
 	[KUBE_SECRETS] = { "/api/v1", "secrets", "Secret", false },
 	[KUBE_SERVICES] = { "/api/v1", "services", "Service", false },

@@ -1,0 +1,12 @@
+/* cmd/screen/app.h - the screen of `health --from`. Pure. */
+#ifndef CMD_SCREEN_APP_H
+#define CMD_SCREEN_APP_H
+
+#include "consul/health/app/report.h"
+#include "util/term.h"
+
+/* Adds the verdict, one line for each step, the causes with their commands, and the application's log lines. */
+void app_screen(const struct app_report *report, const struct app *app, bool has_headers, const struct term *term,
+		struct buf *out);
+
+#endif

@@ -1,0 +1,105 @@
+#include "cmd/screen/app.h"
+
+#define DETAIL_INDENT "                       " /* as wide as the first two columns */
+#define LABEL_INDENT  "           "             /* as wide as "    cause  " */
+
+static enum term_style style_of(enum app_result result)
+{
+	static const enum term_style styles[] = { [APP_NOT_CHECKED] = TERM_PLAIN,
+		                                  [APP_NOT_USED] = TERM_DIM,
+		                                  [APP_OK] = TERM_GREEN,
+		                                  [APP_WARNING] = TERM_YELLOW,
+		                                  [APP_FAILED] = TERM_RED };
+
+	return styles[result];
+}
+
+/* Adds prefix and text, wrapped on a terminal. Further lines begin with indent, which is as wide as prefix. */
+static void add_wrapped(struct buf *out, const struct term *term, const char *prefix, const char *text,
+                        const char *indent)
+{
+	_cleanup_free_ char *shown = term_visible(term, text), *padded = xasprintf("%s%s", indent, shown);
+	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
+
+	term_add_wrapped(&wrapped, padded, term->width, indent);
+	if (str_starts_with(buf_text(&wrapped), indent))
+		buf_addf(out, "%s%s\n", prefix, buf_text(&wrapped) + strlen(indent));
+	else
+		buf_addf(out, "%s%s\n", prefix, shown);
+}
+
+static void add_verdict(const struct app_report *report, const struct app *app, const struct term *term,
+                        struct buf *out)
+{
+	static const enum term_style styles[] = {
+		[APP_VERDICT_OK] = TERM_GREEN, [APP_VERDICT_FAILED] = TERM_RED, [APP_VERDICT_UNKNOWN] = TERM_YELLOW
+	};
+	const char *verdict = app_verdict_name(report->verdict);
+	_cleanup_free_ char *text = xasprintf("%s/%s in namespace %s: %s", app->reference.kind->word,
+	                                      app->reference.name, app->reference.namespace_name, report->summary);
+	_cleanup_free_ char *indent = xasprintf("%*s", (int)strlen(verdict) + 2, "");
+	_cleanup_free_ char *prefix =
+	    xasprintf("%s%s%s  ", term_style(term, styles[report->verdict]), verdict, term_reset(term));
+
+	add_wrapped(out, term, prefix, text, indent);
+}
+
+static void add_row(enum app_step_id id, const struct app_step *step, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *prefix =
+	    xasprintf("%-7s   %s%-11s%s  ", app_step_name(id), term_style(term, style_of(step->result)),
+	              app_result_name(step->result), term_reset(term));
+
+	add_wrapped(out, term, prefix, step->detail, DETAIL_INDENT);
+}
+
+/* A command is never wrapped, so that it can be copied. */
+static void add_advice(enum app_step_id id, const struct app_step *step, const struct term *term, struct buf *out)
+{
+	if (!step->cause && step->next.count == 0)
+		return;
+	buf_addc(out, '\n');
+	term_add_styled(out, term, style_of(step->result), app_result_name(step->result));
+	buf_addf(out, ": %s\n", app_step_name(id));
+	if (step->cause)
+		add_wrapped(out, term, "    cause  ", step->cause, LABEL_INDENT);
+	for (size_t i = 0; i < step->next.count; i++) {
+		_cleanup_free_ char *command = term_visible(term, step->next.items[i]);
+
+		buf_addf(out, "    %s   %s\n", i == 0 ? "next" : "then", command);
+	}
+}
+
+static void add_log(const struct app_report *report, const struct app *app, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *heading = NULL;
+
+	if (!app->log_container)
+		return;
+	if (app->log_err.kind == ERR_FORBIDDEN)
+		heading = xstrdup("The log was not checked: permission denied for pods/log.");
+	else if (err_is_set(&app->log_err))
+		heading = xasprintf("The log was not checked: %s", app->log_err.message);
+	else if (report->log.count > 0)
+		heading = xasprintf("Recent log lines about Consul, from container %s:", app->log_container);
+	else
+		heading = xasprintf("Container %s has logged nothing about Consul recently.", app->log_container);
+	buf_addc(out, '\n');
+	add_wrapped(out, term, "", heading, "");
+	ARRAY_FOR_EACH (line, report->log.items, report->log.count)
+		add_wrapped(out, term, "  > ", *line, "    ");
+}
+
+void app_screen(const struct app_report *report, const struct app *app, bool has_headers, const struct term *term,
+                struct buf *out)
+{
+	add_verdict(report, app, term, out);
+	buf_adds(out, has_headers ? "\nSTEP      RESULT       DETAIL\n" : "\n");
+	for (enum app_step_id id = APP_POD; id < APP_STEPS; id++)
+		add_row(id, &report->steps[id], term, out);
+	/* A pod that keeps crashing is often the effect of another failure, so its advice comes last. */
+	for (enum app_step_id id = APP_SERVERS; id < APP_STEPS; id++)
+		add_advice(id, &report->steps[id], term, out);
+	add_advice(APP_POD, &report->steps[APP_POD], term, out);
+	add_log(report, app, term, out);
+}

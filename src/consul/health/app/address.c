@@ -1,0 +1,244 @@
+/* The step "address": whether the application's address leads to an agent that has a leader. */
+#include <inttypes.h>
+
+#include "consul/model/parse.h"
+#include "judge.h"
+
+static void judge_no_address(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const struct app_value *address = &app->settings.address;
+
+	if (address->state == VALUE_UNKNOWN) {
+		step_unknown_value(judge, address);
+		return;
+	}
+	if (address->state == VALUE_KNOWN) {
+		step_set(judge, APP_NOT_CHECKED, "%s is not a network address of a running pod", address->name);
+		return;
+	}
+	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count) {
+		_cleanup_free_ char *name = xasprintf("%s/%s", object->kind, object->name);
+
+		if (err_is_set(&object->err) && object->err.kind != ERR_NOT_FOUND) {
+			step_unread(judge, name, &object->err);
+			return;
+		}
+	}
+	if (app->dns.has_answer && (app->dns.name || app->dns.path == DNS_NAMESERVER)) {
+		step_set(judge, APP_NOT_USED, "the pod's spec names no address of Consul's API");
+		return;
+	}
+	step_set(judge, APP_NOT_CHECKED, "the pod's spec names no address of Consul's API");
+	step_cause(judge, "The application may have an address in its image. Otherwise, Consul's libraries connect to "
+	                  "127.0.0.1:8500, and the pod has no agent.");
+	next_client_app(judge, address);
+}
+
+static void judge_invalid_address(const struct judge *judge)
+{
+	const struct app_settings *settings = &judge->app->settings;
+
+	if (strchr(settings->host, '$')) {
+		step_set(judge, APP_FAILED, "%s contains the unexpanded text %s", settings->address.name,
+		         settings->host);
+		step_cause(judge, "Kubernetes expands only $(NAME), only in the list env, and only if NAME is defined "
+		                  "earlier in that list or in envFrom.");
+	} else {
+		step_set(judge, APP_FAILED, "%s has no valid host and port", settings->address.name);
+	}
+	next_edit(judge, &settings->address);
+}
+
+static void judge_unknown_address(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+
+	if (err_is_set(&app->services_err)) {
+		step_unread(judge, "the Services", &app->services_err);
+		return;
+	}
+	step_set(judge, APP_NOT_CHECKED, "%s is not a Service or an agent of this cluster", app->route.host);
+	if (parse_is_ip(app->route.host))
+		step_cause(judge, "The address may be a load balancer's, or that of a pod that has been replaced.");
+	else
+		step_cause(judge, "The name may lead to a load balancer or to another cluster.");
+	step_next(judge, judge->servers, "kubectl get services,pods -o wide {namespace}");
+}
+
+enum listening { LISTENS_UNKNOWN, LISTENS_NOT, LISTENS_ON_LOOPBACK, LISTENS_FOR_PODS };
+
+static enum listening listening_of(const struct app *app)
+{
+	enum listening found = app->probe.listeners.count > 0 ? LISTENS_NOT : LISTENS_UNKNOWN;
+
+	ARRAY_FOR_EACH (listener, app->probe.listeners.items, app->probe.listeners.count) {
+		int64_t port;
+
+		free(parse_split_address(*listener, &port));
+		if (port != app->route.target_port)
+			continue;
+		if (!parse_address_is_loopback(*listener))
+			return LISTENS_FOR_PODS;
+		found = LISTENS_ON_LOOPBACK;
+	}
+	return found;
+}
+
+/* A tunnel ends at the pod's loopback address, so it cannot reach an agent that listens only on the pod's address. */
+static bool listens_only_on_pod_address(const struct app *app)
+{
+	_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
+	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
+	_cleanup_err_ struct err invalid = ERR_INIT;
+
+	if (app->route.kind == ROUTE_OWN_POD && !str_equal(app->route.host, app->status.ip))
+		return false;
+	if (listening_of(app) != LISTENS_UNKNOWN)
+		return listening_of(app) == LISTENS_FOR_PODS;
+	if (kube_pod_decode(app->route.pod, &pod, &invalid) == 0)
+		agent_settings_of_pod(&pod, NULL, &agent);
+	return agent.on_pod_address;
+}
+
+/* Points the application to the servers' HTTPS port if they have one. */
+static void next_working_port(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const struct server *server = route_server(&app->route, judge->state);
+	const int64_t port = server ? server->view.self.https_port : 0;
+
+	if (port > 0 && port != app->route.target_port && !app->settings.uses_grpc) {
+		step_cause(judge, "The servers offer HTTPS on port %" PRId64 ".", port);
+		next_address(judge, true, app->route.host, port);
+	} else {
+		next_edit(judge, &app->settings.address);
+	}
+}
+
+static void judge_closed_port(const struct judge *judge, const char *pod)
+{
+	const struct app *app = judge->app;
+
+	if (listens_only_on_pod_address(app)) {
+		step_set(judge, APP_NOT_CHECKED, "%s does not listen on its loopback address, where tunnels end", pod);
+		return;
+	}
+	step_set(judge, APP_FAILED, "nothing listens on port %" PRId64 " of %s", app->route.target_port, pod);
+	if (app->route.kind == ROUTE_OWN_POD && !pod_agent_container(app->pod)) {
+		step_cause(judge, "%s is the application's own pod, which has no Consul agent.", app->route.host);
+		if (app->has_address_from_log)
+			step_cause(judge, "The pod's spec names no address, and its log shows this default address.");
+		next_client_app(judge, &app->settings.address);
+	} else if (!app_pod_is_ready(app->route.pod)) {
+		step_cause(judge, "That pod is not ready.");
+		step_next(judge, judge->servers, "kubectl consul health {set}");
+	} else {
+		next_working_port(judge);
+	}
+}
+
+/* A node-local address can work for the checked pod, but not for a pod on another node. */
+static bool judge_other_nodes(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+
+	if (!app->route.is_node_local ||
+	    (app->route.kind == ROUTE_NODE &&
+	     !str_equal(json_string_at(app->route.pod, "metadata.namespace"), judge->state->namespace_name)))
+		return false;
+	JSON_FOR_EACH (pod, app->pods) {
+		const char *node = json_string_at(pod, "spec.nodeName"), *name = json_string_at(pod, "metadata.name");
+		_cleanup_free_ char *quoted = NULL;
+
+		if (!node || !name || !app_pod_is_active(pod) || route_serves_node(&app->route, node))
+			continue;
+		quoted = shell_quote(name);
+		step_set(judge, APP_FAILED, "node %s has no ready agent for pod %s", node, name);
+		step_next(judge, judge->servers, "kubectl consul health --from %s/pod/%s {set}",
+		          app->reference.namespace_name, quoted);
+		return true;
+	}
+	return false;
+}
+
+static void judge_response(const struct judge *judge, const char *pod)
+{
+	const struct app *app = judge->app;
+	const struct app_response *response = &app->probe.leader;
+	const struct server *server = route_server(&app->route, judge->state);
+	const char *leader = cJSON_GetStringValue(response->json);
+	const bool has_listener = app->settings.uses_tls
+	                              ? app->probe.chain != NULL
+	                              : app->settings.uses_grpc && listening_of(app) == LISTENS_FOR_PODS;
+
+	if (app_uses_other_cluster(app, judge->state)) {
+		step_set(judge, APP_NOT_CHECKED, "%s belongs to another Consul cluster", pod);
+		step_next(judge, judge->servers, "kubectl consul health -A {context}");
+	} else if (!str_is_empty(leader) ||
+	           (server && has_listener && (!response->status || app->settings.uses_grpc))) {
+		if (!judge_other_nodes(judge))
+			step_set(judge, APP_OK, "%s:%" PRId64 " leads to %s%s", app->route.host, app->route.port,
+			         server ? "" : "agent ", pod);
+	} else if (leader || response->status == 500) {
+		step_set(judge, APP_FAILED, "the agent in %s has no leader", pod);
+		if (response->words)
+			step_cause(judge, "The agent responds with \"%s\".", response->words);
+		explain_unready_agent(judge, &app->route);
+	} else if (response->status != 0 && !app->settings.uses_grpc) {
+		step_set(judge, APP_FAILED, "port %" PRId64 " of %s responds with status %ld", app->route.target_port,
+		         pod, response->status);
+		step_cause(judge, "Consul's HTTP API responds to every client with the address of its leader.");
+		next_working_port(judge);
+	} else if (response->err.kind == ERR_FORBIDDEN) {
+		step_set(judge, APP_NOT_CHECKED, "cannot connect to %s: permission denied for pods/portforward", pod);
+	} else {
+		step_set(judge, APP_NOT_CHECKED, "%s:%" PRId64 " leads to %s, which was not reached", app->route.host,
+		         app->route.port, pod);
+		if (response->err.message)
+			step_cause(judge, "%s", response->err.message);
+	}
+}
+
+static void judge_agent(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const char *pod = json_string_at(app->route.pod, "metadata.name");
+	const bool uses_tls = app->settings.uses_tls;
+
+	if (app->route.kind != ROUTE_OWN_POD && listening_of(app) == LISTENS_ON_LOOPBACK) {
+		step_set(judge, APP_FAILED, "port %" PRId64 " of %s is not open to other pods", app->route.target_port,
+		         pod);
+		step_cause(judge, "The agent listens on that port only at its loopback address, as its settings "
+		                  "client_addr and addresses specify.");
+		next_working_port(judge);
+	} else if (err_with_cause(&app->probe.leader.err, ERR_CAUSE_PORT_CLOSED)) {
+		judge_closed_port(judge, pod);
+	} else if (app->probe.has_other_scheme) {
+		step_set(judge, APP_FAILED, "port %" PRId64 " of %s %s TLS", app->route.target_port, pod,
+		         uses_tls ? "does not use" : "requires");
+		step_cause(judge, "The application connects %s TLS.", uses_tls ? "with" : "without");
+		if (app->settings.uses_grpc || (uses_tls && !str_starts_with(app->settings.address.text, "https://")))
+			next_edit(judge, &app->settings.address);
+		else
+			next_address(judge, !uses_tls, app->route.host, app->route.port);
+	} else {
+		judge_response(judge, pod);
+	}
+}
+
+void judge_address(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+
+	if (!app->settings.host)
+		judge_no_address(judge);
+	else if (app->settings.port == 0 || !*app->settings.host || strpbrk(app->settings.host, "$ \n"))
+		judge_invalid_address(judge);
+	else if (app->route.kind == ROUTE_UNKNOWN)
+		judge_unknown_address(judge);
+	else if (app->route.kind == ROUTE_OWN_POD && (!app->status.ip || !app_pod_is_active(app->pod)))
+		step_set(judge, APP_NOT_CHECKED, "%s is in the pod, which is not running", app->route.host);
+	else if (!judge_broken_route(judge, &app->route))
+		judge_agent(judge);
+}

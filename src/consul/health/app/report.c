@@ -1,0 +1,176 @@
+/* Runs the steps, and derives the verdict. */
+#include <ctype.h>
+
+#include "consul/health/output/json.h"
+#include "judge.h"
+
+enum { LOG_LINES_SHOWN = 3 };
+
+static const struct {
+	const char *name;
+	judge_function *judge;
+} steps[APP_STEPS] = {
+	[APP_POD] = { "pod", judge_pod },
+	[APP_SERVERS] = { "servers", judge_servers },
+	[APP_ADDRESS] = { "address", judge_address },
+	[APP_NETWORK] = { "network", judge_network },
+	[APP_TLS] = { "tls", judge_tls },
+	[APP_TOKEN] = { "token", judge_token },
+	[APP_SERVICE] = { "service", judge_service },
+	[APP_DNS] = { "dns", judge_dns },
+};
+
+const char *app_step_name(enum app_step_id step)
+{
+	return steps[step].name;
+}
+
+const char *app_result_name(enum app_result result)
+{
+	static const char *const names[] = { [APP_NOT_CHECKED] = "not checked",
+		                             [APP_NOT_USED] = "not used",
+		                             [APP_OK] = "ok",
+		                             [APP_WARNING] = "warning",
+		                             [APP_FAILED] = "failed" };
+
+	return names[result];
+}
+
+const char *app_verdict_name(enum app_verdict verdict)
+{
+	static const char *const names[] = {
+		[APP_VERDICT_OK] = "OK", [APP_VERDICT_FAILED] = "FAILED", [APP_VERDICT_UNKNOWN] = "UNKNOWN"
+	};
+
+	return names[verdict];
+}
+
+/* Lines that differ only in their numbers, such as their time, count as the same line. */
+static void choose_log_lines(const struct strv *log, struct strv *chosen)
+{
+	_cleanup_strv_ struct strv shapes = STRV_INIT;
+	size_t indexes[LOG_LINES_SHOWN], count = 0;
+
+	for (size_t i = log->count; i > 0 && count < LOG_LINES_SHOWN; i--) {
+		_cleanup_buf_ struct buf shape = BUF_TEXT;
+
+		for (const char *at = log->items[i - 1]; *at; at++)
+			if (!isdigit((unsigned char)*at))
+				buf_addc(&shape, *at);
+		if (strv_contains(&shapes, buf_text(&shape)))
+			continue;
+		strv_add(&shapes, buf_text(&shape));
+		indexes[count++] = i - 1;
+	}
+	while (count > 0)
+		strv_add(chosen, log->items[indexes[--count]]);
+}
+
+/* Returns the names of the steps that have a result, or NULL if there are none. */
+static char *steps_with(const struct app_report *report, enum app_result result)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	for (size_t i = 0; i < APP_STEPS; i++)
+		if (report->steps[i].result == result)
+			strv_add(&names, steps[i].name);
+	return names.count > 0 ? strv_join(&names, ", ", " and ") : NULL;
+}
+
+static void conclude(struct app_report *report)
+{
+	_cleanup_free_ char *failed = steps_with(report, APP_FAILED), *warned = steps_with(report, APP_WARNING);
+	size_t unchecked = 0;
+
+	ARRAY_FOR_EACH (step, report->steps, APP_STEPS)
+		unchecked += step->result == APP_NOT_CHECKED;
+	if (failed) {
+		report->verdict = APP_VERDICT_FAILED;
+		report->summary = xasprintf("%s failed", failed);
+	} else if (report->steps[APP_ADDRESS].result == APP_NOT_CHECKED) {
+		report->verdict = APP_VERDICT_UNKNOWN;
+		report->summary = xstrdup("the address could not be checked");
+	} else if (warned) {
+		report->summary = xasprintf("no step failed; see the warning for %s", warned);
+	} else if (unchecked > 0) {
+		report->summary = xasprintf("no step failed; %zu not checked", unchecked);
+	} else {
+		report->summary = xstrdup("no step failed");
+	}
+}
+
+void app_judge(const struct app *app, const struct cluster_state *state, const struct assessment *assessment,
+               struct app_report *ret_report)
+{
+	_cleanup_free_ char *name = xasprintf("%s/%s", app->reference.kind->word, app->reference.name);
+	_cleanup_free_ char *workload = shell_quote(name);
+	struct judge judge = { .app = app,
+		               .state = state,
+		               .assessment = assessment,
+		               .report = ret_report,
+		               .servers = cluster_state_target(state),
+		               .own = cluster_state_target(state),
+		               .workload = workload };
+
+	judge.own.namespace_name = app->reference.namespace_name;
+	for (size_t i = 0; i < APP_STEPS; i++) {
+		judge.step = &ret_report->steps[i];
+		steps[i].judge(&judge);
+	}
+	choose_log_lines(&app->log, &ret_report->log);
+	conclude(ret_report);
+}
+
+void app_report_release(struct app_report *report)
+{
+	ARRAY_FOR_EACH (step, report->steps, APP_STEPS) {
+		free(step->detail);
+		free(step->cause);
+		strv_release(&step->next);
+	}
+	free(report->summary);
+	strv_release(&report->log);
+	*report = (struct app_report){ 0 };
+}
+
+static cJSON *strings_json(const struct strv *strings)
+{
+	cJSON *array = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (text, strings->items, strings->count)
+		cJSON_AddItemToArray(array, json_string(*text));
+	return array;
+}
+
+/* Builders are laid out like the JSON they become. */
+/* clang-format off */
+cJSON *app_report_json(const struct app_report *report, const struct app *app, const struct cluster_state *state)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	for (size_t i = 0; i < APP_STEPS; i++)
+		cJSON_AddItemToArray(list, json_object("name", json_string(steps[i].name),
+						       "result", json_string(app_result_name(report->steps[i].result)),
+						       "detail", json_string(report->steps[i].detail),
+						       "cause", json_string(report->steps[i].cause),
+						       "next", strings_json(&report->steps[i].next),
+						       NULL));
+	return json_object("apiVersion", json_string(OUTPUT_API_VERSION),
+			   "kind", json_string("ApplicationHealth"),
+			   "metadata", json_object("namespace", json_string(app->reference.namespace_name),
+						   "name", json_stringf("%s/%s", app->reference.kind->word, app->reference.name),
+						   NULL),
+			   "cluster", json_object("namespace", json_string(state->namespace_name),
+						  "name", json_string(state->set.name),
+						  NULL),
+			   "pod", json_string(app->status.name),
+			   "verdict", json_string(app_verdict_name(report->verdict)),
+			   "summary", json_string(report->summary),
+			   "steps", list,
+			   "log", json_object("container", json_string(app->log_container),
+					      "lines", strings_json(&report->log),
+					      "error", json_error(&app->log_err),
+					      NULL),
+			   NULL);
+}
+/* clang-format on */

@@ -1,0 +1,223 @@
+/* Explains why an address leads to no pod that receives traffic. The steps "address" and "dns" share this. */
+#include <inttypes.h>
+
+#include "consul/model/ports.h"
+#include "judge.h"
+
+void next_address(const struct judge *judge, bool uses_tls, const char *host, int64_t port)
+{
+	const struct app_settings *settings = &judge->app->settings;
+	const struct app_value *address = &settings->address;
+	const char *plain = address->text && strstr(address->text, "://") ? "http://" : "";
+	_cleanup_free_ char *text = xasprintf("%s%s:%" PRId64, uses_tls ? "https://" : plain, host, port);
+
+	/* The node's address must stay a variable. */
+	if (str_equal(host, judge->app->status.host_ip)) {
+		step_cause(judge, "Use %s on port %" PRId64 ".", uses_tls ? "https" : "http", port);
+		next_edit(judge, address);
+		return;
+	}
+	if (address->is_variable && !address->source.kind && settings->is_full_url &&
+	    next_set_variable(judge, address->name, text))
+		return;
+	step_cause(judge, "Change the address to %s.", text);
+	next_edit(judge, address);
+}
+
+static void judge_no_service(const struct judge *judge, const struct app_route *route)
+{
+	const struct app *app = judge->app;
+	const char *home = judge->state->namespace_name;
+
+	if (err_is_set(&app->services_err)) {
+		step_unread(judge, "the Services", &app->services_err);
+		return;
+	}
+	step_set(judge, APP_FAILED, "there is no service/%s in namespace %s", route->service_name,
+	         route->namespace_name);
+	JSON_FOR_EACH (service, app->services) {
+		_cleanup_free_ char *host = NULL;
+
+		if (!str_equal(json_string_at(service, "metadata.namespace"), home) ||
+		    !str_equal(json_string_at(service, "metadata.name"), route->service_name) || route != &app->route)
+			continue;
+		host = xasprintf("%s.%s.svc", route->service_name, home);
+		step_cause(judge, "The address is %s, but that Service is in namespace %s.", route->host, home);
+		next_address(judge, app->settings.uses_tls, host, route->port);
+		return;
+	}
+	step_cause(judge, "The name %s does not resolve.", route->host);
+	step_next(judge, judge->servers, "kubectl get services {namespace}");
+}
+
+static void judge_no_port(const struct judge *judge, const struct app_route *route)
+{
+	_cleanup_strv_ struct strv ports = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	int64_t api_port = 0;
+	bool is_https = false;
+
+	JSON_FOR_EACH (port, json_at(route->service, "spec.ports")) {
+		const int64_t number = json_int_at(port, "port", 0);
+		const char *name = json_string_at(port, "name"), *protocol = json_string_at(port, "protocol");
+
+		if (str_equal(protocol ? protocol : "TCP", route->protocol))
+			strv_addf(&ports, "%" PRId64, number);
+		if (number == PORT_HTTPS || str_equal(name, "https")) {
+			api_port = number;
+			is_https = true;
+		} else if (!is_https && (number == PORT_HTTP || str_equal(name, "http"))) {
+			api_port = number;
+		}
+	}
+	list = list_names(&ports);
+	step_set(judge, APP_FAILED, "service/%s has no port %" PRId64 "/%s", route->service_name, route->port,
+	         route->protocol);
+	if (ports.count > 0)
+		step_cause(judge, "The Service has the port%s %s.", PLURAL(ports.count), list);
+	if (api_port && route == &judge->app->route && !judge->app->settings.uses_grpc) {
+		next_address(judge, is_https, route->host, api_port);
+	} else {
+		struct command_target target = target_of_object(judge, route->service);
+		_cleanup_free_ char *name = shell_quote(route->service_name);
+
+		step_next(judge, target, "kubectl describe service %s {namespace}", name);
+	}
+}
+
+static bool node_is_member(const struct judge *judge)
+{
+	const struct server *server = app_server_to_ask(judge->state);
+	const char *address = judge->app->status.host_ip;
+
+	return server && address && agent_view_member_by_address(&server->view, address);
+}
+
+static void judge_no_host_port(const struct judge *judge, const struct app_route *route)
+{
+	const struct inventory_workload *agents = inventory_first(&judge->state->inventory, COMPONENT_AGENT);
+	_cleanup_free_ char *host = xasprintf("%s-agent.%s.svc", judge->state->set.name, judge->state->namespace_name);
+
+	if (node_is_member(judge)) {
+		step_set(judge, APP_NOT_CHECKED, "a member has the node's address, but no pod has port %" PRId64,
+		         route->port);
+		return;
+	}
+	step_set(judge, APP_FAILED, "no pod has host port %" PRId64 " on node %s", route->port,
+	         judge->app->status.node);
+	if (agents && agents->is_ours && route == &judge->app->route) {
+		step_cause(judge, "`client agent` publishes a host port only with --host-port. Without one, the "
+		                  "agents' Service leads to the agent on the pod's node.");
+		next_address(judge, false, host, PORT_HTTP);
+	} else if (agents) {
+		step_cause(judge,
+		           "The address is the node's, so a client agent with that host port must run on the node.");
+		step_next(judge, judge->servers, "kubectl get pods -o wide {namespace}");
+	} else {
+		step_cause(judge, "The address is the node's, but the installation has no client agents.");
+		next_client_app(judge, &judge->app->settings.address);
+	}
+}
+
+static void judge_no_endpoint(const struct judge *judge, const struct app_route *route)
+{
+	struct command_target target = target_of_object(judge, route->service);
+	_cleanup_free_ char *name = shell_quote(route->service_name);
+
+	if (route->is_node_local && json_first(route->pods)) {
+		step_set(judge, APP_FAILED, "no agent runs on node %s", judge->app->status.node);
+		step_cause(judge,
+		           "service/%s has internalTrafficPolicy Local, so it leads only to a pod on the application's "
+		           "node. Check the tolerations and the nodeSelector of the agents.",
+		           route->service_name);
+		step_next(judge, target, "kubectl get daemonsets,pods -o wide {namespace}");
+	} else if (route->pod_name) {
+		step_set(judge, APP_FAILED, "service/%s has no pod %s", route->service_name, route->pod_name);
+		step_next(judge, target, "kubectl get pods {namespace}");
+	} else {
+		step_set(judge, APP_FAILED, "service/%s has no endpoints", route->service_name);
+		step_cause(judge, "The Service's selector matches no running pod.");
+		step_next(judge, target, "kubectl describe service %s {namespace}", name);
+		step_next(judge, target, "kubectl get pods --show-labels {namespace}");
+	}
+}
+
+/* A client agent joins only when it starts, so it loses the cluster if all servers move to new addresses at once. */
+static bool has_outlived_servers(const struct judge *judge, const struct kube_pod *agent)
+{
+	if (!judge->assessment->leader || agent->container_count == 0)
+		return false;
+	ARRAY_FOR_EACH (container, agent->containers, agent->container_count)
+		ARRAY_FOR_EACH (server, judge->state->servers, judge->state->server_count)
+			if (!container->running || (server->has_pod && server->pod.created_at <= container->started_at))
+				return false;
+	return true;
+}
+
+void explain_unready_agent(const struct judge *judge, const struct app_route *route)
+{
+	const struct command_target target = target_of_object(judge, route->pod);
+	_cleanup_(kube_pod_release) struct kube_pod agent = KUBE_POD_INIT;
+	_cleanup_err_ struct err invalid = ERR_INIT;
+	_cleanup_free_ char *workload = NULL, *pod = NULL;
+	const struct inventory_workload *known;
+
+	if (route_server(route, judge->state) || kube_pod_decode(route->pod, &agent, &invalid) < 0 ||
+	    route_leads_to_member(route, judge->state) || !has_outlived_servers(judge, &agent)) {
+		step_next(judge, judge->servers, "kubectl consul health {set}");
+		return;
+	}
+	step_cause(judge, "The agent is not a member of the cluster. All servers have been replaced since it started, "
+	                  "and an agent looks up their addresses only when it starts.");
+	workload = pod_workload_name(route->pod, &agent);
+	known = inventory_find(&judge->state->inventory, agent.namespace_name, workload);
+	pod = shell_quote(agent.name);
+	if (known && known->ready == 0 && inventory_can_restart(known))
+		strv_take(&judge->step->next, inventory_restart_command(known, judge->servers));
+	else if (agent.owner_name)
+		step_next(judge, target, "kubectl delete pod %s {namespace}", pod);
+	else
+		step_next(judge, judge->servers, "kubectl consul health {set}");
+}
+
+static void judge_no_pod(const struct judge *judge, const struct app_route *route)
+{
+	if (err_is_set(&route->err))
+		step_unread(judge, "the agents' pods", &route->err);
+	else if (route->is_node_local && !judge->app->status.node)
+		step_set(judge, APP_NOT_CHECKED, "the agent depends on the node, and no pod is scheduled");
+	else if (route->kind == ROUTE_NODE)
+		judge_no_host_port(judge, route);
+	else if (route->kind == ROUTE_SERVICE)
+		judge_no_endpoint(judge, route);
+	else
+		step_set(judge, APP_NOT_CHECKED, "the pod at %s no longer exists", route->host);
+}
+
+bool judge_broken_route(const struct judge *judge, const struct app_route *route)
+{
+	const bool is_service = route->kind == ROUTE_SERVICE;
+	const char *pod = json_string_at(route->pod, "metadata.name");
+
+	if (route->kind == ROUTE_NO_SERVICE) {
+		judge_no_service(judge, route);
+	} else if (is_service && !json_first(json_at(route->service, "spec.selector"))) {
+		step_set(judge, APP_NOT_CHECKED, "service/%s has no selector", route->service_name);
+	} else if (is_service && !route->service_port &&
+	           !str_equal(json_string_at(route->service, "spec.clusterIP"), "None")) {
+		judge_no_port(judge, route);
+	} else if (!route->pod) {
+		judge_no_pod(judge, route);
+	} else if (route->target_port == 0) {
+		step_set(judge, APP_FAILED, "%s lacks the targetPort of service/%s", pod, route->service_name);
+		step_next(judge, target_of_object(judge, route->pod), "kubectl get services -o yaml {namespace}");
+	} else if (route->ready == 0 && route->kind != ROUTE_OWN_POD) {
+		step_set(judge, APP_FAILED, "%s leads to %s, which is not ready", route->host, pod);
+		if (route == &judge->app->route && judge->app->probe.leader.words)
+			step_cause(judge, "The agent responds with \"%s\".", judge->app->probe.leader.words);
+		explain_unready_agent(judge, route);
+	} else {
+		return false;
+	}
+	return true;
+}

@@ -1,0 +1,175 @@
+/* The step "token": whether the servers accept the application's ACL token. */
+#include "consul/model/access.h"
+#include "consul/model/labels.h"
+#include "judge.h"
+#include "util/clock.h"
+
+static bool log_has_denial(const struct judge *judge)
+{
+	return log_has(judge, WORDS("Permission denied", "lacks permission", "code: 403", "403 Forbidden"));
+}
+
+static bool grants_nothing(const cJSON *token)
+{
+	static const char *const lists[] = { "Policies", "Roles", "ServiceIdentities", "NodeIdentities",
+		                             "TemplatedPolicies" };
+
+	ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists))
+		if (json_first(json_get(token, *list)))
+			return false;
+	return token != NULL;
+}
+
+static void judge_unanswered(const struct judge *judge, const struct app_response *response)
+{
+	if (response->words)
+		step_set(judge, APP_NOT_CHECKED, "Consul responded with status %ld: %s", response->status,
+		         response->words);
+	else
+		step_unread(judge, "the servers' response", &response->err);
+}
+
+static void judge_login(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const char *method = app->settings.auth_method;
+
+	if (app->auth_method.status == 404) {
+		step_set(judge, APP_FAILED, "the auth method %s does not exist", method);
+		step_cause(
+		    judge,
+		    "The pod logs in with that auth method. The chart's ACL job creates it during each Helm upgrade.");
+		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl auth-method list");
+	} else if (log_has(judge, WORDS("unable to login", "failed to login", "error logging in", "ACL not found"))) {
+		step_set(judge, APP_FAILED, "the log shows that the login or its token is rejected");
+		step_cause(judge, "The pod logs in with the auth method %s each time it starts.", method);
+		step_next(judge, judge->servers, "kubectl consul health {set}");
+		next_restart(judge);
+	} else {
+		step_set(judge, APP_NOT_CHECKED, "the pod gets its token from the auth method %s", method);
+	}
+}
+
+static void judge_anonymous(const struct judge *judge, const struct self *self)
+{
+	const struct app *app = judge->app;
+	const cJSON *secret = app_client_secret(app, &app->settings.address);
+	const struct inventory_workload *agents =
+	    inventory_at(&judge->state->inventory, json_string_at(app->route.pod, "status.podIP"));
+	/* Another client agent may have a default token, which it uses for such requests. */
+	const bool is_anonymous = route_server(&app->route, judge->state) || (agents && agents->is_ours);
+
+	if (!app->settings.host) {
+		step_set(judge, judge->report->steps[APP_ADDRESS].result, "the pod's spec names no token");
+	} else if (self->acls_allow == 1) {
+		step_set(judge, APP_NOT_USED, "the ACLs allow requests without a token");
+	} else if (log_has_denial(judge) || (is_anonymous && grants_nothing(app->token.json))) {
+		step_set(judge, APP_FAILED, "the pod's spec names no token, and the ACLs deny by default");
+		step_cause(judge, "Unless the application gets a token in another way, Consul denies its requests or "
+		                  "returns empty results.");
+		next_client_app(judge, secret ? &app->settings.address : &app->settings.token);
+	} else {
+		step_set(judge, APP_NOT_CHECKED, "the pod's spec names no token, so a default token applies");
+	}
+}
+
+/* Returns whether the running container has, or may have, a token that was replaced in its Secret. */
+static bool judge_replaced(const struct judge *judge, const char *origin)
+{
+	const struct app *app = judge->app;
+	const struct app_value *token = &app->settings.token;
+	const char *manager;
+	int64_t created_at;
+	bool is_new, is_rejected;
+
+	if (!value_is_newer_than_container(judge, token, &manager))
+		return false;
+	is_new = clock_parse_rfc3339(json_string_at(app->token.json, "CreateTime"), &created_at) == 0 &&
+	         created_at > app_container_status(app)->started_at;
+	is_rejected = log_has(judge, WORDS("ACL not found"));
+	/* The plugin writes only new tokens, so with an older token it has changed another key of the Secret. */
+	if (!is_new && !is_rejected && str_equal(manager, MANIFEST_MANAGED_BY))
+		return false;
+	step_set(judge, is_rejected || (is_new && token->source.is_fixed) ? APP_FAILED : APP_WARNING,
+	         "%s changed after the container started", origin);
+	if (is_new && token->source.is_fixed)
+		step_cause(judge, "The current token is valid, but the container still has the previous token.");
+	else
+		step_cause(judge, "The current token is valid, but the application may still use a previous token.");
+	next_restart(judge);
+	return true;
+}
+
+static void judge_valid(const struct judge *judge, const struct self *self)
+{
+	const struct app *app = judge->app;
+	_cleanup_free_ char *origin = value_origin(&app->settings.token);
+	_cleanup_free_ char *accessor = NULL;
+
+	if (judge_replaced(judge, origin))
+		return;
+	if (self->acls_allow == 0 && grants_nothing(app->token.json)) {
+		step_set(judge, APP_FAILED, "the token in %s has no permissions", origin);
+		step_cause(judge, "The token is valid, but it has no policy, role or identity.");
+		next_client_app(judge, &app->settings.token);
+	} else if (log_has_denial(judge) && json_string_at(app->token.json, "AccessorID")) {
+		accessor = shell_quote(json_string_at(app->token.json, "AccessorID"));
+		step_set(judge, APP_WARNING, "the token is valid, but the log shows denied requests");
+		step_cause(judge,
+		           "The token may lack a permission, or the application may not send the token. To grant "
+		           "permissions, `client app` has the options --key-prefix and --policy.");
+		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl token read -id %s", accessor);
+	} else {
+		step_set(judge, APP_OK, "the token in %s is valid", origin);
+	}
+}
+
+static void judge_given(const struct judge *judge, const struct self *self)
+{
+	const struct app *app = judge->app;
+	const struct app_value *token = &app->settings.token;
+	_cleanup_free_ char *origin = value_origin(token);
+
+	if (token->state == VALUE_MISSING) {
+		step_set(judge, APP_FAILED, "%s has no key %s for the token file", origin, token->source.key);
+		next_client_app(judge, token);
+	} else if (!token->text) {
+		step_unknown_value(judge, token);
+	} else if (app->token.err.kind == ERR_INVALID || (token->is_variable && str_has_control(token->text))) {
+		step_set(judge, APP_FAILED, "the value in %s is not a well-formed token", origin);
+		step_cause(judge, "The value contains a space, a line break or another invalid character. For example, "
+		                  "`echo` without -n adds a line break.");
+		next_edit(judge, token);
+	} else if (app->token.json) {
+		judge_valid(judge, self);
+	} else if (app->token.words && judge->assessment->leader &&
+	           (access_is_unknown_token(app->token.words) || strstr(app->token.words, "token does not exist"))) {
+		step_set(judge, APP_FAILED, "Consul does not know the token in %s", origin);
+		step_cause(judge, "The token was deleted, has expired, was lost in a snapshot restore, or belongs to "
+		                  "another cluster.");
+		if (app_client_secret(app, token))
+			step_cause(judge, "If `client app` had the options --key-prefix or --policy, add them again.");
+		next_client_app(judge, token);
+	} else {
+		judge_unanswered(judge, &app->token);
+	}
+}
+
+void judge_token(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const struct server *server = app_server_to_ask(judge->state);
+
+	if (app_may_use_other_cluster(app, judge->state))
+		step_set(judge, APP_NOT_CHECKED, "the application may use another cluster");
+	else if (!server)
+		step_set(judge, APP_NOT_CHECKED, "no server responded");
+	else if (server->view.self.acls_enabled == 0)
+		step_set(judge, APP_NOT_USED, "ACLs are disabled");
+	else if (app->settings.auth_method)
+		judge_login(judge);
+	else if (app->settings.token.state == VALUE_UNSET)
+		judge_anonymous(judge, &server->view.self);
+	else
+		judge_given(judge, &server->view.self);
+}

@@ -1,0 +1,128 @@
+#include "consul/model/app/app.h"
+
+#include "consul/model/inventory/client_secrets.h"
+#include "consul/model/inventory/events.h"
+#include "kube/objects/selector.h"
+#include "util/json.h"
+
+const cJSON *app_client_secret(const struct app *app, const struct app_value *value)
+{
+	const struct app_object *object = app_objects_find(&app->objects, &value->source);
+
+	if (!object || !str_equal(object->kind, "secret") || !client_secret_is_well_formed(object->json))
+		return NULL;
+	return object->json;
+}
+
+const struct kube_container *app_container_status(const struct app *app)
+{
+	const struct kube_pod *pod = &app->status;
+	const char *name = json_string_at(app->settings.container, "name");
+	const struct kube_container *found =
+	    name ? kube_container_find(pod->containers, pod->container_count, name) : NULL;
+
+	return found || !name ? found : kube_container_find(pod->init_containers, pod->init_count, name);
+}
+
+bool app_lacks_pods(const struct app *app)
+{
+	return workload_misses_pods(app->workload);
+}
+
+bool app_is_selected_by(const struct app *app, const cJSON *service)
+{
+	const cJSON *selector = json_at(service, "spec.selector");
+
+	return str_equal(json_string_at(service, "metadata.namespace"), app->reference.namespace_name) &&
+	       json_first(selector) && kube_labels_match(selector, json_at(app->pod, "metadata.labels"));
+}
+
+bool app_is_in_mesh(const struct app *app)
+{
+	return json_at(app->pod, "metadata.labels|consul.hashicorp.com/connect-inject-status") ||
+	       json_at(app->pod, "metadata.annotations|consul.hashicorp.com/connect-inject-status");
+}
+
+bool app_uses_other_cluster(const struct app *app, const struct cluster_state *state)
+{
+	const char *leader = cJSON_GetStringValue(app->probe.leader.json);
+
+	if (str_is_empty(leader) || route_leads_to_member(&app->route, state))
+		return false;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server_has_address(server, leader))
+			return false;
+	return true;
+}
+
+bool app_may_use_other_cluster(const struct app *app, const struct cluster_state *state)
+{
+	const char *namespace_name = json_string_at(app->route.pod, "metadata.namespace");
+
+	if (app->route.kind == ROUTE_UNKNOWN || app_uses_other_cluster(app, state))
+		return true;
+	if (route_leads_to_member(&app->route, state) || !str_is_empty(cJSON_GetStringValue(app->probe.leader.json)))
+		return false;
+	return app->route.kind == ROUTE_SERVICE && namespace_name && !str_equal(namespace_name, state->namespace_name);
+}
+
+const struct server *app_server_to_ask(const struct cluster_state *state)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	if (leader)
+		return leader;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (agent_view_answered(&server->view))
+			return server;
+	return NULL;
+}
+
+void app_response_release(struct app_response *response)
+{
+	json_free_secret(response->json);
+	free(response->words);
+	err_release(&response->err);
+	*response = (struct app_response){ 0 };
+}
+
+static void namespace_release(struct app_namespace *space)
+{
+	cJSON_Delete(space->object);
+	cJSON_Delete(space->policies);
+	err_release(&space->err);
+}
+
+void app_release(struct app *app)
+{
+	app_reference_release(&app->reference);
+	json_free_secret(app->workload);
+	json_free_secret(app->pods);
+	json_free_secret(app->pod);
+	kube_pod_release(&app->status);
+	inventory_event_release(&app->event);
+	app_objects_release(&app->objects);
+	app_settings_release(&app->settings);
+	free(app->log_container);
+	strv_release(&app->log);
+	err_release(&app->log_err);
+	cJSON_Delete(app->services);
+	err_release(&app->services_err);
+	route_release(&app->route);
+	app_response_release(&app->probe.leader);
+	free(app->probe.chain);
+	strv_release(&app->probe.listeners);
+	namespace_release(&app->source);
+	namespace_release(&app->destination);
+	app_response_release(&app->token);
+	app_response_release(&app->auth_method);
+	strv_release(&app->service_names);
+	cJSON_Delete(app->instances);
+	err_release(&app->instances_err);
+	free(app->dns.name);
+	free(app->dns.cluster_dns_ip);
+	route_release(&app->dns.route);
+	namespace_release(&app->dns.destination);
+	err_release(&app->dns.err);
+	*app = (struct app){ 0 };
+}

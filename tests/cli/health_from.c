@@ -1,0 +1,141 @@
+/* `health --from`: how the application is found, where its token is sent, and what is printed. */
+#include "cli.h"
+
+#include <criterion/criterion.h>
+
+#include "util/json.h"
+#include "util/mem.h"
+
+#define APP_TOKEN "token-of-the-shop"
+#define SPEC(address)                                                                                                  \
+	"{\"containers\":[{\"name\":\"app\",\"env\":[{\"name\":\"CONSUL_HTTP_ADDR\",\"value\":\"" address "\"},"       \
+	"{\"name\":\"CONSUL_HTTP_TOKEN\",\"value\":\"" APP_TOKEN "\"}]}]}"
+#define POD(name, address)                                                                                             \
+	"{\"metadata\":{\"namespace\":\"web\",\"name\":\"" name "\",\"uid\":\"u\"},\"spec\":" SPEC(                    \
+	    address) ","                                                                                               \
+	             "\"status\":{\"phase\":\"Running\",\"podIP\":\"10.9.0.1\",\"conditions\":[{\"type\":\"Ready\","   \
+	             "\"status\":\"True\"}],"                                                                          \
+	             "\"containerStatuses\":[{\"name\":\"app\",\"ready\":true,\"state\":{\"running\":{}}}]}}"
+#define DEPLOYMENT(namespace_name, name)                                                                               \
+	"{\"metadata\":{\"namespace\":\"" namespace_name "\",\"name\":\"" name "\"},\"spec\":{\"replicas\":1,"         \
+	"\"template\":{\"spec\":" SPEC("10.244.0.2:8500") "}}}"
+#define LIST(items) "{\"items\":[" items "]}"
+
+static const struct apiserver_route routes[] = {
+	{ .path = "/api/v1/pods", .query = "name%3Dshop", .answer = { .body = LIST(POD("shop", "10.244.0.2:8500")) } },
+	{ .path = "/api/v1/namespaces/web/pods/shop", .answer = { .body = POD("shop", "10.244.0.2:8500") } },
+	{ .path = "/api/v1/namespaces/web/pods/far", .answer = { .body = POD("far", "consul.example.com:8500") } },
+	{ .path = "/api/v1/namespaces/web/pods/shop/log",
+	  .answer = { .content_type = "text/plain", .body = "unrelated\nconsul got " APP_TOKEN " \033[31m\n" } },
+	{ .path = "/apis/apps/v1/deployments",
+	  .answer = { .body = LIST(
+	                  DEPLOYMENT("web", "blocked") "," DEPLOYMENT("a", "twin") "," DEPLOYMENT("b", "twin")) } },
+	{ .path = "/api/v1/namespaces/web/events",
+	  .answer = { .body = LIST(
+	                  "{\"involvedObject\":{\"kind\":\"ReplicaSet\",\"name\":\"blocked-5d\"},\"reason\":"
+	                  "\"FailedCreate\",\"lastTimestamp\":\"2100-01-01T00:00:00Z\",\"message\":\"Error creating: "
+	                  "failed calling webhook \\\"consul-connect-injector.consul.hashicorp.com\\\": "
+	                  "refused\"}") } },
+	{ .path = "/api/v1/namespaces/web/pods", .answer = { .body = LIST("") } },
+	{ .path = "/api/v1/namespaces/web/services", .answer = { .body = LIST("") } },
+	{ .path = "/api/v1/namespaces/consul/services", .answer = { .body = LIST("") } },
+	{ .path = "/apis/networking.k8s.io/*",
+	  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
+	{ .pod = "*", .path = "/v1/acl/token/self", .answer = { .status = 403, .body = "ACL not found" } },
+	{ 0 },
+};
+
+static const struct cluster_options open_cluster = { .count = 1, .verifies = true, .api = { .routes = routes } };
+static const struct cluster_options with_acls = {
+	.count = 1, .acl_token = "root", .secret = "root", .api = { .routes = routes }
+};
+
+Test(health_from, finds_the_application_in_another_namespace)
+{
+	struct run_result result;
+
+	cli_run_with(&open_cluster, RUN_ARGV("health", "--from", "pod/shop"), &result);
+	cli_assert_verdict(&result, "OK", 0);
+	cli_assert_says(&result, "pod/shop in namespace web");
+	cli_assert_says(&result, "10.244.0.2:8500 leads to consul-0");
+	cli_assert_says(&result, "cannot read the NetworkPolicies: permission denied");
+	cli_assert_says(&result, "> consul got <hidden>");
+	cr_expect(!cli_says(&result, APP_TOKEN) && !cli_says(&result, "unrelated"), "%s", result.output);
+	run_result_release(&result);
+}
+
+Test(health_from, exits_with_3_and_changes_nothing_if_a_step_fails)
+{
+	static const char *const writes[] = { "POST", "PUT", "PATCH", "DELETE" };
+	struct cluster *cluster = cluster_start(&with_acls);
+	_cleanup_json_ cJSON *json = NULL;
+	struct run_result result;
+	const cJSON *step;
+
+	cli_run_on(cluster, RUN_ARGV("health", "--from", "web/pod/shop", "-o", "json"), &result);
+	cr_assert_eq(result.exit_code, 3, "%s%s", result.output, result.error_output);
+	json = json_parse_or_null(result.output, strlen(result.output));
+	step = json_named(json_get(json, "steps"), "token");
+	cr_expect_str_eq(json_string_at(json, "verdict"), "FAILED");
+	cr_expect_str_eq(json_string_at(step, "result"), "failed");
+	cr_expect_str_eq(json_first(json_get(step, "next"))->valuestring,
+	                 "kubectl consul client app shop --to-namespace web -n consul");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/acl/token/self"), 1);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), NULL, "*/exec"), 0);
+	ARRAY_FOR_EACH (method, writes, ARRAY_SIZE(writes))
+		cr_expect_eq(apiserver_count(cluster_api(cluster), *method, "*"), 0, "%s", *method);
+	run_result_release(&result);
+	cluster_stop(cluster);
+}
+
+Test(health_from, does_not_send_a_token_that_may_belong_to_another_cluster)
+{
+	struct cluster *cluster = cluster_start(&with_acls);
+	struct run_result result;
+
+	cli_run_on(cluster, RUN_ARGV("health", "--from", "web/pod/far"), &result);
+	cli_assert_verdict(&result, "UNKNOWN", 2);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/acl/token/self"), 0);
+	run_result_release(&result);
+	cluster_stop(cluster);
+}
+
+Test(health_from, quotes_the_event_of_a_workload_without_a_pod)
+{
+	struct run_result result;
+
+	cli_run_with(&open_cluster, RUN_ARGV("health", "--from", "deploy/blocked"), &result);
+	cli_assert_verdict(&result, "FAILED", 3);
+	cli_assert_says(&result, "there is no pod");
+	cli_assert_says(&result, "consul-connect-injector.consul.hashicorp.com");
+	run_result_release(&result);
+}
+
+Test(health_from, explains_what_is_wrong_with_the_command_line)
+{
+	static const struct {
+		const char *from, *option, *text;
+	} rows[] = {
+		{ "service/shop", NULL, "\"service\" is not one of the kinds" },
+		{ "web/shop", NULL, "NAMESPACE/KIND/NAME" },
+		{ "", NULL, "is not the name of a workload" },
+		{ "pod/a?b", NULL, "is not the name of a workload" },
+		{ "deployment/none", NULL, "there is no deployment \"none\" in any namespace" },
+		{ "deployment/twin", NULL, "kubectl consul health --from b/deployment/twin -n consul" },
+		{ "web/pod/shop", "--namespace=web", "-n selects the namespace of the Consul servers" },
+		{ "pod/shop", "-A", "--from and --all-namespaces cannot be combined" },
+		{ "pod/shop", "--watch", "--from and --watch cannot be combined" },
+		{ "pod/shop", "-onagios", "--from supports only the output formats" },
+	};
+	struct cluster *cluster = cluster_start(&open_cluster);
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		struct run_result result;
+
+		cli_run_on(cluster, RUN_ARGV("health", "--from", row->from, row->option), &result);
+		cr_expect_neq(result.exit_code, 0);
+		cli_assert_says(&result, row->text);
+		run_result_release(&result);
+	}
+	cluster_stop(cluster);
+}

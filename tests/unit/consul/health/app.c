@@ -1,0 +1,541 @@
+/*
+ * consul/health/app/report.h and consul/model/app/: each step of `health --from`, from a pod's spec to the result.
+ * The responses of Consul are written by hand. tests/e2e/health_from.sh has real ones.
+ */
+#include <criterion/criterion.h>
+
+#include "consul/health/app/report.h"
+#include "consul/model/app/dns_names.h"
+#include "support/pki.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/yaml.h"
+
+#define READY          "conditions: [{type: Ready, status: 'True'}]"
+#define ENV(variables) "containers: [{name: app, env: [" variables "]}]"
+#define ADDRESS(text)  "{name: CONSUL_HTTP_ADDR, value: '" text "'}"
+#define HOST_IP        "{name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}"
+#define TO_SERVERS     ADDRESS("consul.consul.svc:8500")
+#define TO_AGENTS      ADDRESS("agent.consul.svc:8500")
+#define SECRET_TOKEN   "{name: CONSUL_HTTP_TOKEN, valueFrom: {secretKeyRef: {name: creds, key: token}}}"
+#define CONFIG_VOLUME  "volumes: [{name: c, configMap: {name: config}}]"
+#define WITH_CONFIG(variables)                                                                                         \
+	"containers: [{name: app, env: [" variables "], volumeMounts: [{name: c, mountPath: /c}]}], " CONFIG_VOLUME
+#define AGENT(node, status)                                                                                            \
+	"{metadata: {name: agent-x, namespace: consul, labels: {app: agent}}, spec: {nodeName: " node                  \
+	", containers: [{name: consul, ports: [{containerPort: 8500, hostPort: 18500}]}]}, status: {podIP: "           \
+	"10.1.0.3, " status "}}"
+
+static const char services[] =
+    "[{metadata: {name: consul, namespace: consul}, spec: {clusterIP: 10.96.0.5, selector: {app: consul}, ports: "
+    "[{port: 8500}, {port: 443, targetPort: https}, {port: 53, targetPort: 8600, protocol: UDP}]}},"
+    " {metadata: {name: agent, namespace: consul}, spec: {internalTrafficPolicy: Local, selector: {app: agent}, "
+    "ports: [{port: 8500}]}},"
+    " {metadata: {name: alias, namespace: shop}, spec: {externalName: consul.consul.svc.cluster.local}}]";
+
+static const char server_pod[] =
+    "{metadata: {name: consul-0, namespace: consul, labels: {app: consul}}, spec: {containers: [{name: consul, ports: "
+    "[{name: https, containerPort: 8501}]}]}, status: {podIP: 10.1.0.2, " READY "}}";
+
+/* One server without ACLs, and an application whose container started at 10:00. */
+struct scene {
+	struct cluster_state state;
+	struct server server;
+	struct assessment assessment;
+	struct app app;
+	struct app_report report;
+};
+
+struct story {
+	const char *spec;
+	const char *agent;      /* another pod to which an address can lead */
+	const char *config_map; /* the data of every ConfigMap */
+	const char *secret;     /* every Secret */
+};
+
+static cJSON *parse(const char *text)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	cJSON *json = NULL;
+
+	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
+	return json;
+}
+
+static void follow(struct scene *scene, struct app_route *route, const char *agent)
+{
+	route_resolve(route, scene->app.pod, scene->app.services, &scene->state);
+	if (route->kind == ROUTE_OWN_POD)
+		route->pods = json_array(cJSON_Duplicate(scene->app.pod, true));
+	else if (route->kind != ROUTE_NO_SERVICE && route->kind != ROUTE_UNKNOWN)
+		route->pods = json_array(parse(server_pod), agent ? parse(agent) : NULL);
+	route_choose(route, scene->app.pod, &scene->state);
+}
+
+static void read_settings(struct app *app, const struct story *story)
+{
+	for (int round = 0; round < 3; round++) {
+		app_settings_release(&app->settings);
+		app_settings_read(app->pod, &app->objects, &app->settings);
+		ARRAY_FOR_EACH (object, app->objects.items, app->objects.count) {
+			if (object->json)
+				continue;
+			object->json = str_equal(object->kind, "secret")
+			                   ? parse(story->secret)
+			                   : json_object("data", parse(story->config_map), NULL);
+		}
+	}
+}
+
+static struct scene *scene_new(struct story story)
+{
+	struct scene *scene = xcalloc(1, sizeof(*scene));
+	struct app *app = &scene->app;
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_free_ char *pod = xasprintf("{metadata: {name: shop-1, namespace: shop, uid: u, labels: {app: shop}}, "
+	                                     "spec: {nodeName: n1, %s}, status: "
+	                                     "{phase: Running, podIP: 10.1.0.9, hostIP: 192.168.0.1, " READY
+	                                     ", containerStatuses: [{name: app, ready: "
+	                                     "true, state: {running: {startedAt: '2026-01-01T10:00:00Z'}}}]}}",
+	                                     story.spec);
+	static char consul[] = "consul", server_name[] = "consul-0", server_ip[] = "10.1.0.2";
+
+	scene->server = (struct server){ .name = server_name, .has_pod = true, .pod.ip = server_ip };
+	scene->server.view = (struct agent_view){ .self_known = true, .self.role = RAFT_LEADER };
+	scene->state = (struct cluster_state){ .namespace_name = consul,
+		                               .set.name = consul,
+		                               .servers = &scene->server,
+		                               .server_count = 1,
+		                               .taken_at = clock_wall_s() };
+	scene->assessment.leader = &scene->server;
+	cr_assert_eq(app_reference_parse("shop/deploy/shop", &app->reference, &err), 0);
+	app->pod = parse(pod);
+	app->pods = json_array(parse(pod));
+	app->workload = json_object("spec", json_object("template", parse(pod), NULL), NULL);
+	app->has_pod = true;
+	cr_assert_eq(kube_pod_decode(app->pod, &app->status, &err), 0, "%s", err.message);
+	app->services = parse(services);
+	app->instances = cJSON_CreateArray();
+	read_settings(app, &story);
+	if (app->settings.host && app->settings.port) {
+		app->route = (struct app_route){ .host = xstrdup(app->settings.host),
+			                         .port = app->settings.port,
+			                         .protocol = "TCP" };
+		follow(scene, &app->route, story.agent);
+	}
+	if (app->route.pod)
+		app->probe.leader = (struct app_response){ .status = 200, .json = json_string("10.1.0.2:8300") };
+	return scene;
+}
+
+static void scene_free(struct scene *scene)
+{
+	app_report_release(&scene->report);
+	app_release(&scene->app);
+	free(scene);
+}
+
+DEFINE_POINTER_CLEANUP(struct scene *, scene_free)
+#define SCENE(...) _cleanup_(scene_free_pointer) struct scene *scene = scene_new((struct story){ __VA_ARGS__ })
+
+/* text must be in the step's detail, cause or commands. */
+static void expect_step(struct scene *scene, enum app_step_id id, enum app_result result, const char *text)
+{
+	const struct app_step *step = &scene->report.steps[id];
+	_cleanup_free_ char *next = NULL, *all = NULL;
+
+	app_report_release(&scene->report);
+	app_judge(&scene->app, &scene->state, &scene->assessment, &scene->report);
+	next = strv_join(&step->next, "\n", "\n");
+	all = xasprintf("%s\n%s\n%s", step->detail, step->cause ? step->cause : "", next);
+	cr_expect(step->result == result && strstr(all, text), "wanted %s with \"%s\", got %s: %s",
+	          app_result_name(result), text, app_result_name(step->result), all);
+}
+
+static void respond(struct app_response *response, long status, const char *body)
+{
+	app_response_release(response);
+	*response = (struct app_response){ .status = status,
+		                           .json = status == 200 ? parse(body) : NULL,
+		                           .words = status == 200 ? NULL : xstrdup(body) };
+}
+
+/* -------------------------------------------------------------------------------------------- settings */
+
+Test(app, takes_the_address_from_variables_flags_and_files)
+{
+	static const struct {
+		const char *spec, *config_map, *host;
+		int64_t port;
+		bool uses_tls;
+	} rows[] = {
+		{ ENV(ADDRESS("https://a.b:1/x")), NULL, "a.b", 1, true },
+		{ ENV(ADDRESS("https://user:password@a.b")), NULL, "a.b", 443, true },
+		{ ENV(ADDRESS("a:8501") ", {name: CONSUL_HTTP_SSL, value: 'true'}"), NULL, "a", 8501, true },
+		{ ENV(HOST_IP ", " ADDRESS("$(HOST_IP):8500")), NULL, "192.168.0.1", 8500, false },
+		{ ENV(ADDRESS("[fd00::1]:8500")), NULL, "fd00::1", 8500, false },
+		{ "containers: [{name: app, envFrom: [{prefix: CONSUL_, configMapRef: {name: c}}]}]",
+		  "{HTTP_ADDR: 'a:2'}", "a", 2, false },
+		{ "containers: [{name: app, envFrom: [{configMapRef: {name: c}}], env: [" ADDRESS("b:3") "]}]",
+		  "{CONSUL_HTTP_ADDR: 'a:2'}", "b", 3, false },
+		{ "containers: [{name: app, env: [" HOST_IP
+		  "], args: ['export CONSUL_HTTP_ADDR=\"${HOST_IP}:4\"; run']}]",
+		  NULL, "192.168.0.1", 4, false },
+		{ "containers: [{name: app, args: ['CONSUL_HTTP_ADDR=$(cat /a) run']}]", NULL, NULL, 0, false },
+		{ "containers: [{name: app, args: [consul, watch, -http-addr, 'a:5']}]", NULL, "a", 5, false },
+		{ "containers: [{name: app, args: [other, '-http-addr=:5']}]", NULL, NULL, 0, false },
+		{ "containers: [{name: a, image: consul, args: [agent]}, {name: app}]", NULL, "127.0.0.1", 8500,
+		  false },
+		{ ENV("{name: SPRING_CLOUD_CONSUL_HOST, value: '${OTHER:a}'}"), NULL, "a", 8500, false },
+		{ WITH_CONFIG(""), "{application.properties: 'spring.cloud.consul.host = a'}", "a", 8500, false },
+		{ WITH_CONFIG(""), "{patroni.yml: 'consul: {host: a, port: 6, scheme: https}'}", "a", 6, true },
+		{ WITH_CONFIG(""), "{v.hcl: 'storage \"consul\" { address = \"HOST_IP:8500\" }'}", "192.168.0.1", 8500,
+		  false },
+		{ "containers: [{name: app}], initContainers: [{name: i, env: [{name: CONSUL_ADDRESSES, value: a}, "
+		  "{name: "
+		  "CONSUL_GRPC_PORT, value: '8503'}, {name: CONSUL_USE_TLS, value: 'true'}]}]",
+		  NULL, "a", 8503, true },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = row->spec, .config_map = row->config_map);
+		const struct app_settings *settings = &scene->app.settings;
+
+		cr_expect(str_equal(settings->host, row->host) && settings->port == row->port &&
+		              settings->uses_tls == row->uses_tls,
+		          "%s: %s %d", row->spec, settings->host ? settings->host : "none", (int)settings->port);
+	}
+}
+
+Test(app, reads_no_secret_that_consuls_settings_do_not_use)
+{
+	SCENE(.spec =
+	          ENV(TO_SERVERS ", {name: PASSWORD, valueFrom: {secretKeyRef: {name: db, key: p}}}, " SECRET_TOKEN),
+	      .secret = "{data: {token: dA==}}");
+
+	cr_assert_eq(scene->app.objects.count, 1);
+	cr_expect_str_eq(scene->app.objects.items[0].name, "creds");
+	cr_expect_str_eq(scene->app.settings.token.text, "t");
+}
+
+Test(app, chooses_an_unready_pod_and_then_the_oldest)
+{
+	_cleanup_(app_reference_release) struct app_reference reference = { 0 };
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *pods = parse("[{metadata: {name: new, creationTimestamp: '2'}, status: {" READY "}},"
+	                                   " {metadata: {name: old, creationTimestamp: '1'}, status: {" READY "}},"
+	                                   " {metadata: {name: leaving, deletionTimestamp: '3'}}]");
+
+	cr_assert_eq(app_reference_parse("Deployments.apps/shop", &reference, &err), 0);
+	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods), "metadata.name"), "old");
+	cJSON_AddItemToArray(pods, parse("{metadata: {name: unready}}"));
+	cr_expect_str_eq(json_string_at(app_choose_pod(&reference, pods), "metadata.name"), "unready");
+}
+
+/* --------------------------------------------------------------------------------------------- address */
+
+Test(app, follows_the_address_to_a_ready_agent)
+{
+	static const struct {
+		const char *spec, *agent;
+		enum app_result result;
+		const char *text;
+	} rows[] = {
+		{ ENV(TO_SERVERS), NULL, APP_OK, "leads to consul-0" },
+		{ ENV(ADDRESS("10.96.0.5:8500")), NULL, APP_OK, "leads to consul-0" },
+		{ ENV(ADDRESS("10.1.0.2:8500")), NULL, APP_OK, "leads to consul-0" },
+		{ ENV(ADDRESS("alias:8500")), NULL, APP_OK, "leads to consul-0" },
+		{ ENV(ADDRESS("https://consul.consul")), NULL, APP_OK, "leads to consul-0" },
+		{ ENV(ADDRESS("consul:8500")), NULL, APP_FAILED,
+		  "kubectl set env deployment/shop CONSUL_HTTP_ADDR=consul.consul.svc:8500 -n shop" },
+		{ ENV(ADDRESS("consul.default.svc.cluster.local:8500")), NULL, APP_FAILED,
+		  "no service/consul in namespace default" },
+		{ ENV(ADDRESS("consul.consul:8300")), NULL, APP_FAILED, "has no port 8300/TCP" },
+		{ ENV(ADDRESS("consul.example.com:8500")), NULL, APP_NOT_CHECKED, "not a Service or an agent" },
+		{ ENV(ADDRESS("$(HOST_IP):8500") ", " HOST_IP), NULL, APP_FAILED, "unexpanded text $(HOST_IP)" },
+		{ ENV(ADDRESS("a:port")), NULL, APP_FAILED, "no valid host and port" },
+		{ ENV(TO_AGENTS), AGENT("n1", READY), APP_OK, "leads to agent agent-x" },
+		{ ENV(TO_AGENTS), AGENT("n2", READY), APP_FAILED, "no agent runs on node n1" },
+		{ ENV(TO_AGENTS), AGENT("n1", ""), APP_FAILED, "agent-x, which is not ready" },
+		{ ENV(HOST_IP ", " ADDRESS("$(HOST_IP):18500")), AGENT("n1", READY), APP_OK, "leads to agent agent-x" },
+		{ ENV(HOST_IP ", " ADDRESS("$(HOST_IP):8500")), AGENT("n1", READY), APP_FAILED,
+		  "no pod has host port 8500 on node n1" },
+		{ ENV(""), NULL, APP_NOT_CHECKED, "kubectl consul client app shop --to-namespace shop -n consul" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = row->spec, .agent = row->agent);
+
+		expect_step(scene, APP_ADDRESS, row->result, row->text);
+		if (row->result == APP_NOT_CHECKED)
+			cr_expect_eq(scene->report.verdict, APP_VERDICT_UNKNOWN);
+	}
+}
+
+Test(app, reports_a_pod_on_a_node_without_an_agent)
+{
+	SCENE(.spec = ENV(TO_AGENTS), .agent = AGENT("n1", READY));
+
+	cJSON_AddItemToArray(scene->app.pods, parse("{metadata: {name: shop-2}, spec: {nodeName: n2}}"));
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "kubectl consul health --from shop/pod/shop-2 -n consul");
+}
+
+Test(app, judges_the_response_of_the_agent)
+{
+	SCENE(.spec = ENV(TO_AGENTS), .agent = AGENT("n1", READY));
+	struct app_probe *probe = &scene->app.probe;
+
+	respond(&probe->leader, 500, "No known Consul servers");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "No known Consul servers");
+	respond(&probe->leader, 200, "'10.9.9.9:8300'");
+	expect_step(scene, APP_ADDRESS, APP_NOT_CHECKED, "another Consul cluster");
+	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "another cluster");
+	probe->has_other_scheme = true;
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "CONSUL_HTTP_ADDR=https://agent.consul.svc:8500");
+	strv_add(&probe->listeners, "127.0.0.1:8500");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "not open to other pods");
+}
+
+Test(app, does_not_blame_an_agent_that_listens_only_on_the_pod_address)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+	struct app_probe *probe = &scene->app.probe;
+
+	app_response_release(&probe->leader);
+	err_set(&probe->leader.err, ERR_UNREACHABLE, "closed");
+	err_set_cause(&probe->leader.err, ERR_CAUSE_PORT_CLOSED, "8500");
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "nothing listens on port 8500 of consul-0");
+	strv_add(&probe->listeners, "10.1.0.2:8500");
+	expect_step(scene, APP_ADDRESS, APP_NOT_CHECKED, "where tunnels end");
+}
+
+/* --------------------------------------------------------------------------------------------- network */
+
+#define IN(peer) "{items: [{metadata: {name: p}, spec: {podSelector: {}, ingress: [{from: [" peer "]}]}}]}"
+#define OUT(rules)                                                                                                     \
+	"{items: [{metadata: {name: p}, spec: {podSelector: {}, policyTypes: [Egress], egress: [" rules "]}}]}"
+#define NAMED(name) "namespaceSelector: {matchLabels: {name: " name "}}"
+
+Test(app, evaluates_the_policies_of_both_namespaces)
+{
+	static const struct {
+		const char *source, *destination;
+		enum app_result result;
+		const char *text;
+	} rows[] = {
+		{ "{}", "{}", APP_OK, "no NetworkPolicy" },
+		{ "{}", IN("{" NAMED("shop") "}"), APP_OK, "allow" },
+		{ "{}", IN("{" NAMED("consul") "}"), APP_FAILED, "p restricts ingress" },
+		{ "{}", IN("{podSelector: {}}"), APP_FAILED, "kubectl create -f - -n consul" },
+		{ "{}", IN("{" NAMED("shop") ", podSelector: {matchLabels: {app: other}}}"), APP_FAILED, "ingress" },
+		{ "{}", IN("{ipBlock: {cidr: 10.1.0.0/16}}"), APP_OK, "allow" },
+		{ "{}", IN("{ipBlock: {cidr: 0.0.0.0/0, except: [10.0.0.0/8]}}"), APP_FAILED, "ingress" },
+		{ OUT("{ports: [{port: 53, protocol: UDP}]}"), "{}", APP_FAILED, "kubectl create -f - -n shop" },
+		{ OUT("{to: [{" NAMED("consul") "}], ports: [{port: 8500}]}"), "{}", APP_FAILED, "DNS queries" },
+		{ OUT("{to: [{" NAMED("consul") "}]}, {ports: [{port: 53, protocol: UDP}]}"), "{}", APP_OK, "allow" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS));
+
+		scene->app.dns.uses_cluster_dns = true;
+		scene->app.source = (struct app_namespace){ .object = parse("{metadata: {labels: {name: shop}}}"),
+			                                    .policies = parse(row->source) };
+		scene->app.destination =
+		    (struct app_namespace){ .object = parse("{metadata: {labels: {name: consul}}}"),
+			                    .policies = parse(row->destination) };
+		expect_step(scene, APP_NETWORK, row->result, row->text);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------------- TLS */
+
+static void expect_tls(const char *variables, const char *ca, const char *chain, enum app_result result,
+                       const char *text)
+{
+	_cleanup_free_ char *spec = xasprintf(WITH_CONFIG(ADDRESS("https://consul.consul") ", %s"), variables);
+	_cleanup_free_ char *data = json_text_take(json_object("ca.crt", json_string(ca), NULL));
+	SCENE(.spec = spec, .config_map = data);
+
+	scene->app.probe.chain = xstrdup(chain);
+	expect_step(scene, APP_TLS, result, text);
+}
+
+#define CA_FILE(path) "{name: CONSUL_CACERT, value: " path "}"
+
+Test(app, verifies_the_certificate_with_the_ca_and_name_of_the_application)
+{
+	struct pki_pair root =
+	    pki_issue(NULL, &(struct pki_request){ .common_name = "root", .from_s = -60, .until_s = 3600 });
+	struct pki_pair middle =
+	    pki_issue(&root, &(struct pki_request){ .common_name = "Consul CA", .from_s = -60, .until_s = 3600 });
+	struct pki_pair other =
+	    pki_issue(NULL, &(struct pki_request){ .common_name = "other", .from_s = -60, .until_s = 3600 });
+	struct pki_pair leaf =
+	    pki_issue(&middle, &(struct pki_request){ .common_name = "server",
+	                                              .san = "DNS:consul.consul,DNS:server.dc1.consul",
+	                                              .usage = "serverAuth",
+	                                              .from_s = -60,
+	                                              .until_s = 3600 });
+	_cleanup_free_ char *chain = xasprintf("%s%s", leaf.certificate, middle.certificate);
+
+	expect_tls(CA_FILE("/c/ca.crt"), root.certificate, chain, APP_OK, "configmap/config");
+	expect_tls(CA_FILE("/c/ca.crt"), other.certificate, chain, APP_FAILED, "does not verify");
+	expect_tls(CA_FILE("/c/ca.crt") ", {name: CONSUL_TLS_SERVER_NAME, value: x}", root.certificate, chain,
+	           APP_FAILED, "CONSUL_TLS_SERVER_NAME=server.dc1.consul");
+	expect_tls(CA_FILE("/c/tls.crt"), root.certificate, chain, APP_FAILED, "/c/tls.crt does not exist");
+	expect_tls(CA_FILE("/image/ca.crt"), root.certificate, chain, APP_NOT_CHECKED, "/image/ca.crt");
+	expect_tls("", root.certificate, chain, APP_FAILED, "names no CA");
+	expect_tls("{name: CONSUL_HTTP_SSL_VERIFY, value: 'false'}", root.certificate, chain, APP_NOT_USED,
+	           "does not verify");
+	pki_pair_release(&root);
+	pki_pair_release(&middle);
+	pki_pair_release(&other);
+	pki_pair_release(&leaf);
+}
+
+/* ----------------------------------------------------------------------------------------------- token */
+
+#define WRITTEN(manager, time)                                                                                         \
+	"{metadata: {managedFields: [{manager: " manager ", time: '2026-01-01T" time                                   \
+	"Z', fieldsV1: {'f:data': {'f:token': {}}}}]}, data: {token: dA==}}"
+#define TOKEN(time) "{AccessorID: a, CreateTime: '2026-01-01T" time "Z', Policies: [{Name: p}]}"
+
+Test(app, judges_the_token_and_its_age)
+{
+	static const struct {
+		const char *secret, *body, *log;
+		long status;
+		enum app_result result;
+		const char *text;
+	} rows[] = {
+		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "", 200, APP_OK, "secret/creds is valid" },
+		{ WRITTEN("me", "09:00:00"), "ACL not found", "", 403, APP_FAILED, "does not know the token" },
+		{ WRITTEN("me", "09:00:00"), "No cluster leader", "", 500, APP_NOT_CHECKED, "status 500" },
+		{ WRITTEN("me", "09:00:00"), "{AccessorID: a}", "", 200, APP_FAILED, "no permissions" },
+		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "Permission denied", 200, APP_WARNING,
+		  "acl token read -id a" },
+		{ WRITTEN("me", "11:00:00"), TOKEN("11:00:00"), "", 200, APP_FAILED,
+		  "kubectl rollout restart deployment/shop -n shop" },
+		{ WRITTEN("me", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_WARNING, "may still use" },
+		{ WRITTEN("kubectl-consul", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_OK, "is valid" },
+		{ "{data: {token: dAo=}}", TOKEN("09:00:00"), "", 200, APP_FAILED, "line break" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS ", " SECRET_TOKEN), .secret = row->secret);
+
+		scene->server.view.self.acls_enabled = 1;
+		strv_add(&scene->app.log, row->log);
+		respond(&scene->app.token, row->status, row->body);
+		expect_step(scene, APP_TOKEN, row->result, row->text);
+	}
+}
+
+Test(app, requires_a_token_only_if_the_anonymous_token_has_no_permissions)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+
+	expect_step(scene, APP_TOKEN, APP_NOT_USED, "ACLs are disabled");
+	scene->server.view.self.acls_enabled = 1;
+	respond(&scene->app.token, 200, TOKEN("09:00:00"));
+	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "default token");
+	respond(&scene->app.token, 200, "{AccessorID: a}");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "kubectl consul client app shop");
+}
+
+Test(app, reports_a_missing_auth_method)
+{
+	SCENE(.spec = ENV(TO_SERVERS ", {name: CONSUL_LOGIN_AUTH_METHOD, value: k8s}"));
+
+	scene->server.view.self.acls_enabled = 1;
+	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "auth method k8s");
+	respond(&scene->app.auth_method, 404, "not found");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "k8s does not exist");
+}
+
+/* --------------------------------------------------------------------------------------------- service */
+
+Test(app, looks_for_the_instance_of_the_pod)
+{
+	static const struct {
+		const char *instances, *log;
+		enum app_result result;
+		const char *text;
+	} rows[] = {
+		{ "[]", "", APP_NOT_USED, "not registered" },
+		{ "[]", "Unknown check ID", APP_FAILED, "no service instance" },
+		{ "[{Service: {Service: shop, Address: 10.1.0.9}}]", "", APP_OK, "shop is registered" },
+		{ "[{Service: {Service: shop}, Node: {Address: 10.1.0.9}}]", "", APP_OK, "shop is registered" },
+		{ "[{Service: {Service: shop, Address: shop-1.shop}}]", "", APP_OK, "shop is registered" },
+		{ "[{Service: {Service: shop, Address: shop-10}}]", "", APP_NOT_CHECKED, "none at this pod's address" },
+		{ "[{Service: {Service: shop, Address: 10.1.0.9}, Checks: [{Status: critical, Output: refused}]}]", "",
+		  APP_FAILED, "refused" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		SCENE(.spec = ENV(TO_SERVERS));
+
+		cJSON_Delete(scene->app.instances);
+		scene->app.instances = parse(row->instances);
+		strv_add(&scene->app.log, row->log);
+		expect_step(scene, APP_SERVICE, row->result, row->text);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------------- DNS */
+
+Test(app, judges_consul_as_the_resolver)
+{
+	SCENE(.spec = ENV(""));
+	struct app_dns *dns = &scene->app.dns;
+
+	*dns = (struct app_dns){ .path = DNS_NAMESERVER,
+		                 .has_answer = true,
+		                 .route = { .host = xstrdup("10.96.0.5"), .port = 53, .protocol = "UDP" } };
+	follow(scene, &dns->route, NULL);
+	cr_expect_eq(dns->route.target_port, 8600);
+	expect_step(scene, APP_DNS, APP_FAILED, "resolver is Consul, which has no recursors");
+	dns->has_recursors = true;
+	expect_step(scene, APP_DNS, APP_OK, "reach Consul");
+	cr_expect_eq(scene->report.verdict, APP_VERDICT_OK);
+	dns->code = dns->consul_code = 3;
+	scene->server.view.self.acls_enabled = 1;
+	expect_step(scene, APP_DNS, APP_FAILED, "ACLs hide");
+}
+
+Test(app, reports_a_consul_name_that_the_cluster_dns_does_not_forward)
+{
+	SCENE(.spec = ENV(TO_SERVERS));
+
+	expect_step(scene, APP_DNS, APP_NOT_USED, "no Consul DNS name");
+	scene->app.dns.name = dns_find_consul_name("dial db.service.consul: no route to consul.consul", "consul");
+	expect_step(scene, APP_DNS, APP_NOT_CHECKED, "db.service.consul");
+	scene->app.dns.knows_cluster_dns = true;
+	expect_step(scene, APP_DNS, APP_WARNING, "kubectl consul client dns");
+	strv_add(&scene->app.log, "lookup db.service.consul: no such host");
+	expect_step(scene, APP_DNS, APP_FAILED, "does not forward");
+}
+
+Test(app, reads_the_forwarding_rules_of_the_cluster_dns)
+{
+	static const struct {
+		const char *key, *text, *zone, *address;
+	} rows[] = {
+		{ "Corefile", ".:53 {\n forward . /etc/resolv.conf {\n max_concurrent 9\n }\n}\n", "consul", NULL },
+		{ "Corefile", ".:53 {\n kubernetes a {\n }\n forward . 10.0.0.1\n}\n", ".", "10.0.0.1" },
+		{ "Corefile", ".:53 {\n forward . a\n}\nconsul.:53 {\n forward . 10.0.0.2:8600\n}\n", "consul",
+		  "10.0.0.2:8600" },
+		{ "Corefile", ". {\n forward consul 10.0.0.3\n}\n", "consul", "10.0.0.3" },
+		{ "Corefile", "# consul {\n# forward . 10.0.0.4\n# }\n", "consul", NULL },
+		{ "stubDomains", "{\"consul\": [\"10.0.0.5\"]}", "consul", "10.0.0.5" },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
+		_cleanup_json_ cJSON *map =
+		    json_object("data", json_object(row->key, json_string(row->text), NULL), NULL);
+		_cleanup_free_ char *address = dns_forwarder_of(map, row->zone);
+
+		cr_expect(str_equal(address, row->address), "%s: %s", row->text, address ? address : "none");
+	}
+}
