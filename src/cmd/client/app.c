@@ -195,7 +195,7 @@ static int connect_app(struct client_run *run, struct err *err)
 		           "Restart the pods that use the Secret: most programs read it only at their start.");
 	json_set(run->values, "secret", json_string(run->secret.name));
 	manual_print_text(run->context->output, "app", run->values, "");
-	return 0;
+	return client_check_network(run, err);
 }
 
 static int run_app(const struct cmd_context *context, int *ret_exit_code, struct err *err)

@@ -74,4 +74,7 @@ char *client_chart_name(const struct client_run *run, const char *suffix) __attr
 int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* app_network.c: warns if NetworkPolicies deny the way that client_add_address has chosen. Fails only when interrupted. */
+int client_check_network(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
+
 #endif

@@ -1,0 +1,86 @@
+/* Warns if NetworkPolicies keep an application's namespace from the address that `client app` has chosen. */
+#include "consul/health/app/policy_advice.h"
+#include "consul/model/ports.h"
+#include "consul/model/tls/encryption.h"
+#include "kube/rest/batch.h"
+#include "run.h"
+#include "util/format.h"
+#include "util/json.h"
+
+/* ret_some is set if the policies allow the flow only for pods with certain labels. */
+static bool is_denied(const cJSON *policies, struct kube_flow flow, enum kube_direction direction, struct strv *names,
+                      bool *ret_some)
+{
+	_cleanup_json_ cJSON *unlabeled = cJSON_CreateObject();
+
+	*ret_some = false;
+	if (direction == KUBE_INGRESS && kube_policies_deny_flow(policies, &flow, direction, names))
+		return true;
+	flow.from.pod = unlabeled;
+	*ret_some = true;
+	return kube_policies_deny_flow(policies, &flow, direction, names);
+}
+
+static void warn(const struct client_run *run, const cJSON *policies, const struct kube_flow *flow,
+                 enum kube_direction direction, const cJSON *selector)
+{
+	const char *peers = run->secret.uses_agent ? "client agents" : "servers";
+	_cleanup_strv_ struct strv names = STRV_INIT, commands = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *advice = NULL;
+	bool is_for_some;
+
+	if (!is_denied(policies, *flow, direction, &names, &is_for_some))
+		return;
+	list = list_names(&names);
+	if (is_for_some) {
+		cmd_notify(
+		    run->context,
+		    "Note: because of the NetworkPolicy %s in namespace %s, a pod in namespace %s can connect to the "
+		    "%s only if a policy allows its labels. To check the application, run:",
+		    list, direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name,
+		    flow->from.namespace_name, peers);
+		strv_take(&commands, printed_text(cluster_target(run->cluster),
+		                                  "kubectl consul health --from %s/deployment/NAME {set}",
+		                                  flow->from.namespace_name));
+	} else {
+		advice =
+		    policy_advice(&(struct policy_denial){ flow, direction, &names, selector }, &run->state, &commands);
+		cmd_notify(run->context,
+		           "Warning: the NetworkPolicy %s denies every connection from namespace %s to the %s. %s",
+		           list, flow->from.namespace_name, peers, advice);
+	}
+	ARRAY_FOR_EACH (command, commands.items, commands.count)
+		cmd_notify(run->context, "  %s", *command);
+}
+
+int client_check_network(const struct client_run *run, struct err *err)
+{
+	const char *home = run->state.namespace_name, *own = run->secret.namespace_name;
+	const bool uses_agent = run->secret.uses_agent;
+	_cleanup_free_ char *agents = xasprintf("%s-agent", run->state.set.name);
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(run->caller.client, run->caller.deadline_ms);
+	const struct kube_call *workload, *ingress, *egress, *source, *destination;
+	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)run->port };
+
+	/* Other agents are reached through a host port, for which Kubernetes does not define the effect of policies. */
+	if (uses_agent && !statefulset_is_ours(&run->state.set))
+		return 0;
+	workload = kube_batch_get(
+	    &batch, uses_agent ? kube_object_path(KUBE_DAEMONSETS, home, agents)
+	                       : observe_workload_path(run->state.set.workload, home, run->state.set.name));
+	ingress = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, home, NULL));
+	egress = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, own, NULL));
+	source = kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, own));
+	destination = kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, home));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	flow.from = (struct kube_flow_end){ own, json_at(source->json, "metadata.labels"), NULL };
+	flow.to = (struct kube_flow_end){ home, json_at(destination->json, "metadata.labels"),
+		                          json_at(workload->json, "spec.template") };
+	if (!flow.to.pod)
+		return 0;
+	warn(run, json_get(ingress->json, "items"), &flow, KUBE_INGRESS,
+	     json_at(workload->json, "spec.selector.matchLabels"));
+	warn(run, json_get(egress->json, "items"), &flow, KUBE_EGRESS, NULL);
+	return 0;
+}
