@@ -147,6 +147,19 @@ Test(installation, never_forces_out_a_name_that_a_pod_has)
 	cr_assert_null(strstr(result.output, "force-leave"), "%s", result.output);
 }
 
+Test(installation, knows_the_agents_in_another_namespace)
+{
+	script.workloads = WORKLOADS({ AGENTS, .namespace_name = "agents" });
+	expect_no_fault(NULL);
+	cr_assert(strstr(result.output, "agents 3/3 ready\n"), "%s", result.output);
+
+	script.members =
+	    "[{\"Name\":\"worker-2\",\"Addr\":\"10.8.8.8\",\"Port\":8301,\"Status\":4,\"Tags\":{\"role\":\"node\"}}]";
+	script.workloads = WORKLOADS({ AGENTS, .namespace_name = "agents", .is_outside = true });
+	expect_fault("the agent in pod agents-2 has the name worker-2");
+	cr_assert_null(strstr(result.output, "force-leave"), "%s", result.output);
+}
+
 Test(installation, quotes_why_a_controller_cannot_create_pods)
 {
 	script.workloads = WORKLOADS({ AGENTS, .missing = 3 });

@@ -41,7 +41,13 @@ int inventory_list_secrets(struct kube_client *client, const struct cluster_stat
 int inventory_investigate(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Inspects the pods that have the first of these addresses, in all namespaces, and reads the logs of their agents. */
+/* Returns whether inventory_investigate has anything to read. Pure. */
+bool inventory_has_questions(const struct cluster_state *state);
+
+/*
+ * Inspects the pods that have the first of these addresses, or the name of a failed member with such an address. Searches all
+ * namespaces, and reads the logs of the pods' agents.
+ */
 int inventory_search(struct kube_client *client, const struct strv *addresses, struct cluster_state *state,
 		     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,6 +1,7 @@
 #include "cmd/common/examine.h"
 
 #include "cmd/screen/health.h"
+#include "consul/observe/inventory.h"
 #include "util/clock.h"
 
 /* After a failure: for the servers' answers, and for all. */
@@ -26,9 +27,7 @@ static bool find_questions(const struct cluster_state *state, const struct findi
 		questions->instances |= finding_is(finding, FINDING_NOT_REGISTERED);
 		questions->checks |= finding->is_about_checks;
 	}
-	questions->workloads = inventory_own_webhook(&state->inventory, state->namespace_name) != NULL;
-	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
-		questions->workloads |= inventory_is_unready(workload);
+	questions->workloads = inventory_has_questions(state);
 	return questions->addresses.count > 0 || questions->workloads || questions->instances || questions->checks;
 }
 

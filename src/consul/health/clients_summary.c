@@ -35,7 +35,7 @@ char *clients_summary(const struct inventory *inventory, const struct agent_view
 			strv_addf(&parts, "%s %" PRId64 "/%" PRId64 "%s", labels[component], count.ready, count.desired,
 			          parts.count == 0 ? " ready" : "");
 	}
-	if (members)
+	if (members && inventory_knows_agent_pods(inventory))
 		inventory_members_without_pod(inventory, members, &others);
 	if (others.count > 0)
 		strv_addf(&parts, "%zu %smember%s alive", others.count, parts.count > 0 ? "other " : "",

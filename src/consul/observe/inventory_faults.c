@@ -44,14 +44,40 @@ struct suspect {
 	struct kube_call *events, *pods, *pod;
 };
 
-static size_t request_suspects(struct kube_batch *batch, const struct inventory *inventory, struct suspect *suspects)
+static bool has_failed_client(const struct cluster_state *state)
 {
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	for (size_t i = 0; leader && i < leader->view.member_count; i++)
+		if (!leader->view.members[i].is_server && leader->view.members[i].status == MEMBER_FAILED)
+			return true;
+	return false;
+}
+
+/* A failed member can be judged only if the pods of all agents are known. */
+static bool needs_investigation(const struct cluster_state *state, const struct inventory_workload *workload)
+{
+	return inventory_is_unready(workload) ||
+	       (workload->component == COMPONENT_AGENT && !workload->pods_known && has_failed_client(state));
+}
+
+bool inventory_has_questions(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		if (needs_investigation(state, workload))
+			return true;
+	return inventory_own_webhook(&state->inventory, state->namespace_name) != NULL;
+}
+
+static size_t request_suspects(struct kube_batch *batch, const struct cluster_state *state, struct suspect *suspects)
+{
+	const struct inventory *inventory = &state->inventory;
 	size_t count = 0;
 
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
 		const char *namespace_name = workload->namespace_name;
 
-		if (count == WORKLOADS_MAX || !inventory_is_unready(workload))
+		if (count == WORKLOADS_MAX || !needs_investigation(state, workload))
 			continue;
 		suspects[count] = (struct suspect){
 			.namespace_name = namespace_name,
@@ -143,7 +169,7 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 	_cleanup_(rejections_release) struct rejections rejections = { 0 };
 	struct kube_call *events = request_rejections(&batch, state), *rejected[WORKLOADS_MAX] = { 0 };
 	struct suspect suspects[WORKLOADS_MAX];
-	const size_t count = request_suspects(&batch, &state->inventory, suspects);
+	const size_t count = request_suspects(&batch, state, suspects);
 
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
@@ -167,28 +193,46 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 /* ---------------------------------------------------------------------------------------- pods by address */
 
 /* namespace_name is NULL for all namespaces. resourceVersion=0 lets the API server respond from its cache. */
-static char *search_path(const char *namespace_name, const char *address)
+static char *search_path(const char *namespace_name, const char *field, const char *value)
 {
 	_cleanup_buf_ struct buf query = BUF_TEXT;
 
-	buf_addf(&query, "resourceVersion=0&fieldSelector=status.podIP%%3D");
-	buf_add_url(&query, address);
+	buf_addf(&query, "resourceVersion=0&fieldSelector=%s%%3D", field);
+	buf_add_url(&query, value);
 	return kube_list_path(KUBE_PODS, namespace_name, buf_text(&query));
 }
 
-static int search(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
-                  struct client_pods *pods, struct err *err)
+/* A pod that has replaced the pod of a failed member can have the member's name, but has another address. */
+static void request_namesakes(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
+                              const struct cluster_state *state)
 {
+	const struct server *leader = cluster_state_claimed_leader(state);
+
+	for (size_t i = 0; leader && i < leader->view.member_count; i++) {
+		const struct member *member = &leader->view.members[i];
+
+		if (member->status == MEMBER_FAILED && strv_contains(addresses, member->address) &&
+		    !strpbrk(member->name, ",=\\"))
+			kube_batch_get(batch, search_path(namespace_name, "metadata.name", member->name));
+	}
+}
+
+static int search(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
+                  struct cluster_state *state, struct err *err)
+{
+	struct client_pods *pods = &state->inventory.inspected;
+
 	for (size_t i = 0; i < addresses->count; i++)
-		kube_batch_get(batch, search_path(namespace_name, addresses->items[i]));
+		kube_batch_get(batch, search_path(namespace_name, "status.podIP", addresses->items[i]));
+	request_namesakes(batch, namespace_name, addresses, state);
 	if (kube_batch_wait(batch, err) < 0)
 		return -1;
-	for (size_t i = 0; i < addresses->count; i++) {
+	for (size_t i = 0; i < batch->count; i++) {
 		struct kube_call *call = batch->calls[i];
 
 		JSON_FOR_EACH (pod, json_get(call->json, "items"))
 			client_pods_add(pods, pod);
-		if (!namespace_name && json_get(call->json, "items"))
+		if (!namespace_name && i < addresses->count && json_get(call->json, "items"))
 			strv_add(&pods->searched, addresses->items[i]);
 		if (!err_is_set(&pods->err))
 			err_move(&pods->err, &call->err);
@@ -207,9 +251,9 @@ int inventory_search(struct kube_client *client, const struct strv *addresses, s
 	for (size_t i = 0; i < addresses->count && wanted.count < SEARCHES_MAX; i++)
 		if (parse_is_ip(addresses->items[i]) && !client_pods_at(pods, addresses->items[i]))
 			strv_add_once(&wanted, addresses->items[i]);
-	if (search(&batch, NULL, &wanted, pods, err) < 0)
+	if (search(&batch, NULL, &wanted, state, err) < 0)
 		return -1;
-	if (pods->err.kind == ERR_FORBIDDEN && search(&batch, state->namespace_name, &wanted, pods, err) < 0)
+	if (pods->err.kind == ERR_FORBIDDEN && search(&batch, state->namespace_name, &wanted, state, err) < 0)
 		return -1;
 	return read_logs(&batch, state, err);
 }

@@ -159,6 +159,9 @@ const struct inventory_pod *inventory_find_agent(const struct inventory *invento
 						 inventory_member_test *matches,
 						 const struct inventory_workload **ret_workload);
 
+/* Returns whether the pods of every agent workload were read. If not, a member may have a pod that the inventory omits. */
+bool inventory_knows_agent_pods(const struct inventory *inventory);
+
 /* Adds the names of the alive client members that no known pod runs: machines, or pods that the inventory has not found. */
 void inventory_members_without_pod(const struct inventory *inventory, const struct agent_view *view, struct strv *names);
 

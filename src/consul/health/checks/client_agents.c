@@ -6,6 +6,7 @@
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_patterns.h"
+#include "consul/model/redact.h"
 #include "util/format.h"
 #include "util/json.h"
 
@@ -86,14 +87,28 @@ static bool has_successor(const struct diagnosis *diagnosis, const struct client
 	return alive && (str_equal(alive->address, member->address) || str_equal(alive->address, pod->pod.ip));
 }
 
+/* Returns an agent's pod that the search by name has found outside the inventory, or NULL. */
+static const struct client_pod *namesake_of(const struct diagnosis *diagnosis, const struct member *member)
+{
+	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
+
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		if (pod->agent && !pod->pod.node_lost && str_equal(pod->pod.name, member->name))
+			return pod;
+	return NULL;
+}
+
 static enum sighting sighting_of(const struct diagnosis *diagnosis, const struct member *member)
 {
 	const struct client_pod *pod = pod_of(diagnosis, member);
 
 	if (pod && !pod->pod.node_lost && !has_successor(diagnosis, pod, member))
 		return still_logs(diagnosis, pod) ? SEEN_RUNNING : SEEN_POD;
-	if (inventory_find_agent(&diagnosis->state->inventory, member, inventory_pod_has_name, NULL))
+	if (inventory_find_agent(&diagnosis->state->inventory, member, inventory_pod_has_name, NULL) ||
+	    namesake_of(diagnosis, member))
 		return SEEN_NAME;
+	if (!inventory_knows_agent_pods(&diagnosis->state->inventory) && !short_stay_of(diagnosis, member))
+		return SEEN_UNCHECKED;
 	if (pod)
 		return SEEN_GONE;
 	if (short_stay_of(diagnosis, member))
@@ -127,20 +142,24 @@ static void explain_taken_name(const struct diagnosis *diagnosis, const struct m
 {
 	const struct inventory *inventory = &diagnosis->state->inventory;
 	const struct inventory_workload *workload = NULL;
-	const struct inventory_pod *pod = inventory_find_agent(inventory, member, inventory_pod_has_name, &workload);
+	const struct inventory_pod *listed = inventory_find_agent(inventory, member, inventory_pod_has_name, &workload);
+	const struct client_pod *pod =
+	    listed ? client_pods_named(&inventory->inspected, workload->namespace_name, listed->name)
+	           : namesake_of(diagnosis, member);
 	const struct finding *cause =
-	    finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, workload->namespace_name, workload->name);
-	const struct client_pod *inspected =
-	    client_pods_named(&inventory->inspected, workload->namespace_name, pod->name);
-	_cleanup_free_ char *object = xasprintf("pod/%s", pod->name);
+	    listed ? finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, workload->namespace_name, workload->name)
+	           : NULL;
+	_cleanup_free_ char *object = listed ? xasprintf("pod/%s", listed->name) : NULL;
 
-	finding_set_cause(finding, "the agent in pod %s has the name %s, but is not alive in gossip", pod->name,
-	                  member->name);
 	finding->cause_id = cause ? cause->id : 0;
-	if (inspected)
-		remedy_inspect_client(inspected, finding);
-	else
+	if (pod)
+		remedy_inspect_client(pod, finding);
+	else if (listed)
 		remedy_describe_object(workload->namespace_name, object, finding);
+	else
+		return;
+	finding_set_cause(finding, "the agent in pod %s has the name %s, but is not alive in gossip",
+	                  pod ? pod->pod.name : listed->name, member->name);
 }
 
 static void explain_failed(const struct diagnosis *diagnosis, enum sighting sighting, const struct member *first,
@@ -365,10 +384,11 @@ static void explain_wrong_address(const struct diagnosis *diagnosis, const struc
                                   struct finding *finding)
 {
 	_cleanup_strv_ struct strv addresses = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
+	_cleanup_free_ char *names = NULL, *list = NULL;
 
 	client_server_addresses(json_get(workload->template, "spec"), &addresses);
-	list = list_names(&addresses);
+	names = list_names(&addresses);
+	list = redact_quote(names);
 	if (diagnosis->state->set.service_name)
 		finding_guess(finding, "the agents join %s, but the Service of these servers is %s.%s.svc", list,
 		              diagnosis->state->set.service_name, diagnosis->state->namespace_name);

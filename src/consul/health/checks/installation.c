@@ -34,7 +34,8 @@ static bool matches_no_node(const struct inventory_workload *workload, int64_t n
 static bool cannot_create_pods(const struct inventory_workload *workload)
 {
 	return workload->ready < workload->desired &&
-	       (workload->failure || str_equal(workload->event.object, workload->name));
+	       (workload->failure || (str_equal(workload->event.object, workload->name) &&
+	                              str_equal(workload->event.reason, "FailedCreate")));
 }
 
 /* A rolling update also has missing and unready pods, but only for a short time. */
@@ -116,11 +117,19 @@ static void report_workload(struct diagnosis *diagnosis, const struct inventory_
 {
 	_cleanup_free_ char *name = inventory_workload_text(workload, diagnosis->state->namespace_name);
 	const bool is_agent = workload->component == COMPONENT_AGENT;
+	const enum finding_id kind = is_agent ? FINDING_AGENT_ERRORS : FINDING_CONTROLLER_NOT_READY;
+	struct finding *finding;
 
-	explain(diagnosis, workload,
-	        diagnosis_add(diagnosis, is_agent ? FINDING_AGENT_ERRORS : FINDING_CONTROLLER_NOT_READY, NULL,
-	                      "%s: %" PRId64 " of %" PRId64 " %s%s ready", name, workload->ready, workload->desired,
-	                      is_agent ? "client agent" : "pod", PLURAL(workload->desired)));
+	if (workload->desired > 0 && workload->ready >= workload->desired) {
+		finding =
+		    diagnosis_add(diagnosis, kind, NULL, "%s: a new pod is not ready, so the rollout is stuck", name);
+		finding->is_leftover = true;
+	} else {
+		finding = diagnosis_add(diagnosis, kind, NULL, "%s: %" PRId64 " of %" PRId64 " %s%s ready", name,
+		                        workload->ready, workload->desired, is_agent ? "client agent" : "pod",
+		                        PLURAL(workload->desired));
+	}
+	explain(diagnosis, workload, finding);
 }
 
 /* Without a leader, clients are expected to be unready. */

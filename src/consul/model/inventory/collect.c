@@ -266,7 +266,7 @@ static char *problem_of(const struct kube_pod *pod)
 
 	if (pod->unscheduled_message)
 		text = xasprintf("is Pending: %s", pod->unscheduled_message);
-	else if (container && str_equal(container->last_reason, "OOMKilled"))
+	else if (container && !container->running && str_equal(container->last_reason, "OOMKilled"))
 		text = xasprintf("exceeded the memory limit of container %s (OOMKilled)", container->name);
 	else if (container && container->waiting_message && !str_equal(container->waiting_reason, "CrashLoopBackOff"))
 		text = xasprintf("cannot start container %s: %s", container->name, container->waiting_message);

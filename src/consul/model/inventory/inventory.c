@@ -117,6 +117,14 @@ const struct inventory_pod *inventory_find_agent(const struct inventory *invento
 	return NULL;
 }
 
+bool inventory_knows_agent_pods(const struct inventory *inventory)
+{
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (workload->component == COMPONENT_AGENT && !workload->pods_known)
+			return false;
+	return true;
+}
+
 void inventory_members_without_pod(const struct inventory *inventory, const struct agent_view *view, struct strv *names)
 {
 	ARRAY_FOR_EACH (member, view->members, view->member_count)

@@ -453,6 +453,14 @@ Test(evidence, a_failed_agent_whose_pod_runs_is_not_removed)
 	cr_expect(strstr(find("clients-failed")->command, "force-leave"));
 }
 
+Test(evidence, a_failed_agent_is_not_removed_if_a_pod_in_another_namespace_has_its_name)
+{
+	add_client("10.9.9.9", "agent");
+	sample_add_member(&state, "shop-5d-x", "10.9.9.1", MEMBER_FAILED, false);
+	strv_add(&state.inventory.inspected.searched, "10.9.9.1");
+	cr_expect_str_eq(find("clients-failed")->command, "kubectl logs shop-5d-x -n web -c c");
+}
+
 Test(evidence, an_agent_that_fails_after_each_join_is_not_removed)
 {
 	sample_add_member(&state, "vm-1", "192.0.2.1", MEMBER_FAILED, false);
