@@ -43,6 +43,7 @@ static const struct kind {
 	{ KUBE_BUDGETS, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
 	{ KUBE_BUDGETS_BETA, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
 	{ KUBE_NETWORK_POLICIES, "networkpolicy.networking.k8s.io", PART_CLUSTER, IF_POSSIBLE },
+	{ KUBE_INGRESSES, "ingress.networking.k8s.io", PART_CLUSTER, IF_POSSIBLE },
 	{ KUBE_SERVICES, "service", PART_CLUSTER, BY_LABEL },
 	{ KUBE_CONFIGMAPS, "configmap", PART_CLUSTER, BY_LABEL },
 	{ KUBE_SERVICE_ACCOUNTS, "serviceaccount", PART_CLUSTER, BY_LABEL },

@@ -4,6 +4,7 @@
 #include "cmd/common/owner_notes.h"
 #include "cmd/screen/deploy.h"
 #include "consul/manifest/user_config.h"
+#include "exposure.h"
 #include "observe.h"
 #include "upgrade.h"
 #include "util/format.h"
@@ -150,6 +151,8 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
 		deploy_warn(run, &plan->doubts);
 	if (plan->upgrade.refusal || err_is_set(&plan->refusal))
 		return 0;
+	if (deploy_test_exposure(run, &round->wanted.objects, err) < 0)
+		return -1;
 	return test_later_stages(run, round, err) < 0 ? -1 : deploy_validate_stages(run, round, true, err);
 }
 

@@ -5,9 +5,11 @@
 #include "consul/deploy/clients.h"
 #include "cmd/cli/manual.h"
 #include "cmd/common/live_progress.h"
+#include "consul/manifest/ui_service.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/observe/client_access.h"
+#include "exposure.h"
 #include "modes.h"
 
 int deploy_print_client(struct deploy_run *run, struct err *err)
@@ -81,9 +83,12 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wa
 	const char *namespace_name = run->request.namespace_name, *name = run->request.name;
 	const bool tls = wanted->settings.tls == MANIFEST_TLS_ON;
 	_cleanup_free_ char *ui = printed_command(cluster_target(run->cluster), "ui");
+	_cleanup_free_ char *login = printed_command(cluster_target(run->cluster), "ui --create-token");
+	_cleanup_strv_ struct strv notes = STRV_INIT;
 
 	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d\n", "address", tls ? "https" : "http", name,
 	        namespace_name, tls ? PORT_HTTPS : PORT_HTTP);
+	deploy_print_exposure(run, &wanted->settings, &notes);
 	print_dns(run, wanted->settings.acls);
 	if (wanted->settings.tls != MANIFEST_TLS_OFF && wanted->publishes)
 		fprintf(context->output, "%-8s configmap/%s-ca, key %s\n", "CA", name, MANIFEST_KEY_AUTHORITY);
@@ -92,6 +97,10 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wa
 	deploy_print_renewal(run, &wanted->renewal);
 	if (wanted->settings.acls)
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
+	if (wanted->settings.acls && json_get(wanted->settings.values, VALUES_UI))
+		fprintf(context->output, "%-8s %s\n", "login", login);
 	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", "kubectl consul client --help");
 	fflush(context->output);
+	for (size_t i = 0; i < notes.count; i++)
+		cmd_notify(context, "%s", notes.items[i]);
 }

@@ -3,9 +3,11 @@
 #include "certificate.h"
 #include "check.h"
 #include "clients.h"
+#include "cmd/common/confirm.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/screen/deploy.h"
+#include "consul/deploy/exposure.h"
 #include "consul/security/acl.h"
 #include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"
@@ -51,7 +53,13 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 {
 	struct deploy_run *run = context;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
+	_cleanup_strv_ struct strv questions = STRV_INIT;
 
+	strv_add_all(&questions, &round->plan.questions);
+	/* A script gets only the warning. */
+	if (confirm_is_possible(run->context) &&
+	    exposure_opens_access(&round->wanted.settings, &round->observed.existing))
+		strv_add(&questions, "expose the servers without ACLs");
 	deploy_warn(run, &round->plan.warnings);
 	deploy_print_losses(run, &round->wanted.losses);
 	if (needs_list(run, round)) {
@@ -59,7 +67,7 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 		fputs(buf_text(&out), run->context->messages);
 		run->stage_count = count_shown(&round->plan, round->plan.stages);
 	}
-	return deploy_confirm(run, &round->plan.questions, &round->plan.upgrade, ret_has_asked, err);
+	return deploy_confirm(run, &questions, &round->plan.upgrade, ret_has_asked, err);
 }
 
 /* Users who create a cluster again need not be allowed to use Leases, until its StatefulSet exists. */

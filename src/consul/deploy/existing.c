@@ -4,6 +4,7 @@
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/pod.h"
+#include "consul/manifest/ui_service.h"
 #include "consul/manifest/values.h"
 #include "consul/model/settings/bootstrap_expect.h"
 #include "consul/model/tls/certificate.h"
@@ -390,7 +391,8 @@ static int locate_objects(const struct deploy_source *source, const struct deplo
 		return err->kind == ERR_INVALID && apply_list_find(objects, "Certificate", NULL)
 		           ? err_hint(err, VALUES_ISSUER " needs cert-manager: install it first")
 		           : -1;
-	if (json_get(existing->values, VALUES_ISSUER) || json_get(existing->values, VALUES_NETWORK_POLICY))
+	if (json_get(existing->values, VALUES_ISSUER) || json_get(existing->values, VALUES_NETWORK_POLICY) ||
+	    json_get(existing->values, VALUES_UI))
 		add_unknown(deploy_render_present(request, existing), objects, &former);
 	if (apply_locate(NULL, MANIFEST_MANAGED_BY, &former, request->namespace_name, source->deadline_ms, err) < 0)
 		return -1;

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "consul/deploy/exposure.h"
 #include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
@@ -123,14 +124,15 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 static void add_removed(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
                         struct deploy_objects *objects)
 {
-	static const char *const optional[] = { "NetworkPolicy", "Certificate", NULL };
+	static const char *const optional[] = { "NetworkPolicy", "Certificate", "Service", "Ingress", NULL };
 
 	ARRAY_FOR_EACH (object, existing->objects.items, existing->objects.count) {
 		const char *kind = json_string_at(object->json, "kind");
+		const char *name = json_string_at(object->json, "metadata.name");
 
 		if (existing->set && str_is_one_of(kind, optional) && manifest_is_ours(object->live) &&
-		    !apply_list_find(&objects->applied, kind, NULL) &&
-		    !apply_list_find(&wanted->objects.applied, kind, NULL))
+		    !apply_list_find(&objects->applied, kind, name) &&
+		    !apply_list_find(&wanted->objects.applied, kind, name))
 			apply_list_add_like(&objects->removed, cJSON_Duplicate(object->json, true), object);
 	}
 }
@@ -252,6 +254,7 @@ static int want_objects(const struct deploy_existing *existing, struct deploy_wa
 
 	deploy_take_values(existing, wanted);
 	warn_of_tls(existing, wanted);
+	exposure_warn(settings, existing, &wanted->warnings);
 	warn_strategy(existing->set, &wanted->warnings);
 	if (!existing->set)
 		manifest_warn_replicas(settings->replicas, &wanted->warnings);

@@ -1,6 +1,7 @@
 #include "consul/manifest/manifest.h"
 
 #include "consul/manifest/network_policy.h"
+#include "consul/manifest/ui_service.h"
 #include "consul/manifest/values.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
@@ -291,6 +292,7 @@ cJSON *manifest_render(const struct manifest_settings *settings)
 	cJSON *object;
 
 	network_policies_add(settings, objects);
+	ui_service_add(settings, objects);
 	cJSON_ArrayForEach (object, objects)
 		values_add(settings->values, settings->name, object);
 	return objects;

@@ -7,6 +7,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/snapshot_resources.h"
+#include "consul/manifest/ui_service.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
@@ -151,6 +152,9 @@ const struct setting settings_table[] = {
 	  .object_kind = "ServiceAccount" },
 	{ .field = { .name = "service", .kind = VALUES_OBJECT, .fields = values_service,
 	             .help = "Type, annotations and load balancer settings of NAME-client, the Service for clients." },
+	  .merge = SETTING_CUSTOM },
+	{ .field = { .name = VALUES_UI, .kind = VALUES_OBJECT, .fields = values_ui,
+	             .help = "A permanent address for the web UI and the HTTP API: a node port, an Ingress, or both." },
 	  .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NAMES, .kind = VALUES_TEXT, .is_list = true,
 	             .help = "Additional DNS names and IP addresses for the server certificate, for example for a "

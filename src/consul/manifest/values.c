@@ -7,6 +7,7 @@
 
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/manifest.h"
+#include "consul/manifest/ui_service.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
@@ -377,6 +378,8 @@ static void check_own(const cJSON *values, struct strv *problems)
 	}
 	check_labels(json_at(values, "service.labels"), "service.labels", problems);
 	check_labels(json_at(values, "service.annotations"), "service.annotations", problems);
+	check_labels(json_at(values, "ui.serviceAnnotations"), "ui.serviceAnnotations", problems);
+	check_labels(json_at(values, "ui.ingress.annotations"), "ui.ingress.annotations", problems);
 	if (json_string_at(values, "service.clusterIP") && !parse_is_ip(json_string_at(values, "service.clusterIP")))
 		strv_add(problems, "service.clusterIP: must be an IP address");
 	check_secrets(values, problems);
@@ -469,6 +472,7 @@ static int check(const cJSON *values, struct err *err)
 
 	check_own(values, &problems);
 	check_names(values, &problems);
+	ui_service_check(values, &problems);
 	check_tls_secret(values, &problems);
 	check_config(values, &problems);
 	host_ports_check(values, &problems);

@@ -1,5 +1,6 @@
 /* The permissions that a deploy needs, and the Role that grants them. */
 
+#include "consul/manifest/ui_service.h"
 #include "input.h"
 #include "util/buf.h"
 #include "util/json.h"
@@ -157,6 +158,8 @@ static void add_object(const struct preflight_request *request, const struct app
 {
 	struct right right = { .weight = PERMISSION_NEEDED }, wish;
 	const char *name = preflight_name(object);
+	_cleanup_free_ char *ui_name = xasprintf("%s" UI_SUFFIX, request->name);
+	const bool is_ui = str_equal(name, ui_name);
 	const bool is_changed =
 	    apply_is_kind(object, "Secret") && ((request->acls && !str_ends_with(name, "-snapshot")) ||
 	                                        (request->needs & NEED_CERTIFICATE && str_ends_with(name, "-tls")));
@@ -177,7 +180,7 @@ static void add_object(const struct preflight_request *request, const struct app
 		add_verbs(rights, "get patch create", &right, false);
 	/* A later file may take these back. */
 	if (request->is_repeated && (apply_is_kind(object, "NetworkPolicy") || apply_is_kind(object, "Certificate") ||
-	                             apply_is_kind(object, "CronJob")))
+	                             apply_is_kind(object, "CronJob") || is_ui))
 		add_verbs(rights, "delete", &right, false);
 }
 

@@ -35,6 +35,7 @@ static cJSON *custom_sample(const char *key)
 {
 	_cleanup_json_ cJSON *samples = cJSON_Parse("{\"snapshotResources\": {\"limits\": {\"" MARKER "\": \"1\"}},"
 	                                            "\"service\": {\"loadBalancerClass\": \"" MARKER "\"},"
+	                                            "\"ui\": {\"ingress\": {\"host\": \"" MARKER "\"}},"
 	                                            "\"certificateNames\": [\"" MARKER "\"],"
 	                                            "\"certificateIssuer\": {\"name\": \"" MARKER "\"},"
 	                                            "\"certificateSecret\": \"" MARKER "\","

@@ -1,0 +1,34 @@
+/*
+ * consul/deploy/exposure.h - judges how a cluster is reachable from outside Kubernetes: through the Service NAME-client, or
+ * through the Service and the Ingress NAME-ui. Pure.
+ */
+#ifndef CONSUL_DEPLOY_EXPOSURE_H
+#define CONSUL_DEPLOY_EXPOSURE_H
+
+#include "consul/deploy/wanted.h"
+#include "consul/model/cluster_state.h"
+
+/* Adds a warning if the settings expose servers that accept requests without a token, or if NetworkPolicies block the access. */
+void exposure_warn(const struct manifest_settings *settings, const struct deploy_existing *existing, struct strv *warnings);
+
+/* Returns whether the value "ui" adds a node port or an Ingress to servers that accept requests without a token. */
+bool exposure_opens_access(const struct manifest_settings *settings, const struct deploy_existing *existing);
+
+/* The live objects after a deploy. All members are borrowed, and each can be NULL. */
+struct exposure_observed {
+	const cJSON *client_service, *ui_service, *ingress;
+	bool lacks_ingress_secret;   /* the Secret with the certificate for the Ingress does not exist */
+	const struct server *server; /* a ready server; its node's address stands for all nodes */
+};
+
+/*
+ * Adds a line for each address, such as "https://10.0.0.4:30501 (service/consul-ui, on any node)". Adds a sentence to notes for
+ * each observed obstacle, and for what was not checked.
+ */
+void exposure_describe(const struct manifest_settings *settings, const struct exposure_observed *observed,
+		       struct strv *addresses, struct strv *notes);
+
+/* Returns whether the values make the Service NAME-client reachable from outside Kubernetes. */
+bool exposure_includes_client_service(const cJSON *values);
+
+#endif
