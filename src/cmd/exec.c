@@ -6,11 +6,15 @@
 
 #include "cmd/cli/interrupt.h"
 #include "cmd/cmd.h"
+#include "cmd/common/address_format.h"
+#include "cmd/common/app_token.h"
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/forward.h"
 #include "consul/agent/cli.h"
 #include "util/clock.h"
+#include "util/file.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/process.h"
 #include "util/str.h"
@@ -24,6 +28,8 @@ struct exec_options {
 	const char *pod;
 	bool stdin_wanted;
 	bool is_local;
+	const char *application;
+	enum address_format address_format;
 };
 
 static const struct option exec_option_table[] = {
@@ -34,6 +40,13 @@ static const struct option exec_option_table[] = {
 	OPTION(struct exec_options, is_local, OPTION_FLAG, "local",
 	       .help = "Run the arguments as a program on your machine, such as consul or terraform. Consul's "
 	               "environment variables point the program to a tunnel to a server."),
+	OPTION(struct exec_options, application, OPTION_STRING, "app", .value_name = "[NAMESPACE/]NAME",
+	       .help = "With --local, give the program the token that `client app NAME` created, instead of the "
+	               "management token. NAMESPACE contains the application's Secret, and defaults to the servers' "
+	               "namespace."),
+	ADDRESS_FORMAT_OPTION(struct exec_options, address_format,
+	                      "With --local, the format of CONSUL_HTTP_ADDR: \"url\" (the default), or \"host-port\", "
+	                      "which python-consul and Patroni require."),
 	{ 0 },
 };
 
@@ -94,6 +107,43 @@ static int print_output(void *context, const void *data, size_t length, struct e
 	               strerror(errno));
 }
 
+/* Returns the file that an argument names, as in "@rules.hcl", "-rules=@rules.hcl" or "web.json", or NULL. Borrowed. */
+static const char *file_of(const char *argument)
+{
+	const char *equals = argument[0] == '-' ? strchr(argument, '=') : NULL;
+	const char *value = equals ? equals + 1 : argument;
+
+	if (value[0] == '@' && value[1])
+		return value + 1;
+	return file_exists(value) ? value : NULL;
+}
+
+/* Consul's error does not say that it has looked for the file in the pod. */
+static void explain_missing_file(const struct cmd_context *context, const struct server *server,
+                                 const char *error_output)
+{
+	const struct strv *arguments = &context->words->operands;
+
+	if (!strstr(error_output, "no such file or directory"))
+		return;
+	for (size_t i = 0; i < arguments->count; i++) {
+		const char *file = file_of(arguments->items[i]);
+		_cleanup_free_ char *quoted = file ? shell_quote(file) : NULL;
+
+		if (!file || !strstr(error_output, file))
+			continue;
+		cmd_notify(context, "hint: consul ran in pod %s, and looked for %s there, not on your machine.",
+		           server->name, quoted);
+		if (file > arguments->items[i] && file[-1] == '@')
+			cmd_notify(context, "To send your file, replace @%s with - and end the command with: < %s",
+			           quoted, quoted);
+		else
+			cmd_notify(context, "To use your file, install the consul CLI on your machine, and replace "
+			                    "\"--\" with: --local -- consul");
+		return;
+	}
+}
+
 static int run_in(const struct cmd_context *context, struct consul_cluster *cluster, const struct server *server,
                   const struct buf *input, int *ret_exit_code, struct err *err)
 {
@@ -109,6 +159,8 @@ static int run_in(const struct cmd_context *context, struct consul_cluster *clus
 	    pod_run(cluster->client, &command, timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : CLOCK_NEVER, err);
 	fwrite(buf_text(&command.error_output), 1, command.error_output.len, context->messages);
 	*ret_exit_code = command.exit_code < 0 ? 0 : command.exit_code;
+	if (command.exit_code > 0)
+		explain_missing_file(context, server, buf_text(&command.error_output));
 	/* Main sees the closed output, and ends as other programs do. */
 	if (status < 0 && ferror(context->output) && err->kind == ERR_INTERRUPTED) {
 		err_release(err);
@@ -136,12 +188,13 @@ static void on_end(void *context, const struct process_end *end)
 }
 
 /* They replace what the user has set for other clusters. Consul takes an empty variable as one that is not set. */
-static void add_variables(const struct forward *forward, struct strv *variables)
+static void add_variables(const struct forward *forward, const char *token, struct strv *variables)
 {
+	const struct exec_options *options = forward->context->options;
 	_cleanup_free_ char *address = forward_address(forward);
-	const char *token = access_token(&forward->cluster->access);
 
-	strv_addf(variables, "CONSUL_HTTP_ADDR=%s", address);
+	strv_addf(variables, "CONSUL_HTTP_ADDR=%s",
+	          options->address_format == ADDRESS_FORMAT_HOST_PORT ? address_without_scheme(address) : address);
 	strv_addf(variables, "CONSUL_HTTP_SSL=%s", forward->endpoint.https ? "true" : "false");
 	/* As in our own tunnels: this one ends at the pod's loopback. */
 	if (forward->endpoint.https)
@@ -166,7 +219,7 @@ static void serve_until_end(struct forward *forward, const struct local *local)
 	loop_set_interrupt(loop, -1);
 }
 
-static int run_program(struct forward *forward, int *ret_exit_code, struct err *err)
+static int run_program(struct forward *forward, const char *token, int *ret_exit_code, struct err *err)
 {
 	_cleanup_(strv_release_secret) struct strv variables = STRV_INIT;
 	struct process_options options = { .argv = (const char *const *)forward->context->words->operands.items,
@@ -177,7 +230,7 @@ static int run_program(struct forward *forward, int *ret_exit_code, struct err *
 	struct local local = { 0 };
 	int status;
 
-	add_variables(forward, &variables);
+	add_variables(forward, token, &variables);
 	options.environment = (const char *const *)variables.items;
 	if (system_pipe(local.ended) < 0)
 		return err_set(err, ERR_FAILED, "cannot create a pipe: %s", strerror(errno));
@@ -194,16 +247,22 @@ static int run_program(struct forward *forward, int *ret_exit_code, struct err *
 	return status < 0 ? err_wrap(err, "cannot run \"%s\"", options.argv[0]) : 0;
 }
 
-static int run_local(const struct cmd_context *context, const char *pod, int *ret_exit_code, struct err *err)
+static int run_local(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	_cleanup_(forward_release) struct forward forward = { .context = context, .pod = pod };
+	const struct exec_options *options = context->options;
+	_cleanup_(forward_release) struct forward forward = { .context = context, .pod = options->pod };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_agent_call_ struct agent_call call = { .path = AGENT_ANY_PATH };
+	_cleanup_secret_ char *token = NULL;
 	const struct server *server;
 
-	if (forward_choose(&forward, &call, &state, &server, err) < 0 || forward_open(&forward, 0, err) < 0)
+	if (forward_choose(&forward, &call, &state, &server, err) < 0)
 		return -1;
-	return run_program(&forward, ret_exit_code, err);
+	if (options->application && app_token_read(forward.cluster, server, options->application, &token, err) < 0)
+		return -1;
+	if (forward_open(&forward, 0, err) < 0)
+		return -1;
+	return run_program(&forward, token ? token : access_token(&forward.cluster->access), ret_exit_code, err);
 }
 
 static int run_exec(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -216,7 +275,10 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 	const struct server *server;
 
 	if (options->is_local)
-		return run_local(context, options->pod, ret_exit_code, err);
+		return run_local(context, ret_exit_code, err);
+	if (options->application || options->address_format)
+		return err_set(err, ERR_USAGE, "%s requires --local",
+		               options->application ? "--app" : "--address-format");
 	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &cluster, err) < 0 ||
 	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)
 		return -1;

@@ -1,5 +1,6 @@
 /* `kubectl consul ui`: Consul's web interface in the browser, by a local port. */
 
+#include "client/ui_token.h"
 #include "cmd/cmd.h"
 #include "cmd/common/forward.h"
 #include "consul/model/errors/permission_error.h"
@@ -19,6 +20,7 @@ struct ui_options {
 	int64_t port;
 	bool no_browser;
 	const char *pod;
+	bool creates_token, revokes_token;
 };
 
 struct ui {
@@ -35,6 +37,11 @@ static const struct option ui_option_table[] = {
 	       .help = "Only print the address, without opening a browser."),
 	OPTION(struct ui_options, pod, OPTION_STRING, "pod", .value_name = "POD", .complete = COMPLETE_SERVER,
 	       .help = "Server pod whose web interface to open. Defaults to the leader."),
+	OPTION(struct ui_options, creates_token, OPTION_FLAG, "create-token",
+	       .help = "Create a read-only ACL token for the web interface, store it in the Secret NAME-ui-token, and "
+	               "exit."),
+	OPTION(struct ui_options, revokes_token, OPTION_FLAG, "revoke-token",
+	       .help = "Revoke the read-only token, delete its Secret, and exit."),
 	{ 0 },
 };
 
@@ -117,7 +124,7 @@ static int run(struct ui *ui, struct err *err)
 	return -1;
 }
 
-static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+static int serve(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct ui_options *options = context->options;
 	struct ui ui = { .context = context,
@@ -135,6 +142,21 @@ static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct 
 	process_free(ui.browser);
 	forward_release(&ui.forward);
 	return status;
+}
+
+static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct ui_options *options = context->options;
+
+	if (!options->creates_token && !options->revokes_token)
+		return serve(context, ret_exit_code, err);
+	if (options->creates_token && options->revokes_token)
+		return err_set(err, ERR_USAGE, "--create-token and --revoke-token cannot be combined");
+	if (options->port > 0 || options->pod)
+		return err_set(err, ERR_USAGE,
+		               "--%s-token opens no tunnel, and cannot be combined with --port or --pod",
+		               options->creates_token ? "create" : "revoke");
+	return options->creates_token ? ui_token_create(context, err) : ui_token_revoke(context, err);
 }
 
 const struct command cmd_ui = {

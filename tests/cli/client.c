@@ -162,6 +162,73 @@ Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 	end(&scene);
 }
 
+static void expect_key(const struct scene *scene, const char *key, const char *expected)
+{
+	_cleanup_free_ char *text = key_of(scene, key);
+
+	cr_expect_str_eq(text, expected);
+}
+
+Test(client, the_output_starts_with_the_address_the_secret_and_the_rights)
+{
+	struct run_result result;
+	struct scene scene;
+
+	begin(&scene, "");
+	cli_run_on(scene.cluster, RUN_ARGV(APP), &result);
+	cr_expect(str_starts_with(result.error_output, "Address: http://consul.consul.svc:8500 (the servers)\n"
+	                                               "secret/consul-app-web created in namespace shop\n"
+	                                               "ACL token created\n"),
+	          "%s", result.error_output);
+	cr_expect(strstr(result.error_output, "The token may") < strstr(result.error_output, "is suitable for"));
+	cli_assert_says(&result, "The token may");
+	cr_expect(str_starts_with(result.output, "# For the spec of a pod"), "%s", result.output);
+	run_result_release(&result);
+	end(&scene);
+}
+
+Test(client, a_secret_keeps_its_address_format_until_the_option_changes_it)
+{
+	struct scene scene;
+
+	begin(&scene, "");
+	free(run(&scene, RUN_ARGV(APP), 0, "add --address-format host-port"));
+	expect_key(&scene, "CONSUL_HTTP_ADDR", "http://consul.consul.svc:8500");
+	free(run(&scene, RUN_ARGV(APP, "--address-format", "host-port"), 0, "Restart the pods"));
+	free(run(&scene, RUN_ARGV(APP), 0, "with CONSUL_HTTP_SSL=false"));
+	expect_key(&scene, "CONSUL_HTTP_ADDR", "consul.consul.svc:8500");
+	expect_key(&scene, "CONSUL_HTTP_SSL", "false");
+	free(run(&scene, RUN_ARGV(APP, "--address-format", "url"), 0, "Address: http://"));
+	cr_expect_null(json_at(json_get(scene.kept.objects, SECRET_PATH), "data.CONSUL_HTTP_SSL"));
+	end(&scene);
+}
+
+#define LOCAL_AS(application_)                                                                                         \
+	RUN_ARGV("exec", "--local", "--app", (application_), "--", "printenv", "CONSUL_HTTP_TOKEN")
+
+Test(client, a_local_program_gets_the_token_of_the_application_or_does_not_run)
+{
+	_cleanup_free_ char *token = NULL, *output = NULL;
+	struct scene scene;
+	cJSON *secret;
+
+	begin(&scene, "");
+	free(run(&scene, LOCAL_AS("shop/web"), 1, "kubectl consul client app web --to-namespace shop"));
+	free(run(&scene, LOCAL_AS("shop/"), 1, "--app must be NAME or NAMESPACE/NAME"));
+	free(run(&scene, RUN_ARGV("exec", "--app", "web", "--", "members"), 1, "--app requires --local"));
+	free(run(&scene, RUN_ARGV(APP), 0, "created"));
+	token = key_of(&scene, "CONSUL_HTTP_TOKEN");
+	output = run(&scene, LOCAL_AS("shop/web"), 0, token);
+	cr_expect(str_starts_with(output, token));
+
+	secret = json_member(scene.kept.objects, SECRET_PATH);
+	json_set(secret, "data", NULL);
+	free(run(&scene, LOCAL_AS("shop/web"), 1, "has no token"));
+	json_set(json_member(secret, "metadata"), "labels", NULL);
+	free(run(&scene, LOCAL_AS("shop/web"), 4, "did not create secret/consul-app-web"));
+	end(&scene);
+}
+
 Test(client, a_dry_run_and_a_refusal_write_nothing)
 {
 	static const char *const names[] = { "Web", "web-", "a/b", "a\"b", "", "consul" };
@@ -261,6 +328,8 @@ Test(client, only_a_new_secret_is_led_to_the_agents_unasked)
 	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 0, "http://$(HOST_IP):8500"));
 	free(run(&scene, RUN_ARGV(APP), 0, "http://$(HOST_IP):8500"));
 	free(run(&scene, RUN_ARGV("client", "app", "api", "--to-namespace", "shop"), 0, "http://$(HOST_IP):8500"));
+	free(run(&scene, RUN_ARGV(APP, "--address-format", "host-port"), 0, "value: \"$(HOST_IP):8500\""));
+	free(run(&scene, RUN_ARGV(APP), 0, "name: CONSUL_HTTP_SSL"));
 	end(&scene);
 }
 

@@ -68,6 +68,18 @@ Test(exec_local, servers_with_only_https)
 	run_result_release(&result);
 }
 
+Test(exec_local, the_address_can_omit_its_scheme)
+{
+	struct run_result result;
+
+	run_local(&(struct cluster_options){ .count = 3, .https = true },
+	          (struct run_options){ .argv = RUN_ARGV("exec", "--local", "--address-format", "host-port", "--", "sh",
+	                                                 "-c", "echo \"${CONSUL_HTTP_ADDR%:*} $CONSUL_HTTP_SSL\"") },
+	          &result);
+	cr_expect_str_eq(result.output, "127.0.0.1 true\n");
+	run_result_release(&result);
+}
+
 Test(exec_local, a_program_that_does_not_exist)
 {
 	struct run_result result;

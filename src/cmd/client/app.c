@@ -1,6 +1,7 @@
 /* `kubectl consul client app`: a Secret with Consul's variables for one service. */
 #include <zlib.h>
 
+#include "consul/model/inventory/client_secrets.h"
 #include "run.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -29,6 +30,11 @@ static const struct option app_option_table[] = {
 	              .help = "What the application connects to: \"agent\" for the client agent on the pod's node, or "
 	                      "\"servers\". With \"auto\", a new Secret points to the client agents if they are "
 	                      "running, and an existing Secret keeps its address."),
+	ADDRESS_FORMAT_OPTION(
+	    struct client_options, address_format,
+	    "Format of CONSUL_HTTP_ADDR: \"url\", or \"host-port\" together with CONSUL_HTTP_SSL, which "
+	    "python-consul and Patroni require. By default, a new Secret gets a URL, and an existing "
+	    "Secret keeps its format."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke the application's tokens and delete its Secret."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
@@ -54,10 +60,11 @@ static int check_options(const struct client_options *options, struct err *err)
 {
 	const struct strv *prefixes = &options->key_prefixes, *policies = &options->policies;
 
-	if (options->remove && (prefixes->count > 0 || policies->count > 0 || options->through != THROUGH_AUTO))
+	if (options->remove &&
+	    (prefixes->count > 0 || policies->count > 0 || options->through != THROUGH_AUTO || options->address_format))
 		return err_set(err, ERR_USAGE,
-		               "--remove revokes the whole token, and cannot be combined with --key-prefix, --policy "
-		               "or --through");
+		               "--remove revokes the whole token, and cannot be combined with --key-prefix, --policy, "
+		               "--through or --address-format");
 	if (prefixes->count > PREFIXES_MAX)
 		return err_set(err, ERR_USAGE, "--key-prefix can be given at most %d times", PREFIXES_MAX);
 	for (size_t i = 0; i < prefixes->count; i++) {
@@ -173,9 +180,6 @@ static int write_secret(struct client_run *run, const cJSON *texts, bool *ret_ch
 	for (size_t i = 0; i < options->key_prefixes.count; i++)
 		*ARRAY_PUSH(grants, secret.policy_count) = grant_for_keys(options->key_prefixes.items[i], &strings);
 	secret.policies = grants;
-	if (grants && !secret.has_token)
-		cmd_notify(run->context,
-		           "Warning: --policy and --key-prefix have no effect; give them again when ACLs are on.");
 	return client_secret_write(&secret, texts, ret_changed, &run->token, err);
 }
 
@@ -188,6 +192,9 @@ static int connect_app(struct client_run *run, struct err *err)
 	if (client_add_address(run, texts, &advice, err) < 0 || write_secret(run, texts, &changed, err) < 0 ||
 	    check_service_rights(run, err) < 0 || check_key_rights(run, err) < 0 || tell_policies(run, err) < 0)
 		return -1;
+	if (!run->secret.has_token && run->options->policies.count + run->options->key_prefixes.count > 0)
+		cmd_notify(run->context,
+		           "Warning: --policy and --key-prefix have no effect; give them again when ACLs are on.");
 	for (size_t i = 0; i < advice.count; i++)
 		cmd_notify(run->context, "%s", advice.items[i]);
 	if (changed)
@@ -207,9 +214,7 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 	(void)ret_exit_code;
 	if (check_name(service, err) < 0 || check_options(context->options, err) < 0 || client_open(&run, err) < 0)
 		return -1;
-	name = xasprintf("%s-app-%s", run.state.set.name, service);
-	for (char *at = name; (at = strchr(at, '_'));)
-		*at = '-';
+	name = client_secret_app_name(run.state.set.name, service);
 	run.secret.kind = "app";
 	run.secret.name = name;
 	run.secret.token_key = "CONSUL_HTTP_TOKEN";

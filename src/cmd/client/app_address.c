@@ -6,12 +6,14 @@
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "kube/objects/secret.h"
 #include "kube/rest/batch.h"
 #include "run.h"
 #include "util/json.h"
 
 #define MOUNT_PATH  "/etc/consul-ca"
 #define KEY_ADDRESS "CONSUL_HTTP_ADDR"
+#define KEY_SSL     "CONSUL_HTTP_SSL"
 
 /*
  * HashiCorp's chart opens a port of each node for its agents. With auto_encrypt their certificates are of the mesh's
@@ -39,13 +41,20 @@ static const cJSON *object_of(const struct kube_call *call)
 	return err_is_set(&call->err) ? NULL : call->json;
 }
 
+static void advise_on_new_agents(const struct client_run *run, struct strv *advice)
+{
+	strv_add(advice,
+	         "If the application registers or locks, add --through agent after you have applied the output of:");
+	strv_take(advice, printed_text(cluster_target(run->cluster), "  kubectl consul client agent {set}"));
+}
+
 static void advise_on_servers(const struct client_run *run, const struct objects *objects, bool has_agents,
                               struct strv *advice)
 {
 	const struct err *unread = &objects->agents->err;
 
-	strv_add(advice, "The address leads to the servers. That suits lookups and keys, but a service or a lock "
-	                 "depends on the one server that took it.");
+	strv_add(advice, "The servers' address is suitable for lookups and keys. A registered service or a lock "
+	                 "depends on the one server that accepted it.");
 	if (has_agents)
 		strv_add(advice, "If the application registers or locks, run this again with --through agent.");
 	else if (agent_view_has_client(&run->caller.server->view))
@@ -54,9 +63,7 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 		          "no way to them is known%s%s",
 		          err_is_set(unread) ? ": " : ".", err_is_set(unread) ? unread->message : "");
 	else if (statefulset_is_ours(&run->state.set))
-		strv_take(advice, printed_text(cluster_target(run->cluster),
-		                               "If the application registers or locks, add --through agent, after you "
-		                               "have applied: kubectl consul client agent {set}"));
+		advise_on_new_agents(run, advice);
 	else
 		strv_add(advice, "If the application registers or locks, run client agents (in HashiCorp's chart: "
 		                 "client.enabled), and then add --through agent.");
@@ -96,10 +103,9 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 		return 0;
 	if (!run->secret.uses_agent)
 		advise_on_servers(run, objects, has_agents, advice);
-	else
-		strv_addf(advice, "The %s to the client agent on the pod's node, which must have one.%s",
-		          is_ours ? "address leads" : "printed lines lead",
-		          has_agents ? "" : " No agent was seen to be ready; --through servers needs none.");
+	else if (!has_agents)
+		strv_add(advice, "Found no client agent that is ready. The pod's node must have one, unless you use "
+		                 "--through servers.");
 	return 0;
 }
 
@@ -119,6 +125,57 @@ static int add_servers(struct client_run *run, const char *service, cJSON *texts
 	if (!certificate_has_name(&run->caller.server->view.certificate, host))
 		json_set(texts, "CONSUL_TLS_SERVER_NAME", json_string(json_string_at(run->values, "server_name")));
 	return 0;
+}
+
+/* Returns a key of the existing Secret as a new string, or NULL if the Secret or the key does not exist. */
+static char *present_text(const cJSON *secret, const char *key)
+{
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	char *text = NULL;
+
+	return secret && secret_text(secret, key, &text, &unreadable) == 0 ? text : NULL;
+}
+
+/* Replaces the URL under address_key by HOST:PORT, and stores its scheme under ssl_key. */
+static void split_url(cJSON *object, const char *address_key, const char *ssl_key)
+{
+	const char *url = json_string_at(object, address_key);
+
+	if (!url)
+		return;
+	json_set(object, ssl_key, json_string(str_starts_with(url, "https://") ? "true" : "false"));
+	json_set(object, address_key, json_string(address_without_scheme(url)));
+}
+
+/* CONSUL_HTTP_SSL belongs to the address, so it does not change if the user has edited the address. */
+static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts, struct strv *advice)
+{
+	_cleanup_secret_ char *address = present_text(secret, KEY_ADDRESS), *ssl = present_text(secret, KEY_SSL);
+	const enum address_format given = run->options->address_format;
+	const bool omits_scheme = given ? given == ADDRESS_FORMAT_HOST_PORT : address && !strstr(address, "://");
+
+	if (omits_scheme)
+		split_url(run->values, "node_address", "node_ssl");
+	if (client_secret_is_edited(secret, KEY_ADDRESS))
+		json_set(texts, KEY_SSL, client_secret_is_edited(secret, KEY_SSL) ? NULL : json_string(ssl));
+	else if (omits_scheme)
+		split_url(texts, KEY_ADDRESS, KEY_SSL);
+	else if (!given)
+		strv_add(advice, "For python-consul and Patroni, which reject a URL, add --address-format host-port.");
+}
+
+/* An edited address is not shown, because it can contain a password. */
+static void print_address(const struct client_run *run, const cJSON *secret, const cJSON *texts)
+{
+	const char *on_node = json_string_at(run->values, "node_address");
+	const char *ssl = on_node ? json_string_at(run->values, "node_ssl") : json_string_at(texts, KEY_SSL);
+
+	if (!on_node && client_secret_is_edited(secret, KEY_ADDRESS))
+		cmd_notify(run->context, "Address: the edited value of " KEY_ADDRESS " in secret/%s", run->secret.name);
+	else
+		cmd_notify(run->context, "Address: %s (%s%s%s)", on_node ? on_node : json_string_at(texts, KEY_ADDRESS),
+		           run->secret.uses_agent ? "the client agent on the pod's node" : "the servers",
+		           ssl ? ", with " KEY_SSL "=" : "", ssl ? ssl : "");
 }
 
 int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
@@ -142,5 +199,9 @@ int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice
 		err_copy(err, &objects.secret->err);
 		return err_wrap(err, "secret/%s", run->secret.name);
 	}
-	return choose(run, &objects, texts, advice, err);
+	if (choose(run, &objects, texts, advice, err) < 0)
+		return -1;
+	set_format(run, object_of(objects.secret), texts, advice);
+	print_address(run, object_of(objects.secret), texts);
+	return 0;
 }

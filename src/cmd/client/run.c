@@ -15,7 +15,8 @@ int client_open(struct client_run *run, struct err *err)
 	const struct cmd_context *context = run->context;
 	const struct server *leader = NULL;
 
-	run->options = context->options;
+	if (!run->options)
+		run->options = context->options;
 	run->state = (struct cluster_state)CLUSTER_STATE_INIT;
 	if (connect_open(context, &run->cluster, err) < 0 ||
 	    choose_server(context, NULL, &run->state, &leader, err) < 0)

@@ -6,6 +6,7 @@
 #define CMD_CLIENT_RUN_H
 
 #include "cmd/cli/manual.h"
+#include "cmd/common/address_format.h"
 #include "cmd/common/change.h"
 #include "cmd/common/key_files.h"
 #include "consul/agent/acl_rights.h"
@@ -18,6 +19,7 @@ struct client_options {
 	struct authority_files authority;
 	int format;
 	enum client_through through;
+	enum address_format address_format;
 	struct strv policies;
 	struct strv key_prefixes;
 	bool keeps_registrations;
@@ -35,7 +37,7 @@ struct client_options {
 
 struct client_run {
 	const struct cmd_context *context;
-	const struct client_options *options;
+	const struct client_options *options; /* client_open sets it to the options of context, if it is NULL */
 	struct consul_cluster *cluster;
 	struct cluster_state state;
 	const struct self *self;  /* of the leader */
@@ -69,7 +71,7 @@ char *client_chart_name(const struct client_run *run, const char *suffix) __attr
 
 /*
  * app_address.c: chooses between the servers and the client agents, and adds the variables for that to texts, and to the
- * values. Adds to advice what the user should know of that way.
+ * values. Prints the address, and adds to advice what the user should know about it.
  */
 int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
 	__attribute__((warn_unused_result));

@@ -62,6 +62,8 @@ static int find(const struct client_secret *secret, struct found *found, struct 
 	if (object->live && !apply_is_part(object->json, object->live)) {
 		err_set(err, ERR_REFUSED, "%s in namespace %s was not made for this client of %s/%s", object->resource,
 		        secret->namespace_name, secret->state->namespace_name, secret->state->set.name);
+		if (str_equal(secret->kind, CLIENT_KIND_UI))
+			return err_hint(err, "delete that Secret if it is not used");
 		return err_hint(
 		    err, "choose another namespace with --to-namespace, or delete that Secret if it is not used");
 	}
@@ -184,9 +186,9 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 	if (is_new)
 		report(secret, "ACL token", "created", false);
 	if (is_new && found.accessors.count > 0)
-		progress_notify(secret->progress,
-		                "Warning: earlier tokens of this client are still valid (%zu); --remove revokes all",
-		                found.accessors.count);
+		progress_notify(
+		    secret->progress, "Warning: earlier tokens of this client are still valid (%zu); %s revokes all",
+		    found.accessors.count, str_equal(secret->kind, CLIENT_KIND_UI) ? "--revoke-token" : "--remove");
 	if (token && add_policies(secret, token, err) < 0)
 		return -1;
 	if (!secret->dry_run)

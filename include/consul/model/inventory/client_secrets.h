@@ -14,6 +14,15 @@
 #include "consul/model/inventory/credentials.h"
 #include "kube/config/printed_command.h"
 
+/* The kind of the Secret of `ui --create-token`. */
+#define CLIENT_KIND_UI "ui"
+
+/* Returns the name of the Secret that `client app` writes for an application. A new string. */
+char *client_secret_app_name(const char *set_name, const char *application) __attribute__((warn_unused_result));
+
+/* Returns whether `client app` wrote the Secret for this application of this cluster. This function accepts any Secret. */
+bool client_secret_is_of_app(const cJSON *secret, const char *namespace_name, const char *set_name, const char *application);
+
 /* Returns the label selector for the Secrets of a cluster. A new string. */
 char *client_secret_selector(const char *namespace_name, const char *set_name) __attribute__((warn_unused_result));
 

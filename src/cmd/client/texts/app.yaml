@@ -13,6 +13,10 @@ containers:
   - name: CONSUL_TLS_SERVER_NAME
     value: ""
 %end
+%if node_ssl
+  - name: CONSUL_HTTP_SSL
+    value: "@node_ssl@"
+%end
 %if tls
   volumeMounts:
   - name: consul-ca

@@ -19,7 +19,28 @@ bool client_secret_is_well_formed(const cJSON *secret)
 
 	if (!json_string_at(secret, "metadata.name") || !json_string_at(secret, "metadata.namespace"))
 		return false;
+	if (str_equal(kind, CLIENT_KIND_UI))
+		return !name;
 	return name ? str_equal(kind, "app") && *name != '-' && !str_has_control(name) : str_equal(kind, "prometheus");
+}
+
+char *client_secret_app_name(const char *set_name, const char *application)
+{
+	char *name = xasprintf("%s-app-%s", set_name, application);
+
+	for (char *at = name; (at = strchr(at, '_'));)
+		*at = '-';
+	return name;
+}
+
+bool client_secret_is_of_app(const cJSON *secret, const char *namespace_name, const char *set_name,
+                             const char *application)
+{
+	const cJSON *labels = json_at(secret, "metadata.labels");
+
+	return str_equal(cJSON_GetStringValue(json_get(labels, CLIENT_LABEL_CLUSTER)), set_name) &&
+	       str_equal(cJSON_GetStringValue(json_get(labels, CLIENT_LABEL_CLUSTER_NAMESPACE)), namespace_name) &&
+	       str_equal(json_string_at(secret, NAME_PATH), application);
 }
 
 char *client_secret_text(const cJSON *secret)
@@ -33,6 +54,8 @@ char *client_secret_command(struct command_target target, const cJSON *secret)
 	const char *name = json_string_at(secret, NAME_PATH);
 	_cleanup_free_ char *word = name ? shell_quote(name) : NULL;
 
+	if (str_equal(json_string_at(secret, KIND_PATH), CLIENT_KIND_UI))
+		return printed_command(target, "ui --create-token");
 	return printed_text(target, "kubectl consul client %s%s%s --to-namespace %s {set}",
 	                    json_string_at(secret, KIND_PATH), word ? " " : "", word ? word : "",
 	                    json_string_at(secret, "metadata.namespace"));

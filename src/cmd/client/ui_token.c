@@ -1,0 +1,88 @@
+#include "ui_token.h"
+
+#include "consul/model/inventory/client_secrets.h"
+#include "consul/model/labels.h"
+#include "run.h"
+
+/* The rules omit "acl", which lists tokens, and "agent", which reads the servers' logs and settings. */
+static const struct acl_grant read_only = {
+	.policy = "kubectl-consul-ui",
+	.rules = "service_prefix \"\" { policy = \"read\" }\n"
+	         "node_prefix \"\" { policy = \"read\" }\n"
+	         "key_prefix \"\" { policy = \"read\" }\n"
+	         "session_prefix \"\" { policy = \"read\" }\n"
+	         "operator = \"read\"",
+};
+
+/* Opens the run for the token's Secret. The caller frees *ret_name after the run. */
+static int open_run(struct client_run *run, char **ret_name, struct err *err)
+{
+	static const struct client_options defaults;
+
+	run->options = &defaults;
+	if (client_open(run, err) < 0)
+		return -1;
+	run->secret.kind = CLIENT_KIND_UI;
+	run->secret.name = *ret_name = xasprintf("%s-ui-token", run->state.set.name);
+	run->secret.token_key = MANIFEST_KEY_TOKEN;
+	run->secret.grant = read_only;
+	return 0;
+}
+
+static int check_rights(const struct client_run *run, struct err *err)
+{
+	struct acl_right rights[] = {
+		{ "service", "", "read", false },
+		{ "node", "", "read", false },
+		{ "key", "", "read", false },
+		{ "session", "", "read", false },
+	};
+
+	return client_check_rights(
+	    run,
+	    "The token can read all services, nodes and sessions, and all keys with their values. "
+	    "Its policy grants no write access, and no access to ACL tokens.",
+	    rights, ARRAY_SIZE(rights), err);
+}
+
+/* Like the management token in `ui`, the token is never written to a pipe or a file. */
+static void print_login(const struct client_run *run)
+{
+	const struct cmd_context *context = run->context;
+	_cleanup_free_ char *command =
+	    printed_text(cluster_target(run->cluster), "kubectl get secret %s -o %s {namespace}", run->secret.name,
+	                 "'go-template={{base64decode .data." MANIFEST_KEY_TOKEN "}}'");
+
+	if (context->output_term.is_tty)
+		fprintf(context->output, "Log in with the token %s\n", run->token);
+	else
+		fprintf(context->output, "Log in with the token that this command prints:\n  %s\n", command);
+}
+
+int ui_token_create(const struct cmd_context *context, struct err *err)
+{
+	_cleanup_free_ char *name = NULL;
+	_cleanup_(client_release) struct client_run run = { .context = context };
+	bool changed;
+
+	if (open_run(&run, &name, err) < 0)
+		return -1;
+	if (!run.secret.has_token) {
+		err_set(err, ERR_REFUSED, "cannot create a read-only token: ACLs are disabled in %s",
+		        run.state.set.name);
+		return err_hint(err, "without ACLs, every user of the UI can change all data. To enable ACLs, see:\n"
+		                     "kubectl consul explain security");
+	}
+	if (client_secret_write(&run.secret, NULL, &changed, &run.token, err) < 0 || check_rights(&run, err) < 0)
+		return -1;
+	print_login(&run);
+	return 0;
+}
+
+int ui_token_revoke(const struct cmd_context *context, struct err *err)
+{
+	_cleanup_free_ char *name = NULL;
+	_cleanup_(client_release) struct client_run run = { .context = context };
+
+	return open_run(&run, &name, err) < 0 ? -1 : client_secret_remove(&run.secret, err);
+}
