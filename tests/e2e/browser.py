@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Opens Consul's web interface in a real browser, logs in, and prints what the list of nodes says.
 
-browser.py ADDRESS PICTURE <TOKEN     PICTURE: a PNG of the page is written there
+browser.py ADDRESS PICTURE [KEY] <TOKEN
+PICTURE: a PNG of the page is written there. KEY: the SHA-256 hash of a public key to trust for HTTPS, in base64.
+The browser reaches only loopback addresses.
 The browser is Debian's chromium, driven through a pipe (the DevTools protocol): no port is opened for that.
 """
 import base64
@@ -24,12 +26,14 @@ FOCUS = "(() => { const e = document.querySelector('input[type=password]'); if (
 
 
 class Browser:
-    def __init__(self, profile):
+    def __init__(self, profile, trusted_key):
         to_browser, self.write = os.pipe()
         self.read, from_browser = os.pipe()
         self.process = subprocess.Popen(
             ["sh", "-c", 'exec chromium "$@" 3<&%d 4>&%d' % (to_browser, from_browser), "sh",
              "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--remote-debugging-pipe",
+             "--no-proxy-server", "--host-resolver-rules=MAP *.localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+             "--ignore-certificate-errors-spki-list=" + trusted_key,
              "--window-size=1280,900", "--user-data-dir=" + profile, "about:blank"],
             pass_fds=(to_browser, from_browser), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             env={**os.environ, "HOME": profile})
@@ -81,10 +85,10 @@ class Browser:
             file.write(base64.b64decode(self.ask("Page.captureScreenshot")["data"]))
 
 
-def main(address, picture):
+def main(address, picture, trusted_key=""):
     token = sys.stdin.readline().strip()
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile:
-        browser = Browser(profile)
+        browser = Browser(profile, trusted_key)
         try:
             browser.ask("Page.navigate", url=address)
             browser.click("Log in")

@@ -96,6 +96,13 @@ foreign_manifest() { # [IMAGE]: three servers that the plugin did not make, as Y
 	sed "s#CONSUL_IMAGE#${1:-$E2E_IMAGE}#" tests/lab/foreign.yaml
 }
 
+# Installs Debian's chromium for browser.py if it is missing. Ends the file here if that fails.
+needs_browser() {
+	command -v chromium >/dev/null ||
+		DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends chromium >"$scratch/apt" 2>&1 ||
+		{ echo '# skipped: chromium cannot be installed here' && exit 0; }
+}
+
 needs_api() { # RESOURCE: ends the file here if this Kubernetes does not have it
 	kubectl get "$1" >/dev/null 2>&1 || { echo "# skipped: this Kubernetes has no $1" && exit 0; }
 }

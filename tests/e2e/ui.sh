@@ -5,9 +5,7 @@
 source "$(dirname "$0")/lib.sh"
 
 the_rest_is_long 'the browser'
-command -v chromium >/dev/null ||
-	DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends chromium >"$scratch/apt" 2>&1 ||
-	{ echo '# skipped: chromium cannot be installed here' && exit 0; }
+needs_browser
 
 new_namespace ui
 deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
