@@ -10,6 +10,7 @@
 #include "consul/model/tls/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/owners/owner_advice.h"
+#include "consul/observe/inventory.h"
 #include "consul/run/state_annotations.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/security/rotate_certs.h"
@@ -106,7 +107,7 @@ static bool changes_ca(const struct rotate_run *run)
 	return run->rotation->authority || run->authority.certificate;
 }
 
-typedef int rotate_one(struct rotate_run *run, const struct cluster_state *state, struct err *err);
+typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, struct err *err);
 
 /* The mark stays unless the rotation has ended, or was refused before it began. */
 static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
@@ -163,7 +164,7 @@ static void find_clients(struct rotate_run *run, const struct cluster_state *sta
 		                    "restart; with --pause they can restart first.");
 }
 
-static int run_certificates(struct rotate_run *run, const struct cluster_state *state, struct err *err)
+static int run_certificates(struct rotate_run *run, struct cluster_state *state, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
 	const struct key_pair *own = run->authority.certificate ? &run->authority : NULL;
@@ -189,10 +190,12 @@ static int run_certificates(struct rotate_run *run, const struct cluster_state *
 	                    &run->renewed, err);
 }
 
-static int run_gossip_key(struct rotate_run *run, const struct cluster_state *state, struct err *err)
+static int run_gossip_key(struct rotate_run *run, struct cluster_state *state, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
 
+	if (inventory_read_machines(cluster->client, state, run->deadline_ms, err) < 0)
+		return -1;
 	return rotate_gossip_key(cluster->client, state, &cluster->access, &run->progress, run->deadline_ms, err);
 }
 

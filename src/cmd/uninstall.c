@@ -92,8 +92,9 @@ struct uninstall {
 	const struct uninstall_options *options;
 	struct found *objects;
 	size_t object_count;
-	cJSON *set, *record;  /* NULL: there is none */
-	cJSON *schedule;      /* the CronJob for snapshots; the same */
+	cJSON *set, *record; /* NULL: there is none */
+	cJSON *schedule;     /* the CronJob for snapshots; the same */
+	struct machines machines;
 	bool is_recorded;     /* the record has the StatefulSet as it was at its end */
 	bool owns_claims;     /* Kubernetes would delete claims with the StatefulSet */
 	struct strv doomed;   /* claims of servers that Kubernetes deletes with their pods, whatever the options say */
@@ -112,6 +113,7 @@ static void forget_objects(struct uninstall *uninstall)
 	cJSON_Delete(uninstall->set);
 	cJSON_Delete(uninstall->record);
 	cJSON_Delete(uninstall->schedule);
+	machines_release(&uninstall->machines);
 	strv_release(&uninstall->doomed);
 	strv_release(&uninstall->retained);
 	*uninstall = (struct uninstall){ .base = uninstall->base, .options = uninstall->options };
@@ -185,9 +187,11 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
 	bool is_record = kind->resource == KUBE_CONFIGMAPS && str_equal(name, record_name);
 	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", set_name);
-	bool stays_with_data =
-	    is_record || ((kind->resource == KUBE_CONFIGMAPS || kind->resource == KUBE_NETWORK_POLICIES) &&
-	                  str_equal(name, schedule_name));
+	_cleanup_free_ char *machines_name = xasprintf("%s" MACHINES_SUFFIX, set_name);
+	bool is_of_machines = kind->resource == KUBE_CONFIGMAPS && str_equal(name, machines_name);
+	bool stays_with_data = is_record || is_of_machines ||
+	                       ((kind->resource == KUBE_CONFIGMAPS || kind->resource == KUBE_NETWORK_POLICIES) &&
+	                        str_equal(name, schedule_name));
 
 	if (kind == &kinds[0] && str_equal(name, set_name)) {
 		uninstall->set = cJSON_Duplicate(item, true);
@@ -196,6 +200,8 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	}
 	if (kind->resource == KUBE_CRONJOBS && str_equal(name, schedule_name))
 		uninstall->schedule = cJSON_Duplicate(item, true);
+	if (is_of_machines)
+		machines_decode(item, &uninstall->machines);
 	if (is_record)
 		uninstall->record = cJSON_Duplicate(item, true);
 	uninstall->owns_claims |= kind->part == PART_DATA && is_owned_by_set(uninstall, item);
@@ -344,6 +350,24 @@ static void print_fate_of_data(const struct uninstall *uninstall)
 	fputs(buf_text(&out), context->output);
 }
 
+static void print_machines(const struct uninstall *uninstall)
+{
+	const struct cmd_context *context = uninstall->base.context;
+	const bool keeps_all = !uninstall->options->data && !uninstall->options->keys;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	_cleanup_free_ char *list = NULL;
+
+	machines_add_names(&uninstall->machines, &names);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	cmd_add_linef(&out, &context->output_term, "", "Agents outside Kubernetes lose their servers: %s. %s", list,
+	              keeps_all ? "After the next deploy, restart these agents."
+	                        : "For a new cluster, each needs a new directory from client machine.");
+	fputs(buf_text(&out), context->output);
+}
+
 static void print_plan(const struct uninstall *uninstall)
 {
 	const struct uninstall_options *options = uninstall->options;
@@ -355,6 +379,7 @@ static void print_plan(const struct uninstall *uninstall)
 		fputs("Applications can no longer look up services or read keys, and lose their locks.\n", output);
 	if (uninstall->schedule)
 		fputs("The schedule for snapshots ends. After a deploy, run `snapshot schedule` again.\n", output);
+	print_machines(uninstall);
 	print_fate_of_data(uninstall);
 	if (options->keys && !options->data && has_claims(uninstall))
 		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");
@@ -410,7 +435,8 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	cmd_notify(base->context, "Warning: the next deploy needs the options of this cluster again: %s",
 	           failure.message);
 	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (uninstall->objects[i].kind->resource == KUBE_CONFIGMAPS)
+		if (uninstall->objects[i].kind->resource == KUBE_CONFIGMAPS &&
+		    !str_ends_with(uninstall->objects[i].name, MACHINES_SUFFIX))
 			uninstall->objects[i].part = PART_CLUSTER;
 	return 0;
 }

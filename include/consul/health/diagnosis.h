@@ -99,6 +99,7 @@ extern const struct diagnosis_check client_checks[];
 extern const struct diagnosis_check installation_checks[];
 extern const struct diagnosis_check controller_checks[];
 extern const struct diagnosis_check client_agent_checks[];
+extern const struct diagnosis_check machine_checks[];
 extern const struct diagnosis_check request_checks[];
 extern const struct diagnosis_check manifest_checks[];
 extern const struct diagnosis_check member_checks[];

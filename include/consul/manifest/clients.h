@@ -51,6 +51,18 @@ const cJSON *clients_http_port(const cJSON *daemon_set);
  */
 void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip);
 
+/* The paths of an agent's TLS files. Without a certificate and a key, the agent uses auto_encrypt. Borrowed. */
+struct clients_tls_files {
+	const char *ca, *certificate, *key;
+};
+
+/* Returns the configuration of an agent outside Kubernetes, without secrets. tls is ignored if TLS is disabled. */
+cJSON *clients_machine(const struct manifest_settings *settings, const char *name, const struct strv *join_addresses,
+		       const struct clients_tls_files *tls) __attribute__((warn_unused_result));
+
+/* Returns the secret part of that configuration, which json_free_secret frees. token may be NULL. */
+cJSON *clients_machine_secrets(const char *gossip_key, const char *token) __attribute__((warn_unused_result));
+
 /* A part of a pod template: the environment of the container consul-dataplane, and its volume. Needs mesh. */
 cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 

@@ -59,6 +59,7 @@ struct connection_test {
 	int64_t port;
 	char *failure;  /* "nc: timed out"; NULL: it has succeeded */
 	bool is_silent; /* a lookup got no answer at all */
+	bool timed_out; /* a connection got no response at all */
 };
 
 struct investigation {

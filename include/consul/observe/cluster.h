@@ -80,6 +80,7 @@ int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *st
 /* What would tell more about a fault of clients. */
 struct client_questions {
 	struct strv addresses; /* which pods have them */
+	struct strv machines;  /* whether a server can connect to these machines */
 	bool workloads;        /* why workloads are not ready, and whether the webhook rejects pods */
 	bool instances;        /* how many service instances are dead */
 	bool checks;           /* which services have no healthy instance */

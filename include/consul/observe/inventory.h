@@ -8,7 +8,7 @@
  *
  * The functions block, and fail only when they are interrupted. What cannot be read is recorded in inventory.gaps.
  * RBAC, all optional and in all namespaces: list on daemonsets, deployments, pods, events, secrets and
- * mutatingwebhookconfigurations; get on pods/log.
+ * mutatingwebhookconfigurations; get on pods/log. In the servers' namespace: get and list on configmaps.
  */
 #ifndef CONSUL_OBSERVE_INVENTORY_H
 #define CONSUL_OBSERVE_INVENTORY_H
@@ -26,6 +26,20 @@ int inventory_read_holders(struct kube_client *client, struct cluster_state *sta
 /* Adds only the agent pods that the first step has not listed, such as those in other namespaces. Fails if it cannot. */
 int inventory_read_agent_pods(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Reads the record of the machines, unless the state has it. inventory_read_holders includes this step. If the record cannot be
+ * read, that is a gap only if the cluster has members that could be machines.
+ */
+int inventory_read_machines(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * The same in two parts, for `health`, which needs no request because it already lists the ConfigMap. Call the second function
+ * when the inventory has its agents.
+ */
+void inventory_take_machines(struct cluster_state *state, const struct kube_call *list);
+void inventory_note_unread_machines(struct cluster_state *state);
 
 /*
  * Returns the current Secrets of `client` as a new array, which json_free_secret frees. If they cannot be listed in all

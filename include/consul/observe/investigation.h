@@ -26,4 +26,12 @@ int investigate(struct kube_client *client, const struct access *access, struct 
 int connection_tests_run(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Lets the leader connect to the gossip port of each named machine, and stores the results in the inventory. Without exec, or
+ * without those programs, the machines stay untested. Fails only when interrupted.
+ */
+int connection_tests_run_machines(struct kube_client *client, const struct access *access, const struct strv *names,
+				  struct cluster_state *state, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

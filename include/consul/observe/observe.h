@@ -25,7 +25,7 @@
 enum observe_wants {
 	OBSERVE_ANY_WORKLOAD = 1 << 0, /* servers of Deployments and DaemonSets count, too (consul/discovery/namespace.h) */
 	OBSERVE_AUTOPILOT = 1 << 1,    /* the leader's settings, and the bootstrap_expect of new servers (consul/model/settings/bootstrap_expect.h) */
-	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots, and its jobs */
+	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots, its jobs, and the record of the machines */
 	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/observe/data_dir.h); only through cluster_observe */
 	OBSERVE_JOIN_FAILURE = 1 << 4, /* why servers do not find each other (consul/observe/join_failure.h); the same */
 	OBSERVE_RELEASE = 1 << 5,      /* Helm's release (consul/observe/helm_release.h); the same */

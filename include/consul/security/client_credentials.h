@@ -34,6 +34,10 @@ struct client_credentials_request {
 	int64_t now_s;
 };
 
+/* Issues a certificate for a client agent, with the intermediates that lead to the bundle. Sends no request. */
+int client_credentials_issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Checks that the servers would trust a certificate signed by the request's CA. Returns ERR_REFUSED if not. Sends no request. */
 int client_credentials_check_authority(const struct client_credentials_request *request, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,6 +1,7 @@
 /*
  * consul/security/client_tokens.h - keeps the tokens of clients working through a restore: those in the Secrets of
- * the inventory (OBSERVE_HOLDERS), and in NAME-agent, NAME-dataplane and NAME-snapshot; and the policy of `client dns`.
+ * the inventory (OBSERVE_HOLDERS), and in NAME-agent, NAME-dataplane and NAME-snapshot; the tokens of machines; and the policy of
+ * `client dns`.
  *
  * Only a token that this program has made, and that works before the restore, is written again, with the same secret and
  * rights. A Secret alone proves nothing: any user may have written it, or its token may have been revoked. Functions block.

@@ -25,6 +25,7 @@ struct client_options {
 	bool keeps_registrations;
 	bool has_host_port;
 	bool remove;
+	bool overwrite;
 	enum change_dry_run dry_run;
 };
 

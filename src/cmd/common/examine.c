@@ -1,6 +1,7 @@
 #include "cmd/common/examine.h"
 
 #include "cmd/screen/health.h"
+#include "consul/health/machine_symptoms.h"
 #include "consul/observe/inventory.h"
 #include "util/clock.h"
 
@@ -28,7 +29,9 @@ static bool find_questions(const struct cluster_state *state, const struct findi
 		questions->checks |= finding->is_about_checks;
 	}
 	questions->workloads = inventory_has_questions(state);
-	return questions->addresses.count > 0 || questions->workloads || questions->instances || questions->checks;
+	machines_to_test(state, &questions->machines);
+	return questions->addresses.count > 0 || questions->machines.count > 0 || questions->workloads ||
+	       questions->instances || questions->checks;
 }
 
 int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,
@@ -51,6 +54,7 @@ int examine(struct consul_cluster *cluster, struct cluster_state *state, struct 
 	if (status == 0)
 		assess(state, ret_assessment);
 	strv_release(&questions.addresses);
+	strv_release(&questions.machines);
 	return status;
 }
 

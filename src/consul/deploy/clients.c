@@ -42,6 +42,17 @@ static int check_cluster(const struct deploy_request *request, const struct depl
 	return 0;
 }
 
+int deploy_read_for_clients(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                            struct deploy_existing *ret_existing, struct manifest_settings *ret_settings,
+                            struct err *err)
+{
+	if (deploy_read_existing(client, request, deadline_ms, ret_existing, err) < 0 ||
+	    check_cluster(request, ret_existing, err) < 0)
+		return -1;
+	*ret_settings = live_settings(request, ret_existing);
+	return 0;
+}
+
 static int refuse_without_mesh(const struct deploy_request *request, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "the service mesh of statefulset.apps/%s is off: its servers have no gRPC port",
@@ -146,10 +157,8 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	_cleanup_free_ char *text = NULL;
 
-	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0 ||
-	    check_cluster(request, &existing, err) < 0)
+	if (deploy_read_for_clients(client, request, deadline_ms, &existing, &settings, err) < 0)
 		return -1;
-	settings = live_settings(request, &existing);
 	keys.kind = kind == CLIENTS_AGENT ? CLIENT_CREDENTIALS_AGENT : CLIENT_CREDENTIALS_DATAPLANE;
 	keys.datacenter = settings.datacenter;
 	keys.acls = settings.acls != MANIFEST_ACLS_OFF;

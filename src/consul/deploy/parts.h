@@ -115,6 +115,14 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 int deploy_check_trust(const struct deploy_existing *existing, const struct manifest_settings *settings, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Reads a running cluster of deploy, and returns its settings as they are in effect. The settings borrow from ret_existing.
+ * Fails with ERR_REFUSED if another tool has created the cluster.
+ */
+int deploy_read_for_clients(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+			    struct deploy_existing *ret_existing, struct manifest_settings *ret_settings, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Sets the CA that signs the client agents' certificate in keys, all borrowed: the user's CA, or else NAME-ca. */
 int deploy_find_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
 				 struct client_credentials_request *keys, struct err *err) __attribute__((warn_unused_result));

@@ -18,6 +18,18 @@ struct component_count clients_count(const struct inventory *inventory, enum com
 	return count;
 }
 
+static size_t count_alive(const struct machines *machines, const struct agent_view *members)
+{
+	size_t count = 0;
+
+	ARRAY_FOR_EACH (machine, machines->items, machines->count) {
+		const struct member *member = machine_member(machine, members);
+
+		count += member && member->status == MEMBER_ALIVE;
+	}
+	return count;
+}
+
 char *clients_summary(const struct inventory *inventory, const struct agent_view *members)
 {
 	/* Whether an application is ready says nothing about Consul, so applications have no label. */
@@ -35,6 +47,9 @@ char *clients_summary(const struct inventory *inventory, const struct agent_view
 			strv_addf(&parts, "%s %" PRId64 "/%" PRId64 "%s", labels[component], count.ready, count.desired,
 			          parts.count == 0 ? " ready" : "");
 	}
+	if (members && inventory->machines.count > 0)
+		strv_addf(&parts, "machines %zu/%zu alive", count_alive(&inventory->machines, members),
+		          inventory->machines.count);
 	if (members && inventory_knows_agent_pods(inventory))
 		inventory_members_without_pod(inventory, members, &others);
 	if (others.count > 0)

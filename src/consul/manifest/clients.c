@@ -41,16 +41,11 @@ static cJSON *agent_metadata(const struct manifest_settings *settings)
 			   NULL);
 }
 
-static cJSON *certificate_file(const struct manifest_settings *settings, const char *key)
+static void add_agent_tls(cJSON *config, const struct manifest_settings *settings, const struct clients_tls_files *tls)
 {
-	return clients_have_certificate(settings) ? json_stringf(TLS_DIRECTORY "%s", key) : NULL;
-}
-
-static void add_agent_tls(cJSON *config, const struct manifest_settings *settings)
-{
-	cJSON *files = json_object("ca_file", json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY),
-				   "cert_file", certificate_file(settings, MANIFEST_KEY_CERTIFICATE),
-				   "key_file", certificate_file(settings, MANIFEST_KEY_KEY),
+	cJSON *files = json_object("ca_file", json_string(tls->ca),
+				   "cert_file", json_string(tls->certificate),
+				   "key_file", json_string(tls->key),
 				   "verify_outgoing", json_bool(true),
 				   NULL);
 	cJSON *item;
@@ -68,8 +63,27 @@ static void add_agent_tls(cJSON *config, const struct manifest_settings *setting
 	json_set(config, "verify_server_hostname", json_bool(true));
 }
 
+static void add_agent_security(cJSON *config, const struct manifest_settings *settings, const struct clients_tls_files *tls)
+{
+	if (settings->tls != MANIFEST_TLS_OFF)
+		add_agent_tls(config, settings, tls);
+	if (settings->tls != MANIFEST_TLS_OFF && !tls->certificate)
+		json_set(config, "auto_encrypt", json_object("tls", json_bool(true), NULL));
+	if (settings->acls != MANIFEST_ACLS_OFF)
+		json_set(config, "acl", json_object(
+			"enabled", json_bool(true),
+			"default_policy", json_string(settings->acls == MANIFEST_ACLS_ALLOW ? "allow" : "deny"),
+			"down_policy", json_string("extend-cache"),
+			NULL));
+}
+
 static char *agent_config(const struct manifest_settings *settings)
 {
+	const struct clients_tls_files tls = {
+		.ca = TLS_DIRECTORY MANIFEST_KEY_AUTHORITY,
+		.certificate = clients_have_certificate(settings) ? TLS_DIRECTORY MANIFEST_KEY_CERTIFICATE : NULL,
+		.key = clients_have_certificate(settings) ? TLS_DIRECTORY MANIFEST_KEY_KEY : NULL,
+	};
 	_cleanup_json_ cJSON *config = json_object(
 		"datacenter", json_string(settings->datacenter),
 		"data_dir", json_string("/consul/data"),
@@ -85,16 +99,7 @@ static char *agent_config(const struct manifest_settings *settings)
 		NULL);
 
 	host_ports_configure_agent(settings->values, config);
-	if (settings->tls != MANIFEST_TLS_OFF)
-		add_agent_tls(config, settings);
-	if (settings->tls != MANIFEST_TLS_OFF && !clients_have_certificate(settings))
-		json_set(config, "auto_encrypt", json_object("tls", json_bool(true), NULL));
-	if (settings->acls != MANIFEST_ACLS_OFF)
-		json_set(config, "acl", json_object(
-			"enabled", json_bool(true),
-			"default_policy", json_string(settings->acls == MANIFEST_ACLS_ALLOW ? "allow" : "deny"),
-			"down_policy", json_string("extend-cache"),
-			NULL));
+	add_agent_security(config, settings, &tls);
 	return json_text_pretty(config);
 }
 
@@ -300,6 +305,44 @@ void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip)
 
 	json_set(http, "hostPort", json_int(port));
 	json_set(http, "hostIP", json_string(host_ip));
+}
+
+/* --------------------------------------------------------------------------------------- machines */
+
+/*
+ * Without bind_addr, an agent refuses to start on a machine that has several private addresses. With rejoin_after_leave, a
+ * restarted agent also tries the members that it last knew, in case the servers have moved to other nodes.
+ */
+cJSON *clients_machine(const struct manifest_settings *settings, const char *name, const struct strv *join_addresses,
+		       const struct clients_tls_files *tls)
+{
+	cJSON *addresses = cJSON_CreateArray();
+	cJSON *config = json_object(
+		"node_name", json_string(name),
+		"datacenter", json_string(settings->datacenter),
+		"data_dir", json_string("data"),
+		"bind_addr", json_string("{{ GetPrivateIP }}"),
+		"retry_join", addresses,
+		"retry_interval", json_string("5s"),
+		"rejoin_after_leave", json_bool(true),
+		"disable_update_check", json_bool(true),
+		NULL);
+
+	ARRAY_FOR_EACH (address, join_addresses->items, join_addresses->count)
+		cJSON_AddItemToArray(addresses, json_string(*address));
+	add_agent_security(config, settings, tls);
+	return config;
+}
+
+/* The agent uses the default token for DNS queries and for the services in its configuration. */
+cJSON *clients_machine_secrets(const char *gossip_key, const char *token)
+{
+	return json_object(
+		"encrypt", json_string(gossip_key),
+		"acl", !token ? NULL : json_object(
+			"tokens", json_object("agent", json_string(token), "default", json_string(token), NULL),
+			NULL),
+		NULL);
 }
 
 /* ------------------------------------------------------------------------------- consul-dataplane */

@@ -178,6 +178,9 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
 	if (inventory_search(cluster->client, &questions->addresses, state, cluster_deadline(cluster, BRIEF_MS), err) <
 	    0)
 		return -1;
+	if (connection_tests_run_machines(cluster->client, &cluster->access, &questions->machines, state,
+	                                  cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
+		return -1;
 	if (questions->checks && client_access_ask_checks(cluster->client, &cluster->access, state,
 	                                                  cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;

@@ -13,6 +13,8 @@
 
 #define SERVERS_MAX ((size_t)9) /* each tries all others at the same time */
 #define NAMES_MAX   ((size_t)9)
+/* Each test is a process in the server's container. */
+#define MACHINES_MAX ((size_t)16)
 /* A server that has just started is still looking for the others. */
 #define STARTING_S ((int64_t)10)
 
@@ -91,22 +93,28 @@ static void add_connections(struct trial *trial, const struct server *from, cons
 		add_test(trial, from, to, network->gossip_address ? network->gossip_address : gossip);
 }
 
-static struct pod_command prepare(const struct cluster_state *state, const struct server *server, struct trial *trial)
+static struct pod_command command_for(const struct server *server, const struct trial *trial)
 {
-	const struct strv *names = &server->view.self.network.retry_join;
 	struct pod_command command = pod_script(server, script, NULL);
 
-	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)
-		if (can_try(state, &state->servers[i]))
-			add_connections(trial, server, &state->servers[i]);
-	for (size_t i = 0; i < names->count && i < NAMES_MAX; i++)
-		add_test(trial, server, NULL, names->items[i]);
 	ARRAY_FOR_EACH (test, trial->tests, trial->count) {
 		strv_add(&command.words, test->to ? "connect" : "lookup");
 		strv_add(&command.words, test->host);
 		strv_addf(&command.words, "%" PRId64, test->port);
 	}
 	return command;
+}
+
+static struct pod_command prepare(const struct cluster_state *state, const struct server *server, struct trial *trial)
+{
+	const struct strv *names = &server->view.self.network.retry_join;
+
+	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)
+		if (can_try(state, &state->servers[i]))
+			add_connections(trial, server, &state->servers[i]);
+	for (size_t i = 0; i < names->count && i < NAMES_MAX; i++)
+		add_test(trial, server, NULL, names->items[i]);
+	return command_for(server, trial);
 }
 
 /* -------------------------------------------------------------------------------------------- results */
@@ -122,6 +130,7 @@ static bool take_result(int64_t code, const char *words, struct connection_test 
 	if (test->to && code != 0) {
 		reason = is_late ? "timed out" : reason ? reason + 1 : "refused or unreachable";
 		test->failure = redact_quote(reason);
+		test->timed_out = is_late || strstr(words, "timed out");
 	} else if (!test->to && (is_late || (code == EXIT_NO_SUCH_NAME && !*words) || strstr(words, "bad address"))) {
 		test->failure = xstrdup(is_late ? "no answer within 4 s" : "no address");
 		test->is_silent = is_late;
@@ -198,5 +207,56 @@ int connection_tests_run(struct kube_client *client, const struct access *access
 		free(trials[i].tests);
 		pod_command_release(&commands[i]);
 	}
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------- machines */
+
+static void add_machine_test(struct trial *trial, const struct server *from, const struct machine *machine)
+{
+	const struct member *member = machine_member(machine, &from->view);
+
+	if (member && member->address && parse_is_ip(member->address) && member->port > 0)
+		*ARRAY_PUSH(trial->tests, trial->count) = (struct connection_test){ .from = xstrdup(from->name),
+			                                                            .to = xstrdup(machine->name),
+			                                                            .host = xstrdup(member->address),
+			                                                            .port = member->port };
+}
+
+static void take_machine_test(const struct connection_test *test, struct machine *machine)
+{
+	if (!test->failure)
+		machine->connection = MACHINE_CONNECTS;
+	else
+		machine->connection = test->timed_out ? MACHINE_TIMES_OUT : MACHINE_FAILS;
+	replace_string(&machine->connection_text,
+	               xasprintf("TCP connection from %s to %s port %" PRId64 ": %s", test->from, test->host,
+	                         test->port, test->failure ? test->failure : "succeeded"));
+}
+
+int connection_tests_run_machines(struct kube_client *client, const struct access *access, const struct strv *names,
+                                  struct cluster_state *state, int64_t deadline_ms, struct err *err)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+	struct machines *machines = &state->inventory.machines;
+	_cleanup_(investigation_release) struct investigation results = { 0 };
+	_cleanup_pod_command_ struct pod_command command = { 0 };
+	struct trial trial = { 0 };
+	int status;
+
+	if (names->count == 0 || !leader || !can_try(state, leader) || access->via == VIA_TUNNEL)
+		return 0;
+	ARRAY_FOR_EACH (machine, machines->items, machines->count)
+		if (trial.count < MACHINES_MAX && strv_contains(names, machine->name))
+			add_machine_test(&trial, leader, machine);
+	add_connections(&trial, leader, leader);
+	command = command_for(leader, &trial);
+	status = pod_run_all(client, &command, 1, deadline_ms, err);
+	take(&trial, &command, &results);
+	free(trial.tests);
+	ARRAY_FOR_EACH (test, results.tests, results.test_count)
+		ARRAY_FOR_EACH (machine, machines->items, machines->count)
+			if (str_equal(test->to, machine->name))
+				take_machine_test(test, machine);
 	return status;
 }

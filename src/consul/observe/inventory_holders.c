@@ -167,5 +167,7 @@ int inventory_read_holders(struct kube_client *client, struct cluster_state *sta
 		return -1;
 	if (has_credentials && read_namespaces(&run, err) < 0)
 		return -1;
-	return read_pods_of_controllers(&run, err);
+	if (read_pods_of_controllers(&run, err) < 0)
+		return -1;
+	return inventory_read_machines(client, state, deadline_ms, err);
 }

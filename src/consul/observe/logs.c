@@ -82,20 +82,19 @@ static void list_agents(const struct cluster_state *state, const cJSON *pods, st
 
 void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state)
 {
-	_cleanup_strv_ struct strv agents = STRV_INIT;
-	int64_t settled = settled_at(state);
+	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT;
+	struct log_context context = { .settled_at = settled_at(state), .agents = &agents, .machines = &machines };
 
 	list_agents(state, pods, &agents);
+	machines_add_names(&state->inventory.machines, &machines);
 	for (size_t i = 0; i < state->server_count; i++) {
 		struct kube_call *call = log_of(batch, &state->servers[i], state->taken_at);
 		struct recent_log *log = &state->servers[i].diagnostics.log;
 		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
 
+		context.primary_datacenter = state->servers[i].view.self.primary_datacenter;
 		if (call && err_move(&log->err, &call->err) == 0)
-			recent_log_read(
-			    text ? text : "",
-			    &(struct log_context){ settled, &agents, state->servers[i].view.self.primary_datacenter },
-			    log);
+			recent_log_read(text ? text : "", &context, log);
 	}
 }
 
@@ -144,9 +143,13 @@ void client_logs_request(struct kube_batch *batch, const struct cluster_state *s
 
 void client_logs_take(const struct kube_batch *batch, struct cluster_state *state)
 {
-	_cleanup_strv_ struct strv agents = STRV_INIT;
+	_cleanup_strv_ struct strv agents = STRV_INIT, machines = STRV_INIT;
+	const struct log_context context = { .settled_at = settled_at(state),
+		                             .agents = &agents,
+		                             .machines = &machines };
 
 	list_agents(state, NULL, &agents);
+	machines_add_names(&state->inventory.machines, &machines);
 	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count) {
 		_cleanup_free_ char *path = client_log_path(pod, state->taken_at);
 		struct kube_call *call = path ? kube_batch_find(batch, path) : NULL;
@@ -158,7 +161,7 @@ void client_logs_take(const struct kube_batch *batch, struct cluster_state *stat
 			pod->quote.container = xstrdup(container_to_read(pod)->name);
 			container_quote_read(text, &pod->quote);
 		} else if (pod->agent) {
-			recent_log_read(text, &(struct log_context){ settled_at(state), &agents, NULL }, &pod->log);
+			recent_log_read(text, &context, &pod->log);
 		} else {
 			controller_log_read(text, state->taken_at, &pod->controller);
 		}

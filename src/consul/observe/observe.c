@@ -9,6 +9,7 @@
 
 #include "consul/model/owners/injector.h"
 #include "consul/observe/certificates.h"
+#include "consul/observe/inventory.h"
 #include "consul/observe/issuer.h"
 #include "consul/agent/operation.h"
 #include "consul/agent/query.h"
@@ -54,17 +55,20 @@
 /* The CronJobs for snapshots, their jobs and pods, of all clusters in the namespace. */
 #define SCHEDULES "labelSelector=app.kubernetes.io/component=snapshot"
 
+/* One request returns the copies of removed schedules and the records of machines. */
+#define RECORDS "app.kubernetes.io/component in (snapshot," MACHINES_COMPONENT ")"
+
 struct observe_run {
 	struct kube_client *client;
 	const struct observe_options *options;
 	const char *name;
 	enum kube_workload workload; /* of that name */
 	struct kube_batch batch;
-	struct kube_call *set, *pods, *claims, *budgets;                   /* of the batch */
-	struct kube_call *config, *schedules, *schedule_copies, *services; /* NULL: not wanted */
-	struct kube_call *jobs, *job_pods;                                 /* NULL: the namespace has no schedule */
-	bool old_policy;                                                   /* budgets are of policy/v1beta1 */
-	struct kube_batch diagnostics;                                     /* logs and certificates */
+	struct kube_call *set, *pods, *claims, *budgets;           /* of the batch */
+	struct kube_call *config, *schedules, *records, *services; /* NULL: not wanted */
+	struct kube_call *jobs, *job_pods;                         /* NULL: the namespace has no schedule */
+	bool old_policy;                                           /* budgets are of policy/v1beta1 */
+	struct kube_batch diagnostics;                             /* logs and certificates */
 	struct inventory_run inventory;
 	struct config_maps maps;
 	struct pod_references needs;
@@ -134,7 +138,8 @@ static void start_all(struct observe_run *run)
 		start_config(run);
 	if (run->options->wants & OBSERVE_SCHEDULE) {
 		run->schedules = start_list(run, KUBE_CRONJOBS, SCHEDULES);
-		run->schedule_copies = start_list(run, KUBE_CONFIGMAPS, SCHEDULES);
+		run->records = kube_batch_get(
+		    &run->batch, kube_selector_path(KUBE_CONFIGMAPS, run->options->namespace_name, RECORDS));
 	}
 	if (run->options->wants & OBSERVE_CLIENTS)
 		run->services = start_list(run, KUBE_SERVICES, "limit=" PODS_AT_ONCE);
@@ -758,6 +763,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	    kube_batch_wait(&run->batch, err) < 0)
 		return -1;
 	continue_inventory(run);
+	if (run->records)
+		inventory_take_machines(state, run->records);
 	if (((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||
 	    pod_references_finish(&run->needs, state, err) < 0)
 		return -1;
@@ -769,10 +776,11 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	        &run->inventory, run->pods->json,
 	        run->inventory.is_thorough ? options->deadline_ms : clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
 		return -1;
+	inventory_note_unread_machines(state);
 	if (run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
 	if (run->schedules && run->schedules->json)
-		cronjob_read_copy(run->schedule_copies->json, state);
+		cronjob_read_copy(run->records->json, state);
 	if (options->wants & OBSERVE_AUTOPILOT)
 		expect_read(state, run->config, cluster_state_claimed_leader(state), &state->expect);
 	return pv_node_find(run->client, state, options->deadline_ms, err);

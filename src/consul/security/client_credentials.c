@@ -137,7 +137,8 @@ static int add_intermediates(const struct client_credentials_request *request, s
 	return 0;
 }
 
-static int issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
+int client_credentials_issue(const struct client_credentials_request *request, struct key_pair *ret_pair,
+                             struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("client.%s.consul", request->datacenter);
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
@@ -160,7 +161,8 @@ int client_credentials_check_authority(const struct client_credentials_request *
 	_cleanup_(certificate_release) struct certificate authority = CERTIFICATE_INIT;
 	_cleanup_err_ struct err reason = ERR_INIT;
 
-	if (issue(request, &pair, err) < 0 || certificate_read(request->authority->certificate, &authority, err) < 0)
+	if (client_credentials_issue(request, &pair, err) < 0 ||
+	    certificate_read(request->authority->certificate, &authority, err) < 0)
 		return -1;
 	if (certificate_verify(pair.certificate, request->bundle, CERTIFICATE_ANY_TIME, &reason) == 0)
 		return 0;
@@ -179,7 +181,7 @@ static int store_certificate(struct making *making, struct err *err)
 		return -1;
 	if (is_good(making->request, present))
 		return 0;
-	if (issue(making->request, &pair, err) < 0)
+	if (client_credentials_issue(making->request, &pair, err) < 0)
 		return -1;
 	changes[0].text = pair.certificate;
 	changes[1].text = pair.key;

@@ -5,6 +5,7 @@
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/security/machine_token.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
 
@@ -118,6 +119,33 @@ static int note_unread(struct client_tokens *tokens, struct err *err)
 	return 0;
 }
 
+static int add_machine_tokens(const struct acl_caller *caller, const struct cluster_state *state,
+                              struct client_tokens *tokens, struct err *err)
+{
+	ARRAY_FOR_EACH (machine, state->inventory.machines.items, state->inventory.machines.count) {
+		char *secret = NULL;
+
+		if (machine_token_read(caller, machine->name, &secret, err) < 0) {
+			err_wrap(err, "machine %s", machine->name);
+			if (note_unread(tokens, err) < 0)
+				return -1;
+		} else if (secret) {
+			*ARRAY_PUSH(tokens->items, tokens->count) = (struct client_token){
+				.place = xasprintf("machine %s", machine->name),
+				.command = machine_renew_command(machine, cluster_state_target(state)),
+				.secret = secret,
+			};
+		} else if (machine->has_token) {
+			strv_addf(
+			    &tokens->unchecked,
+			    "machine %s has no ACL token in Consul, so its token works after the restore only if the "
+			    "snapshot contains the token",
+			    machine->name);
+		}
+	}
+	return 0;
+}
+
 int client_tokens_read(const struct acl_caller *caller, const struct cluster_state *state,
                        struct client_tokens *ret_tokens, struct err *err)
 {
@@ -141,6 +169,8 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 	}
 	JSON_FOR_EACH (secret, state->inventory.secrets)
 		add_token(ret_tokens, secret, client_secret_command(cluster_state_target(state), secret));
+	if (add_machine_tokens(caller, state, ret_tokens, err) < 0)
+		return -1;
 	ARRAY_FOR_EACH (token, ret_tokens->items, ret_tokens->count) {
 		if (read_rights(caller, ret_tokens, token, err) == 0)
 			continue;

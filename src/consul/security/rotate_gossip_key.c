@@ -11,6 +11,7 @@
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
@@ -524,6 +525,36 @@ static void notify_leftovers(const struct rotation *rotation)
 	                names, command);
 }
 
+/* An agent prefers the keyring in its data directory to the key in its configuration. */
+static void notify_machines(const struct rotation *rotation)
+{
+	const struct cluster_state *state = rotation->state;
+	const struct machines *machines = &state->inventory.machines;
+	_cleanup_strv_ struct strv members = STRV_INIT;
+	_cleanup_free_ char *names = NULL;
+
+	ARRAY_FOR_EACH (machine, machines->items, machines->count) {
+		const struct member *member = machine_member(machine, &rotation->server->view);
+		_cleanup_free_ char *command = machine_renew_command(machine, cluster_state_target(state));
+
+		if (member && member->status == MEMBER_ALIVE) {
+			strv_add(&members, machine->name);
+			continue;
+		}
+		progress_notify(
+		    rotation->progress,
+		    "Warning: machine %s is not a member, so it does not get the new key. Before you start its "
+		    "agent, delete data/serf/local.keyring in its directory, and copy new files to it:",
+		    machine->name);
+		progress_notify(rotation->progress, "  %s", command);
+	}
+	names = list_names(&members);
+	if (members.count > 0)
+		progress_notify(
+		    rotation->progress, "machine%s %s get%s the new key through gossip, and need%s no new files",
+		    PLURAL(members.count), names, members.count == 1 ? "s" : "", members.count == 1 ? "s" : "");
+}
+
 static const struct server *first_that_answers(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -551,7 +582,12 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 		status = err_set(err, ERR_REFUSED, "no server answers");
 	if (status < 0)
 		return err_wrap(err, "the gossip key was not changed");
-	if (read_secret(&rotation, err) < 0 || rotate(&rotation, err) < 0)
+	if (read_secret(&rotation, err) < 0)
+		return -1;
+	status = rotate(&rotation, err);
+	if (status == 0 || (progress->would_write && *progress->would_write))
+		notify_machines(&rotation);
+	if (status < 0)
 		return -1;
 	if (rotation.resumed)
 		progress_notify(progress,

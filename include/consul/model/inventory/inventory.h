@@ -1,7 +1,7 @@
 /*
  * consul/model/inventory/inventory.h - everything that belongs to a Consul installation besides its servers: client agents,
- * the controllers of HashiCorp's chart and their webhook, mesh pods, and applications. Plain data, and a part of the cluster
- * state. consul/observe/inventory.h fills it, and `health` and the plans read it. All zeros means "not read".
+ * the controllers of HashiCorp's chart and their webhook, mesh pods, applications, and machines. Plain data, and a part of the
+ * cluster state. consul/observe/inventory.h fills it, and `health` and the plans read it. All zeros means "not read".
  */
 #ifndef CONSUL_MODEL_INVENTORY_H
 #define CONSUL_MODEL_INVENTORY_H
@@ -15,6 +15,7 @@
 #include "consul/model/inventory/client_pods.h"
 #include "consul/model/inventory/client_spec.h"
 #include "consul/model/inventory/credentials.h"
+#include "consul/model/inventory/machines.h"
 #include "kube/config/printed_command.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -116,6 +117,7 @@ struct inventory {
 	size_t webhook_count;         /* including the webhooks of other installations */
 	struct strv neighbors;        /* the Helm releases and Services of other Consul servers in the namespace */
 	struct client_pods inspected; /* a few pods in detail, with their logs */
+	struct machines machines;     /* those of `client machine` */
 
 	/* Whether inventory_read_holders has run. Without it, there are no mesh pods, applications or Secrets. */
 	bool has_holders;
@@ -162,7 +164,7 @@ const struct inventory_pod *inventory_find_agent(const struct inventory *invento
 /* Returns whether the pods of every agent workload were read. If not, a member may have a pod that the inventory omits. */
 bool inventory_knows_agent_pods(const struct inventory *inventory);
 
-/* Adds the names of the alive client members that no known pod runs: machines, or pods that the inventory has not found. */
+/* Adds the names of the alive client members that are neither known pods nor recorded machines. */
 void inventory_members_without_pod(const struct inventory *inventory, const struct agent_view *view, struct strv *names);
 
 /* Returns "deployment/shop", followed by " in namespace web" unless the namespace is home. A new string. */

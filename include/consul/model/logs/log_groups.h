@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "consul/model/logs/failed_request.h"
+#include "consul/model/logs/machine_log.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -80,12 +81,22 @@ struct member_stay {
 	int64_t failed_at; /* 0: not since */
 };
 
+/* The lines that report one symptom of one machine. They belong to no group. */
+struct machine_lines {
+	char *name;
+	enum machine_symptom symptom;
+	char *words; /* of the last line; safe to print */
+	struct log_times times;
+};
+
 struct recent_log {
 	struct log_error_count of[LOG_ERROR_KINDS];
 	struct log_group *groups;
 	size_t group_count;
 	struct member_stay *stays;
 	size_t stay_count;
+	struct machine_lines *machines;
+	size_t machine_count;
 	bool known;
 	struct err err;
 };
@@ -95,6 +106,7 @@ struct log_context {
 	int64_t settled_at;             /* until then, servers that stop and start cause errors in the others' logs */
 	const struct strv *agents;      /* their addresses: what another one causes is no fault of the agent. NULL: all are */
 	const char *primary_datacenter; /* NULL: not known */
+	const struct strv *machines;    /* the names of the recorded machines; may be NULL */
 };
 
 /* Fills a recent_log of zeros. */
@@ -103,6 +115,9 @@ void recent_log_release(struct recent_log *log);
 
 /* There are several lines, not in one burst, and the next one is not overdue. */
 bool log_times_go_on(const struct log_times *times, int64_t now_s);
+
+/* Returns whether the next line is overdue. */
+bool log_times_are_over(const struct log_times *times, int64_t now_s);
 
 /* Adds the addresses in its recent lines, each once. */
 void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses);

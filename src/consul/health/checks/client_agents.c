@@ -216,6 +216,7 @@ static void check_failed(struct diagnosis *diagnosis)
 
 		ARRAY_FOR_EACH (member, view->members, view->member_count) {
 			if (member->is_server || member->status != MEMBER_FAILED ||
+			    machines_find(&diagnosis->state->inventory.machines, member->name) ||
 			    sighting_of(diagnosis, member) != sighting)
 				continue;
 			first = first ? first : member;

@@ -428,6 +428,25 @@ static cJSON *client_workload_json(const struct inventory_workload *workload)
 			   NULL);
 }
 
+static cJSON *machines_json(const struct machines *machines, const struct server *members_of)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (machine, machines->items, machines->count) {
+		const struct member *member = members_of ? machine_member(machine, &members_of->view) : NULL;
+
+		cJSON_AddItemToArray(list, json_object(
+			"name", json_string(machine->name),
+			"status", json_string(member ? member_status_name(member->status) : NULL),
+			"address", json_string(member ? member->address : NULL),
+			"caFingerprints", names_json(&machine->trusted_cas),
+			"certificateIssuer", json_string(machine->issuer),
+			"certificateExpiresAt", machine->not_after > 0 ? time_json(machine->not_after) : NULL,
+			NULL));
+	}
+	return list;
+}
+
 static cJSON *clients_json(const struct cluster_state *state, const struct assessment *assessment)
 {
 	const struct inventory *inventory = &state->inventory;
@@ -435,7 +454,7 @@ static cJSON *clients_json(const struct cluster_state *state, const struct asses
 	_cleanup_strv_ struct strv others = STRV_INIT;
 	cJSON *workloads;
 
-	if (!assessment->clients && inventory->count == 0 && !webhook)
+	if (!assessment->clients && inventory->count == 0 && inventory->machines.count == 0 && !webhook)
 		return NULL;
 	workloads = cJSON_CreateArray();
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
@@ -446,6 +465,7 @@ static cJSON *clients_json(const struct cluster_state *state, const struct asses
 			   "workloads", workloads,
 			   "includesMeshPods", json_bool(inventory->has_holders),
 			   "webhook", json_string(webhook ? webhook->name : NULL),
+			   "machines", machines_json(&inventory->machines, assessment->members_of),
 			   "membersWithoutPod", names_json(&others),
 			   NULL);
 }

@@ -129,6 +129,7 @@ void inventory_members_without_pod(const struct inventory *inventory, const stru
 {
 	ARRAY_FOR_EACH (member, view->members, view->member_count)
 		if (!member->is_server && member->status == MEMBER_ALIVE &&
+		    !machines_find(&inventory->machines, member->name) &&
 		    !inventory_find_agent(inventory, member, inventory_pod_is_member, NULL) &&
 		    !inventory_find_agent(inventory, member, inventory_pod_has_name, NULL))
 			strv_add(names, member->name);
@@ -240,6 +241,7 @@ void inventory_release(struct inventory *inventory)
 	}
 	free(inventory->gaps);
 	client_pods_release(&inventory->inspected);
+	machines_release(&inventory->machines);
 	json_free_secret(inventory->secrets);
 	strv_release(&inventory->copied_cas);
 	strv_release(&inventory->neighbors);

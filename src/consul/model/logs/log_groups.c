@@ -261,6 +261,32 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 		count_at(&group->settled, at);
 }
 
+/* Returns false if the line reports no symptom of a machine. A server that is starting causes the same lines. */
+static bool read_machine_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
+{
+	enum machine_symptom symptom;
+	const char *name = machine_log_match(line, context->machines, &symptom), *words = strstr(line, "memberlist: ");
+	_cleanup_free_ char *plain = NULL;
+	struct machine_lines *lines = NULL;
+
+	if (!name || !words)
+		return false;
+	if (at <= context->settled_at)
+		return true;
+	ARRAY_FOR_EACH (known, log->machines, log->machine_count)
+		if (known->symptom == symptom && str_equal(known->name, name))
+			lines = known;
+	if (!lines) {
+		lines = ARRAY_PUSH(log->machines, log->machine_count);
+		*lines = (struct machine_lines){ .name = xstrdup(name), .symptom = symptom };
+	}
+	/* In a JSON log, a quote ends the message. */
+	plain = xstrndup(words, strcspn(words, "\""));
+	replace_string(&lines->words, redact_quote(plain));
+	count_at(&lines->times, at);
+	return true;
+}
+
 /* A request is quoted without the rest of its line, so that a long line does not cost a part of its error. */
 static void make_fit(struct log_group *group)
 {
@@ -292,7 +318,7 @@ void recent_log_read(const char *text, const struct log_context *context, struct
 		if (!rest)
 			continue;
 		*rest++ = '\0';
-		if (clock_parse_rfc3339(line, &at) == 0)
+		if (clock_parse_rfc3339(line, &at) == 0 && !read_machine_line(rest, at, context, ret_log))
 			read_line(rest, at, context, ret_log);
 	}
 	for (size_t i = 0; i < ret_log->group_count; i++)
@@ -313,12 +339,17 @@ void recent_log_release(struct recent_log *log)
 	for (size_t i = 0; i < log->stay_count; i++)
 		free(log->stays[i].name);
 	free(log->stays);
+	ARRAY_FOR_EACH (lines, log->machines, log->machine_count) {
+		free(lines->name);
+		free(lines->words);
+	}
+	free(log->machines);
 	err_release(&log->err);
 	*log = (struct recent_log){ 0 };
 }
 
 /* Consul doubles the time between some tries. One long pause in the past says nothing about the next line. */
-static bool is_overdue(const struct log_times *times, int64_t now_s)
+bool log_times_are_over(const struct log_times *times, int64_t now_s)
 {
 	int64_t silent_s = now_s - times->last_at;
 	int64_t gap_s = times->last_gap_s > times->second_gap_s ? times->last_gap_s : times->second_gap_s;
@@ -330,7 +361,7 @@ bool log_times_go_on(const struct log_times *times, int64_t now_s)
 {
 	bool lasts = times->last_at - times->first_at >= REPEATS_OVER_S && times->bursts >= REPEATS;
 
-	return (lasts || times->count >= FLOOD) && !is_overdue(times, now_s);
+	return (lasts || times->count >= FLOOD) && !log_times_are_over(times, now_s);
 }
 
 bool log_group_goes_on(const struct log_group *group, int64_t now_s)
@@ -340,7 +371,7 @@ bool log_group_goes_on(const struct log_group *group, int64_t now_s)
 
 bool log_group_is_over(const struct log_group *group, int64_t now_s)
 {
-	return group->has_ended || is_overdue(&group->all, now_s);
+	return group->has_ended || log_times_are_over(&group->all, now_s);
 }
 
 void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses)
@@ -355,5 +386,5 @@ bool log_group_is_recent(const struct log_group *group, int64_t now_s)
 	bool has_cause = group->sign && group->sign->cause;
 
 	return !group->has_ended && (group->all.count > 1 || group->settled.count > 0 || has_cause) &&
-	       (now_s - group->all.last_at <= RECENT_S || !is_overdue(&group->all, now_s));
+	       (now_s - group->all.last_at <= RECENT_S || !log_times_are_over(&group->all, now_s));
 }

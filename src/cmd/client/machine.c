@@ -1,0 +1,322 @@
+/* `kubectl consul client machine`: a configuration directory for a client agent outside Kubernetes. */
+#include "consul/deploy/machine_record.h"
+#include "consul/security/machine_token.h"
+#include "machine_directory.h"
+#include "run.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/random.h"
+
+#define DATE_LENGTH 10 /* of an RFC 3339 time */
+
+static const struct option machine_option_table[] = {
+	CLIENT_OPTION(overwrite, OPTION_FLAG, "overwrite",
+	              .help = "Replace the files that an earlier run wrote to the directory, for example to renew the "
+	                      "certificate. Other files in the directory are kept."),
+	CLIENT_OPTION(remove, OPTION_FLAG, "remove",
+	              .help =
+	                  "Revoke the machine's token, and remove the machine from the cluster's record. No file is "
+	                  "deleted."),
+	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
+	              .complete = COMPLETE_FILE,
+	              .help = "Certificate (PEM) of your own CA, to sign the machine's certificate. Use this option if "
+	                      "the CA's private key is not stored in the cluster."),
+	CLIENT_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help =
+	                  "Unencrypted private key (PEM) of your own CA. The key is used for signing, and is neither "
+	                  "stored nor written to the directory."),
+	CLIENT_OPTION_DRY_RUN,
+	{ 0 },
+};
+
+struct machine_run {
+	struct client_run client;
+	const char *name;
+	bool dry_run;
+	struct key_pair authority;
+	struct machine_directory directory;
+	struct machine_files files;
+	bool has_new_token;
+};
+
+static void machine_run_release(struct machine_run *run)
+{
+	client_release(&run->client);
+	key_pair_release(&run->authority);
+	machine_directory_release(&run->directory);
+	machine_files_release(&run->files);
+}
+
+static struct machine_record record_of(const struct machine_run *run, bool dry_run)
+{
+	return (struct machine_record){ .client = run->client.caller.client,
+		                        .state = &run->client.state,
+		                        .dry_run = dry_run,
+		                        .deadline_ms = run->client.caller.deadline_ms };
+}
+
+static const char *dry_run_mark(const struct machine_run *run)
+{
+	return run->dry_run ? " (dry run)" : "";
+}
+
+/* Returns the machine's entry in the leader's member list, or NULL. */
+static const struct member *member_of(const struct machine_run *run)
+{
+	return agent_view_member_by_name(&run->client.caller.server->view, run->name);
+}
+
+/* ---------------------------------------------------------------------------------------------- checks */
+
+static int check_options(const struct cmd_context *context, struct err *err)
+{
+	const struct client_options *options = context->options;
+
+	if (options->remove && (options->overwrite || options->authority.certificate || options->authority.key ||
+	                        context->words->operands.count > 1))
+		return err_set(err, ERR_USAGE,
+		               "--remove writes no files, and cannot be combined with a directory, --overwrite, "
+		               "--tls-ca-cert or --tls-ca-key");
+	return 0;
+}
+
+/* A token for the name of another agent could change that agent's node. An agent that already runs on a machine keeps
+ * its name. */
+static int check_name_is_free(const struct machine_run *run, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	const struct member *member = member_of(run);
+	const struct inventory_pod *pod;
+
+	if (kube_ordinal(run->client.state.set.name, run->name) >= 0 || (member && member->is_server)) {
+		err_set(err, ERR_REFUSED, "the name \"%s\" is reserved for a server", run->name);
+		return err_hint(err, "choose another name for the machine");
+	}
+	if (!member)
+		return 0;
+	if (cluster_observe(run->client.cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, err) < 0)
+		return -1;
+	pod = inventory_find_agent(&state.inventory, member, inventory_pod_is_member, NULL);
+	if (!pod)
+		return 0;
+	err_set(err, ERR_REFUSED, "the client agent in pod %s already has the name \"%s\"", pod->name, run->name);
+	return err_hint(err, "choose another name for the machine");
+}
+
+/* ---------------------------------------------------------------------------------------------- output */
+
+static void print_line(const struct machine_run *run, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+static void print_line(const struct machine_run *run, const char *format, ...)
+{
+	const struct cmd_context *context = run->client.context;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	cmd_add_line(&out, &context->output_term, text, *text == ' ' ? "    " : "");
+	fputs(buf_text(&out), context->output);
+}
+
+static void print_certificate(const struct machine_run *run)
+{
+	const struct machine *machine = &run->files.machine;
+	_cleanup_free_ char *end = clock_format_rfc3339(machine->not_after);
+
+	if (machine->issuer)
+		print_line(run, "  Certificate: expires on %.*s%s", DATE_LENGTH, end,
+		           run->files.uses_next_ca ? ", signed by the new CA" : "");
+	else if (machine->trusted_cas.count > 0)
+		print_line(run, "  Certificate: issued and renewed by the servers (auto_encrypt)");
+	else
+		print_line(run, "  Certificate: none, because TLS is disabled");
+}
+
+static void print_token(const struct machine_run *run)
+{
+	if (!run->client.token)
+		print_line(run, "  ACL token: none, because ACLs are disabled");
+	else if (run->has_new_token)
+		print_line(run,
+		           "  ACL token: created; may register the node %s and a service named %s, and read all nodes "
+		           "and services",
+		           run->name, run->name);
+	else
+		print_line(run, "  ACL token: unchanged");
+}
+
+static void print_next_step(const struct machine_run *run)
+{
+	const struct member *member = member_of(run);
+	FILE *output = run->client.context->output;
+
+	fputc('\n', output);
+	if (member && member->status == MEMBER_ALIVE) {
+		print_line(run,
+		           "Copy the files into the agent's directory on the machine. To load a new certificate or CA, "
+		           "send SIGHUP to the agent. For other changes, restart the agent.");
+		return;
+	}
+	print_line(run, "Copy the directory to the machine. Start the agent from inside the directory, because the "
+	                "paths in the configuration are relative:");
+	fputs("  consul agent -config-dir .\n", output);
+	print_line(run, "For firewall rules, services and systemd, see:");
+	fputs("  kubectl consul explain machines\n", output);
+}
+
+static void warn_about_network(const struct machine_run *run)
+{
+	const struct cmd_context *context = run->client.context;
+
+	if (!run->files.joins_nodes)
+		cmd_notify(
+		    context,
+		    "Warning: the servers advertise their pod IP addresses, so the machine needs a route to the "
+		    "pod network. After the pods are replaced, the machine also needs the cluster's DNS to join. "
+		    "If the machine can reach only the nodes, add \"nodeAddresses: true\" to your values file, "
+		    "run deploy with that file, and run this command again with --overwrite.");
+	if (run->files.has_network_policy)
+		cmd_notify(context,
+		           "Warning: the cluster has NetworkPolicies. Whether they allow the machine's traffic "
+		           "was not checked.");
+}
+
+static void print_result(const struct machine_run *run)
+{
+	_cleanup_free_ char *path = str_visible(run->directory.path, 0);
+	_cleanup_free_ char *addresses = list_names(&run->files.join_addresses), *names = NULL;
+	_cleanup_strv_ struct strv written = STRV_INIT;
+
+	for (enum machine_file file = 0; file < MACHINE_FILES; file++)
+		if (run->files.texts[file])
+			strv_add(&written, machine_file_name(file));
+	names = list_names(&written);
+	print_line(run, "Configuration for machine %s written to %s%s", run->name, path, dry_run_mark(run));
+	print_line(run, "  Files: %s", names);
+	print_line(run, "  Joins: %s", addresses);
+	print_certificate(run);
+	print_token(run);
+	if (!run->dry_run)
+		print_next_step(run);
+	fflush(run->client.context->output);
+	warn_about_network(run);
+}
+
+/* ----------------------------------------------------------------------------------------------- write */
+
+static int choose_token(struct machine_run *run, struct err *err)
+{
+	struct client_run *client = &run->client;
+
+	if (!client->self->acls_enabled)
+		return 0;
+	if (machine_token_read(&client->caller, run->name, &client->token, err) < 0)
+		return -1;
+	run->has_new_token = !client->token;
+	return run->has_new_token ? random_uuid(&client->token, err) : 0;
+}
+
+static int make_files(struct machine_run *run, struct err *err)
+{
+	const struct client_run *client = &run->client;
+	const struct deploy_request request = {
+		.connection = client->state.connection,
+		.namespace_name = client->state.namespace_name,
+		.name = client->state.set.name,
+		.now_s = clock_wall_s(),
+		.authority = run->authority.certificate ? &run->authority : NULL,
+	};
+
+	return machine_files_make(client->caller.client, &request, &client->state, run->name, client->token,
+	                          client->caller.deadline_ms, &run->files, err);
+}
+
+/*
+ * The files get their names only when their token works, and the record changes last, so that it never describes a
+ * certificate that was not written. A run that is interrupted in between leaves a token that the next run finds.
+ */
+static int write_all(struct machine_run *run, struct err *err)
+{
+	const struct client_run *client = &run->client;
+	const struct machine_record record = record_of(run, false);
+
+	if (machine_directory_prepare(&run->directory, &run->files, err) < 0 ||
+	    (run->has_new_token &&
+	     machine_token_create(&client->caller, run->name, client->self->datacenter, client->token, err) < 0) ||
+	    machine_directory_commit(&run->directory, err) < 0)
+		return -1;
+	if (machine_record_save(&record, &run->files.machine, err) == 0)
+		return 0;
+	return err_hint(err, "the files were written; to record the machine, run this command again with --overwrite");
+}
+
+static int add_machine(struct machine_run *run, struct err *err)
+{
+	const struct client_options *options = run->client.context->options;
+	struct machine_record trial;
+
+	if (machine_directory_check(&run->directory, err) < 0 ||
+	    key_files_read_authority(&options->authority, clock_wall_s(), &run->authority, err) < 0 ||
+	    client_open(&run->client, err) < 0 || check_name_is_free(run, err) < 0 || choose_token(run, err) < 0 ||
+	    make_files(run, err) < 0)
+		return -1;
+	trial = record_of(run, true);
+	if (!run->dry_run && (machine_record_save(&trial, &run->files.machine, err) < 0 || write_all(run, err) < 0))
+		return -1;
+	print_result(run);
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- remove */
+
+static int remove_machine(struct machine_run *run, struct err *err)
+{
+	struct client_run *client = &run->client;
+	struct machine_record record;
+	size_t revoked = 0;
+	bool was_recorded = false;
+
+	if (client_open(client, err) < 0 ||
+	    (client->self->acls_enabled &&
+	     machine_token_revoke(&client->caller, run->name, run->dry_run, &revoked, err) < 0))
+		return -1;
+	if (revoked > 0)
+		print_line(run, "ACL token of machine %s revoked%s", run->name, dry_run_mark(run));
+	record = record_of(run, run->dry_run);
+	if (machine_record_remove(&record, run->name, &was_recorded, err) < 0)
+		return -1;
+	print_line(run, "Machine %s %s configmap/%s" MACHINES_SUFFIX "%s", run->name,
+	           was_recorded ? "removed from" : "not found in", client->state.set.name, dry_run_mark(run));
+	if (revoked > 0 || was_recorded)
+		print_line(run,
+		           "Stop the machine's agent, and delete its directory. The gossip key and any certificate in "
+		           "that directory stay valid until you rotate the gossip key and the CA.");
+	return 0;
+}
+
+static int run_machine(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct client_options *options = context->options;
+	const struct strv *operands = &context->words->operands;
+	_cleanup_(machine_run_release) struct machine_run run = {
+		.client = { .context = context },
+		.name = operands->items[0],
+		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
+	};
+
+	(void)ret_exit_code;
+	machine_directory_init(&run.directory, operands->items[operands->count - 1], options->overwrite);
+	if (machine_check_name(run.name, err) < 0 || check_options(context, err) < 0)
+		return -1;
+	return options->remove ? remove_machine(&run, err) : add_machine(&run, err);
+}
+
+const struct command cmd_client_machine = {
+	.name = "client machine",
+	.summary = "Write the configuration for an agent outside Kubernetes",
+	.operands = "NAME [DIRECTORY]",
+	.operands_min = 1,
+	.operands_max = 2,
+	.options = machine_option_table,
+	.options_size = sizeof(struct client_options),
+	.run = run_machine,
+};

@@ -1,0 +1,69 @@
+#include "consul/security/machine_token.h"
+
+#include "acl_setup.h"
+#include "util/buf.h"
+#include "util/json.h"
+
+/* Consul returns this in place of the secret to a caller that has only acl = "read". */
+#define HIDDEN_SECRET "<hidden>"
+
+static char *description_of(const char *name)
+{
+	return xasprintf("machine %s, made by kubectl-consul", name);
+}
+
+int machine_token_read(const struct acl_caller *caller, const char *name, char **ret_token, struct err *err)
+{
+	_cleanup_free_ char *description = description_of(name);
+	_cleanup_strv_ struct strv accessors = STRV_INIT;
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_json_secret_ cJSON *token = NULL;
+	const char *secret;
+
+	if (acl_token_list(caller, description, &accessors, err) < 0)
+		return -1;
+	if (accessors.count == 0)
+		return 0;
+	buf_adds(&path, "/v1/acl/token/");
+	buf_add_url(&path, accessors.items[0]);
+	if (acl_get(caller, buf_text(&path), NULL, &token, err) < 0)
+		return -1;
+	secret = json_string_at(token, "SecretID");
+	if (!secret || str_equal(secret, HIDDEN_SECRET)) {
+		err_set(err, ERR_FORBIDDEN, "Consul did not return the secret of the ACL token of machine %s", name);
+		return err_hint(err, "use a token with acl = \"write\"");
+	}
+	if (access_check_token(secret, err) < 0)
+		return err_wrap(err, "the ACL token of machine %s", name);
+	*ret_token = xstrdup(secret);
+	return 0;
+}
+
+int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
+                         struct err *err)
+{
+	_cleanup_free_ char *description = description_of(name);
+	cJSON *node = json_object("NodeName", json_string(name), "Datacenter", json_string(datacenter), NULL);
+	cJSON *service =
+	    json_object("ServiceName", json_string(name), "Datacenters", json_array(json_string(datacenter)), NULL);
+
+	return acl_put(caller, "/v1/acl/token",
+	               json_object("SecretID", json_string(token), "Description", json_string(description),
+	                           "NodeIdentities", json_array(node), "ServiceIdentities", json_array(service), NULL),
+	               "create an ACL token", err);
+}
+
+int machine_token_revoke(const struct acl_caller *caller, const char *name, bool dry_run, size_t *ret_count,
+                         struct err *err)
+{
+	_cleanup_free_ char *description = description_of(name);
+	_cleanup_strv_ struct strv accessors = STRV_INIT;
+
+	if (acl_token_list(caller, description, &accessors, err) < 0)
+		return -1;
+	for (size_t i = 0; !dry_run && i < accessors.count; i++)
+		if (acl_token_delete(caller, accessors.items[i], err) < 0)
+			return -1;
+	*ret_count = accessors.count;
+	return 0;
+}

@@ -1,0 +1,226 @@
+#!/usr/bin/env bash
+# `client machine`: a real agent in a network namespace that has a route to the nodes and none to the pods.
+#
+# Host ports allow only one server on each node. On a lab with five nodes (LAB_NODES=5), the cluster is scaled to 5 and back
+# with nodeAddresses. With fewer nodes, that step runs at pod addresses and with a route to the pods, and the cluster
+# with nodeAddresses is scaled to 1 and back instead.
+# shellcheck source=tests/e2e/lib.sh
+. tests/e2e/lib.sh
+
+the_rest_is_long 'a machine outside Kubernetes'
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only the lab can connect a network namespace to its nodes' && exit 0; }
+
+written=$scratch/workstation/vm1
+installed=$scratch/machine/consul.d
+gossip_port=$((21000 + $$ % 2000 * 4))
+nodes=$(kubectl get nodes -o name | wc -l)
+agent_pid=''
+
+ours() { plugin "$1" -n "$namespace" "${@:2}" </dev/null; }
+show() { [ -z "${E2E_SHOW:-}" ] || show_last; }
+
+# ------------------------------------------------------------------------------------------------ the machine
+
+has_own_network() { [ "$(readlink "/proc/$1/ns/net")" != "$(readlink "/proc/$$/ns/net")" ]; }
+new_network() { # Sets $network to the ID of a process that holds a new network namespace.
+	unshare --net sleep infinity &
+	network=$!
+	at_exit "kill $network"
+	until_true 60 has_own_network "$network"
+}
+
+on_machine() { nsenter --target "$machine" --net -- "$@"; }
+machine_api() { on_machine curl -fsS -m 10 "${@:2}" "http://127.0.0.1:8500/v1/$1"; } # PATH [OPTION…]
+
+copy_directory() { mkdir -p "$installed" && cp -p "$written"/* "$installed"; }
+
+start_agent() {
+	(cd "$installed" && exec nsenter --target "$machine" --net -- "$scratch/consul" agent -config-dir .) \
+		>>"$scratch/agent.log" 2>&1 &
+	agent_pid=$!
+}
+
+stop_agent() { kill "$agent_pid" && wait "$agent_pid"; agent_pid=''; }
+kill_agent() { [ -z "$agent_pid" ] || kill -KILL "$agent_pid"; }
+at_exit kill_agent
+
+resolves() { # NAME ADDRESS: the agent's DNS server returns this address.
+	on_machine python3 - "$1" "$2" <<'END'
+import socket, sys
+name = b"".join(bytes([len(label)]) + label.encode() for label in sys.argv[1].split("."))
+client = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+client.settimeout(5)
+client.sendto(b"\0\1\1\0\0\1\0\0\0\0\0\0" + name + b"\0\0\1\0\1", ("127.0.0.1", 8600))
+sys.exit(socket.inet_aton(sys.argv[2]) not in client.recv(512))
+END
+}
+
+# Each round uses new values, so that neither the catalog nor a cache can answer from an earlier round.
+round=0
+exchanges_services() {
+	local web=192.0.2.$round
+	consul_in consul-0 services register -name web -address "$web" -port 80 &&
+		machine_api agent/service/register -X PUT -d "{\"Name\": \"vm1\", \"Port\": 5432, \"Tags\": [\"round-$round\"]}" &&
+		resolves web.service.consul "$web" &&
+		machine_api "health/service/vm1?passing&consistent&tag=round-$round" | jq -e 'length == 1'
+}
+
+works() { # WHEN
+	round=$((round + 1))
+	if until_true 300 exchanges_services; then
+		ok "the machine registers a service and resolves another $1"
+	else
+		not_ok "the machine registers a service and resolves another $1"
+		tail -n 25 "$scratch/agent.log" | sed 's/^/#   /'
+	fi
+}
+
+# --------------------------------------------------------------------------------------------------- health
+
+machine_findings() {
+	ours health -o json
+	jq -r '[.. | objects | select(.code? | strings | test("^CON(65|322|606)")) | .code] | unique | join(" ")' <<<"$out"
+}
+has_findings() { [ "$(machine_findings)" = "$1" ]; }
+names_fault() { ours health && grep -q "$1" <<<"$out"; }
+
+scale_and_back() { # SERVERS WHERE
+	ours scale "$1" --yes --force --timeout 15m
+	expect "scale $1 $2" 0
+	works "after scale $1"
+	ours scale 3 --yes --timeout 15m
+	expect "scale 3 $2" 0
+	works 'after scale 3'
+}
+
+# ----------------------------------------------------------------------------------------- node addresses
+
+cat >"$scratch/values.yaml" <<END
+nodeAddresses: true
+hostPorts: {gossip: $gossip_port, rpc: $((gossip_port + 1)), wanGossip: $((gossip_port + 2)), agentGossip: $((gossip_port + 3))}
+END
+new_namespace machines
+deploy_ours --tls --acls --values "$scratch/values.yaml" --timeout 15m >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }
+read_token
+copy_from_pod consul-0 "$(in_pod consul-0 sh -c 'command -v consul')" "$scratch/consul" && chmod +x "$scratch/consul"
+new_network && router=$network
+new_network && machine=$network
+read -r machine_ip router_ip pod_network < <(tests/lab/lab machine "$router" "$machine")
+mkdir "$scratch/workstation"
+KUBECTL_CONSUL=$(realpath "$KUBECTL_CONSUL")
+
+ours client machine vm1 "$written"
+expect 'the directory has the addresses of the nodes' 0 ":$gossip_port" 'ACL token: created'
+show
+check 'the command prints no warning' test -z "$err"
+check 'health notes a machine that has not joined' until_true 120 has_findings CON653
+lacks_route() { ! on_machine ip route get "$(kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.status.podIP}')"; }
+check 'the machine has no route to the pods' lacks_route
+copy_directory && start_agent
+works 'with only the directory'
+
+is_denied() { on_machine curl -sS -m 10 -X PUT -d "$2" "http://127.0.0.1:8500/v1/$1" | grep 'Permission denied'; }
+check 'the token cannot register another node' is_denied catalog/register '{"Node": "vm2", "Address": "192.0.2.200"}'
+check 'the token cannot register another service' is_denied agent/service/register '{"Name": "web"}'
+check 'the token cannot write a key' is_denied kv/key value
+check 'health has no finding about a healthy machine' until_true 300 has_findings ''
+ours health
+expect 'health counts the machine' 0 'machines 1/1 alive'
+
+# The manual's recipe for a service with another name.
+ours client app postgres
+expect 'client app creates the token for another service' 0
+jq -n --arg token "$(secret_of consul-app-postgres CONSUL_HTTP_TOKEN)" '{service: {name: "postgres", port: 5432, token: $token}}' \
+	>"$installed/postgres.json"
+kill -HUP "$agent_pid"
+check 'a service definition with that token is registered' until_true 300 resolves postgres.service.consul "$machine_ip"
+
+ours restart --yes --timeout 20m
+expect 'restart' 0
+works 'after restart'
+scale_and_back $((nodes < 5 ? 1 : 5)) 'at node addresses'
+
+ours rotate gossip-key
+expect 'rotate gossip-key names the machine' 0 'machine vm1'
+show
+works 'after rotate gossip-key'
+
+ours rotate ca --pause
+expect 'rotate ca prints the steps for the machine' 0 'client machine vm1 --overwrite' SIGHUP
+show
+read -ra step < <(grep -o 'client machine vm1 --overwrite.*' <<<"$out")
+follow_step() { (cd "$scratch/workstation" && "$KUBECTL_CONSUL" "${step[@]}") && copy_directory && kill -HUP "$agent_pid"; }
+check 'the printed steps succeed' follow_step
+ours rotate ca
+expect 'rotate ca finishes' 0
+check 'rotate ca no longer names the machine' test "${out/vm1/}" = "$out"
+# Only a new connection uses the certificates.
+ours restart --yes --timeout 20m
+expect 'restart after rotate ca' 0
+works 'after rotate ca, without a restart of the agent'
+stop_agent
+start_agent
+works 'after a restart of the agent'
+
+# ---------------------------------------------------------------------------------------------- firewalls
+
+block() { on_machine iptables -A INPUT -i eth0 -p "$1" --dport 8301 -j DROP; } # PROTOCOL
+check 'health has no finding before the firewall' until_true 300 has_findings ''
+
+block udp
+until_true 300 names_fault CON651
+expect 'UDP blocked: health names the machine and the cause' 0 'machine vm1' "firewall blocks UDP to $machine_ip"
+show
+block tcp
+until_true 300 names_fault CON650
+expect 'UDP and TCP blocked: health names the machine and the cause' 0 'machine vm1' 'blocks TCP and UDP' 'timed out'
+show
+on_machine iptables -D INPUT 1
+until_true 400 names_fault CON652
+expect 'TCP blocked: health names the machine and the cause' 0 'machine vm1' "firewall blocks TCP to $machine_ip"
+show
+on_machine iptables -F INPUT
+check 'the findings disappear with the firewall' until_true 300 has_findings ''
+works 'without the firewall'
+
+# ------------------------------------------------------------------------------ restore, remove, uninstall
+
+machine_token() { jq -r .acl.tokens.agent "$1/agent-secrets.json"; } # DIRECTORY
+is_valid() { token=$(machine_token "$1") consul_in consul-0 acl token read -self; }
+is_revoked() { is_valid "$1" 2>&1 | grep 'ACL not found'; [ "${PIPESTATUS[1]}" = 0 ]; }
+
+ours snapshot save "$scratch/before.snap"
+ours client machine vm2 "$scratch/vm2"
+expect 'a second machine is added after a snapshot' 0
+ours snapshot restore "$scratch/before.snap" --yes
+expect 'snapshot restore names the machines' 0 'machine vm2'
+check 'the restore keeps the token that the snapshot lacks' until_true 120 is_valid "$scratch/vm2"
+
+ours client machine vm2 --remove
+expect '--remove' 0 revoked
+show
+check 'the token is revoked' until_true 120 is_revoked "$scratch/vm2"
+works 'after a restore and the removal of another machine'
+
+ours uninstall --dry-run
+expect 'uninstall names the machine and keeps its record' 0 'lose their servers: vm1\.' configmap/consul-machines
+ours client machine vm1 --remove
+check 'the record is deleted with the last machine' test -z "$(kubectl -n "$namespace" get configmap consul-machines --ignore-not-found)"
+stop_agent
+rm -r "$installed" "$written"
+kubectl delete namespace "$namespace" --wait=false >/dev/null
+
+# ------------------------------------------------------------------------------------------ pod addresses
+
+new_namespace machines-pods
+deploy_ours --tls --acls --timeout 15m >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy" && exit 1; }
+read_token
+ours client machine vm1 "$written"
+expect 'without nodeAddresses, the command asks for a route to the pods' 0 'needs a route to the pod network' 'nodeAddresses: true'
+on_machine ip route add "$pod_network" via "$router_ip" dev eth0 onlink
+copy_directory && start_agent
+works 'with a route to the pods'
+if ((nodes < 5)); then
+	echo "# the lab has $nodes nodes, so scale 5 runs only at pod addresses"
+	scale_and_back 5 'at pod addresses'
+fi
