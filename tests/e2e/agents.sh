@@ -58,13 +58,13 @@ check 'no agent has restarted' test "$(kept_since "$names")" = "$count"
 
 # ---------------------------------------------------------------------------------------------- broken agents
 
-patch_agents '{spec: {updateStrategy: {type: OnDelete}, template: {spec: {containers: [{name: consul, command: ["false"]}]}}}}'
+patch_agents 'spec: {updateStrategy: {type: OnDelete}, template: {spec: {containers: [{name: consul, command: ["false"]}]}}}'
 plugin_until 124 restart --agents "$other_node" --yes --timeout 30s "${target[@]}"
 expect 'an agent that does not come back stops the run' 124 'to find the cause' "restart --agents $other_node "
 ours restart --agents --yes --timeout 30s
 expect 'the next run begins with the broken agent, and stops there' 124 "^1 +$other_node .*not ready" 'stopped after deleting [01] of'
 check 'the working agents were not touched' test "$(kept_since "$names")" = $((count - 1))
-patch_agents '{spec: {template: {spec: {containers: [{name: consul, command: [consul, agent]}]}}}}'
+patch_agents 'spec: {template: {spec: {containers: [{name: consul, command: [consul, agent]}]}}}'
 ours restart --agents --yes
 expect 'with a corrected template, all agents restart' 0 "$count client agents restarted" 'which releases the lock on web/leader/.lock'
 check 'every agent has a new pod' test "$(kept_since "$names")" = 0
@@ -94,9 +94,9 @@ check 'no annotation remains' fails grep awaited-services <(kube get daemonset c
 
 # ------------------------------------------------------------------------------------------------- host port
 
-patch_agents '{spec: {updateStrategy: {type: RollingUpdate}}}'
+patch_agents 'spec: {updateStrategy: {type: RollingUpdate}}'
 # Other tests publish port 8500 on the nodes, too, so only one agent gets it.
-patch_agents "{spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname: $web_node}}}}}"
+patch_agents "spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname: $web_node}}}}"
 kube run vault --image "$E2E_IMAGE" --overrides "$(jq -n --arg image "$E2E_IMAGE" --arg node "$web_node" '
 	{spec: {nodeName: $node, containers: [{name: "vault", image: $image, command: ["dumb-init", "sleep", "9999"],
 		envFrom: [{secretRef: {name: "consul-app-web"}}],

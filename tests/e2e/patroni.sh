@@ -65,7 +65,7 @@ patch_agents() { kubectl -n "$namespace" patch daemonset consul-agent -p "$1"; }
 hold_new_template() {
 	patch_agents '{"spec":{"updateStrategy":{"type":"OnDelete"}}}' &&
 		as_user client agent | kubectl apply -f - &&
-		patch_agents "{spec: {template: {spec: {initContainers: [{name: late, image: '$E2E_IMAGE', command: [sleep, '25']}]}}}}"
+		patch_agents "spec: {template: {spec: {initContainers: [{name: late, image: '$E2E_IMAGE', command: [sleep, '25']}]}}}"
 }
 uids=$(agent_uids)
 check 'the agents get a template that starts 25 s late' hold_new_template
