@@ -60,7 +60,7 @@ check 'no agent has restarted' test "$(kept_since "$names")" = "$count"
 
 patch_agents 'spec: {updateStrategy: {type: OnDelete}, template: {spec: {containers: [{name: consul, command: ["false"]}]}}}'
 plugin_until 124 restart --agents "$other_node" --yes --timeout 30s "${target[@]}"
-expect 'an agent that does not come back stops the run' 124 'to find the cause' "restart --agents $other_node "
+expect 'an agent that does not come back stops the run' 124 'to find the cause' "restart $other_node --agents "
 ours restart --agents --yes --timeout 30s
 expect 'the next run begins with the broken agent, and stops there' 124 "^1 +$other_node .*not ready" 'stopped after deleting [01] of'
 check 'the working agents were not touched' test "$(kept_since "$names")" = $((count - 1))
@@ -81,7 +81,7 @@ code=0
 wait "$pid" || code=$?
 out=$(<"$scratch/out") err=$(<"$scratch/err")
 expect 'the plan announces the loss, and the run waits for the service' 130 'web: lost until registered again' \
-	"no healthy instance of the service web on $web_node" "to go on from here: .*--agents $web_node $other_node "
+	"no healthy instance of the service web on $web_node" "to go on from here: .*restart $web_node $other_node --agents "
 names=$(agent_names)
 resume --timeout 1m
 expect 'the resumed run still waits for the service, and then stops' 124 'an earlier run stopped' 'restart it if it registers'
