@@ -55,3 +55,9 @@ plugin restart --agents --yes -n "$namespace"
 expect 'the agents restart' 0 'has the service node-exporter' "^$(wc -l <<<"$before") client agents? restarted"
 check 'every agent has a new pod' test -z "$(comm -12 <(echo "$before") <(pods))"
 check 'the services are back as soon as the command ends' all_are_registered
+
+# Without the chart's labels, only the command shows that a pod runs an agent.
+kubectl -n "$mesh" patch daemonset mesh-consul-client >/dev/null -p \
+	'spec: {updateStrategy: {type: OnDelete}, template: {metadata: {labels: {chart: null}}}}'
+plugin restart --agents --dry-run -n "$namespace"
+expect 'a DaemonSet without these labels is found, too' 0 'STEP' 'mesh-consul-client-'

@@ -30,11 +30,11 @@ struct agents_restart {
 int agents_restart_observe(struct agents_restart *restart, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Fills plan and notes from state. Fails as agents_plan_make does. With checks_admission, it also fails with ERR_REFUSED if
- * Kubernetes would reject an agent's new pod.
+ * Fills plan and notes from state. Fails as agents_plan_make does. With checks_new_pods, it also fails with ERR_REFUSED if
+ * Kubernetes would reject an agent's new pod, or if that pod would run no agent.
  */
 int agents_restart_plan(struct agents_restart *restart, const struct strv *names, int64_t created_before,
-			bool checks_admission, struct err *err) __attribute__((warn_unused_result));
+			bool checks_new_pods, struct err *err) __attribute__((warn_unused_result));
 
 /* Returns whether the plan has a step, or an earlier run has left something to wait for. */
 bool agents_restart_has_work(const struct agents_restart *restart);

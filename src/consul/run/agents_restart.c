@@ -1,5 +1,6 @@
 #include "consul/run/agents_restart.h"
 
+#include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
 #include "consul/observe/applications.h"
 #include "consul/observe/inventory.h"
@@ -86,27 +87,35 @@ static char *missing_text(const cJSON *node, const struct strv *healthy)
 
 /* -------------------------------------------------------------------------------------------- planning */
 
-static int check_admission(struct kube_batch *batch, const struct inventory_workload *workload, const cJSON *daemon_set,
-                           struct strv *notes, struct err *err)
+static int refuse(const struct inventory_workload *workload, const char *reason, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "a stopped agent of %s would not come back: %s", workload->name, reason);
+	err_hint(err, "correct the DaemonSet or the namespace's policy; to restart the agents anyway, add "
+	              "--skip-preflight");
+	return err_label(err, "refused");
+}
+
+static int check_new_pod(struct kube_batch *batch, const struct inventory_workload *workload, const cJSON *daemon_set,
+                         struct strv *notes, struct err *err)
 {
 	struct kube_dry_run run = { .batch = batch, .namespace_name = workload->namespace_name };
 	_cleanup_free_ char *name = xasprintf("%s-check", strchr(workload->name, '/') + 1);
-	cJSON *pod = kube_template_pod(json_at(daemon_set, "spec.template"), daemon_set, name);
+	const cJSON *template = json_at(daemon_set, "spec.template");
+	enum component component;
 	struct kube_pod_test test;
 
-	if (kube_dry_run_pod(&run, "DaemonSet", pod, &test, err) < 0)
+	/* The inventory would not see such pods, so the restart could not notice that they are broken. */
+	if (!collect_classify(template, &component))
+		return refuse(workload, "found no client agent in the current pod template", err);
+	if (kube_dry_run_pod(&run, "DaemonSet", kube_template_pod(template, daemon_set, name), &test, err) < 0)
 		return -1;
 	if (test.admission == KUBE_ADMISSION_UNKNOWN)
 		strv_addf(notes, "not checked whether Kubernetes admits new pods of %s: %s", workload->name,
 		          test.reason);
-	/* A full quota has room again when the old pod is gone. */
-	if (test.admission != KUBE_ADMISSION_REFUSED && test.admission != KUBE_ADMISSION_NO_ACCOUNT)
-		return 0;
-	err_set(err, ERR_REFUSED, "a stopped agent would not come back, because Kubernetes rejects new pods of %s: %s",
-	        workload->name, test.reason);
-	err_hint(err, "correct the DaemonSet or the namespace's policy; to restart the agents anyway, add "
-	              "--skip-preflight");
-	return err_label(err, "refused");
+	/* A full quota is no obstacle, because it has room again when the old pod is gone. */
+	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ACCOUNT)
+		return refuse(workload, test.reason, err);
+	return 0;
 }
 
 /* The template says nothing about the volumes of pods that have an older template. */
@@ -131,7 +140,7 @@ static void take_template(struct agents_restart *restart, const struct inventory
 }
 
 static int read_daemon_set(struct agents_restart *restart, const struct inventory_workload *workload,
-                           bool checks_admission, struct err *err)
+                           bool checks_new_pods, struct err *err)
 {
 	const struct consul_cluster *cluster = restart->cluster;
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, READ_MS));
@@ -152,9 +161,9 @@ static int read_daemon_set(struct agents_restart *restart, const struct inventor
 		return 0;
 	}
 	take_template(restart, workload, call->json);
-	if (!checks_admission || restart->plan.count == 0)
+	if (!checks_new_pods || restart->plan.count == 0)
 		return 0;
-	return check_admission(&batch, workload, call->json, &restart->notes, err);
+	return check_new_pod(&batch, workload, call->json, &restart->notes, err);
 }
 
 static int read_nodes(const struct agents_restart *restart, const struct node_query *query, struct err *err)
@@ -179,7 +188,7 @@ static int read_registrations(struct agents_restart *restart, struct err *err)
 }
 
 int agents_restart_plan(struct agents_restart *restart, const struct strv *names, int64_t created_before,
-                        bool checks_admission, struct err *err)
+                        bool checks_new_pods, struct err *err)
 {
 	const struct inventory *inventory = &restart->state.inventory;
 	_cleanup_free_ char *obstacle = NULL;
@@ -189,7 +198,7 @@ int agents_restart_plan(struct agents_restart *restart, const struct strv *names
 		return -1;
 	strv_add_all(&restart->notes, &restart->plan.notes);
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		if (agents_are_in(workload) && read_daemon_set(restart, workload, checks_admission, err) < 0)
+		if (agents_are_in(workload) && read_daemon_set(restart, workload, checks_new_pods, err) < 0)
 			return -1;
 	if (read_registrations(restart, err) < 0)
 		return -1;

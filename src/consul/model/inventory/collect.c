@@ -68,11 +68,19 @@ static const char *chart_component(const cJSON *pod)
 	return json_string_at(pod, LABEL("component"));
 }
 
+static bool is_own_agent(const cJSON *pod)
+{
+	return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/name")), CLIENT_AGENT_NAME) &&
+	       str_equal(json_string_at(pod, LABEL("app.kubernetes.io/component")), "client");
+}
+
+/* Labels identify an agent even if its command is broken. */
 bool collect_classify(const cJSON *pod, enum component *ret_component)
 {
 	const char *label = chart_component(pod);
 
-	if (str_equal(label, "client") || (!str_equal(label, "server") && pod_runs_client_agent(pod)))
+	if (str_equal(label, "client") || is_own_agent(pod) ||
+	    (!str_equal(label, "server") && pod_runs_client_agent(pod)))
 		*ret_component = COMPONENT_AGENT;
 	else if (!label || str_equal(label, "server") || pod_agent_container(pod))
 		return false;
@@ -88,12 +96,6 @@ bool collect_classify(const cJSON *pod, enum component *ret_component)
 static bool is_mesh_pod(const cJSON *pod)
 {
 	return str_equal(json_string_at(pod, LABEL(INJECTOR_STATUS_LABEL)), "injected");
-}
-
-static bool is_own_agent(const cJSON *pod)
-{
-	return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/name")), CLIENT_AGENT_NAME) &&
-	       str_equal(json_string_at(pod, LABEL("app.kubernetes.io/component")), "client");
 }
 
 void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state *state)
