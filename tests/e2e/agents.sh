@@ -15,7 +15,7 @@ agent_on() { agents --field-selector "spec.nodeName=$1" -o 'jsonpath={.items[*].
 agent_names() { agents -o name | sort; }
 kept_since() { comm -12 <(echo "$1") <(agent_names) | wc -l; } # NAMES
 patch_agents() { kube patch daemonset consul-agent -p "$1" >/dev/null; }
-is_healthy() { consul_in consul-0 watch -type service -service "$1" -passingonly true | grep -q "\"Service\": \"$1\""; }
+is_healthy() { consul_in consul-0 watch -type service -service "$1" -passingonly true | grep "\"Service\": \"$1\""; }
 holds_lock() { consul_in consul-0 kv get -detailed web/leader/.lock | grep -E '^Session +[0-9a-f]'; }
 
 # Runs the command that the last output printed for resuming.
@@ -68,7 +68,8 @@ patch_agents 'spec: {template: {spec: {containers: [{name: consul, command: [con
 ours restart --agents --yes
 expect 'with a corrected template, all agents restart' 0 "$count client agents restarted" 'which releases the lock on web/leader/.lock'
 check 'every agent has a new pod' test "$(kept_since "$names")" = 0
-check 'the service is healthy as soon as the command ends' is_healthy web
+is_healthy_now() { show_last; is_healthy web; }
+check 'the service is healthy as soon as the command ends' is_healthy_now
 
 # ------------------------------------------------------------------ an interruption, and a service that is lost
 
