@@ -149,7 +149,9 @@ ours rotate ca --pause
 expect 'rotate ca prints the steps for the machine' 0 'client machine vm1 --overwrite' SIGHUP
 show
 read -ra step < <(grep -o 'client machine vm1 --overwrite.*' <<<"$out")
-follow_step() { (cd "$scratch/workstation" && "$KUBECTL_CONSUL" "${step[@]}") && copy_directory && kill -HUP "$agent_pid"; }
+follow_step() {
+	[ "${#step[@]}" -gt 0 ] && (cd "$scratch/workstation" && "$KUBECTL_CONSUL" "${step[@]}") && copy_directory && kill -HUP "$agent_pid"
+}
 check 'the printed steps succeed' follow_step
 ours rotate ca
 expect 'rotate ca finishes' 0
