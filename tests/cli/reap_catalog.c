@@ -455,3 +455,95 @@ Test(reap_catalog, the_name_of_a_service_keeps_a_failing_instance_in_maintenance
 	run(routes, RUN_ARGV("reap", "--services", "--dead", "db", "--yes"), 0, "--dead has no effect for db");
 	cr_expect_eq(count_writes(), 0);
 }
+
+/* ------------------------------------------------------------------------ tokens that name only a namespace */
+
+#define DATE(time) "Date: Wed, 01 Jan 2025 " time " GMT\r\n"
+#define NAMELESS_TOKEN(now)                                                                                            \
+	{                                                                                                              \
+		.pod = "*", .path = "/v1/acl/tokens", .answer.headers = DATE(now),                                     \
+		.answer.body = "[{\"AccessorID\":\"a\",\"AuthMethod\":\"k8s\",\"Local\":true,\"CreateTime\":\"2025-"   \
+		               "01-01T10:00:00.5Z\","                                                                  \
+		               "\"Description\":\"token created via login: {\\\"pod\\\":\\\"shop/\\\"}\"}]"            \
+	}
+#define PODS(items)                                                                                                    \
+	{                                                                                                              \
+		.path = "/api/v1/pods", .answer.body = "{\"items\":[" items "]}"                                       \
+	}
+#define POD(name, created)                                                                                             \
+	"{\"metadata\":{\"namespace\":\"shop\",\"name\":\"" name "\",\"creationTimestamp\":\"2025-01-01T" created      \
+	"Z\"}}"
+#define NEWER_PODS PODS(POD("a", "11:00:00") "," POD("b", "10:05:00"))
+#define COUNT(remaining)                                                                                               \
+	{                                                                                                              \
+		.path = "/api/v1/namespaces/shop/pods", .answer.headers = DATE("12:00:00"),                            \
+		.answer.body =                                                                                         \
+		    "{\"items\":[{}],\"metadata\":{\"continue\":\"c\",\"remainingItemCount\":" #remaining "}}"         \
+	}
+#define NO_SYSTEM_PODS                                                                                                 \
+	{                                                                                                              \
+		.path = "/api/v1/namespaces/kube-system/pods", .answer.body = EMPTY_LIST                               \
+	}
+#define REAP_TOKENS "reap", "--tokens", "--only-cluster", "--yes"
+
+Test(reap_catalog, removes_a_nameless_token_that_is_older_than_every_pod)
+{
+	static const struct apiserver_route routes[] = {
+		NAMELESS_TOKEN("12:00:00"), NEWER_PODS, COUNT(1), NO_SYSTEM_PODS, { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "removed: 1 login token");
+	cr_expect_eq(count_writes(), 1);
+}
+
+Test(reap_catalog, keeps_a_nameless_token_if_the_api_server_counts_more_pods)
+{
+	static const struct apiserver_route routes[] = {
+		NAMELESS_TOKEN("12:00:00"), NEWER_PODS, COUNT(2), NO_SYSTEM_PODS, { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose list of pods may be incomplete");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, keeps_a_nameless_token_if_consuls_clock_is_behind)
+{
+	static const struct apiserver_route routes[] = {
+		NAMELESS_TOKEN("11:50:00"), NEWER_PODS, COUNT(1), NO_SYSTEM_PODS, { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "which has a pod as old as the token");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, keeps_a_nameless_token_of_a_namespace_that_only_appears_empty)
+{
+	static const struct apiserver_route routes[] = {
+		NAMELESS_TOKEN("12:00:00"),
+		PODS(""),
+		NO_SYSTEM_PODS,
+		{ .path = "/api/v1/namespaces/shop", .answer = { .headers = DATE("12:00:00"), .body = "{}" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose list of pods may be incomplete");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, removes_a_nameless_token_of_a_deleted_namespace)
+{
+	static const struct apiserver_route routes[] = {
+		NAMELESS_TOKEN("12:00:00"),
+		PODS(""),
+		NO_SYSTEM_PODS,
+		{ .path = "/api/v1/namespaces/shop",
+		  .answer = { .status = 404,
+		              .headers = DATE("12:00:00"),
+		              .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"details\":{\"kind\":"
+		                      "\"namespaces\",\"name\":\"shop\"}}" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "removed: 1 login token");
+	cr_expect_eq(count_writes(), 1);
+}

@@ -11,11 +11,13 @@
 
 #include "consul/model/catalog/judge.h"
 #include "random.h"
+#include "util/clock.h"
 #include "util/json.h"
 
 #define INGRESS_ADDRESS "10.0.3.1"
 
 enum { NAMES = 3, ADDRESSES = 6, HOSTS = 3, OWNERS_MAX = 160, TEXT_MAX = 64 };
+enum { EPOCH = 1700000000, EVENT_S = 3 };
 enum place { HERE, EAST, OTHER_DATACENTER, MACHINE };
 
 /* Consul's nodes: a virtual one for each host of here and of east, a server, failed agents, and two without an agent.
@@ -61,6 +63,7 @@ enum server_check { SERVER_FINE, SERVER_IN_MAINTENANCE, SERVER_DISK_FULL, SERVER
 struct owner {
 	enum place place;
 	int space, name, host, address;
+	int64_t created_at;
 	bool lives, exists, has_reported;
 };
 
@@ -68,7 +71,7 @@ struct record {
 	int node, owner;
 	char id[TEXT_MAX], destination[TEXT_MAX];
 	enum style style;
-	int64_t index;
+	int64_t index, created_at;
 	bool is_critical, is_in_maintenance, is_hidden, is_named;
 };
 
@@ -84,7 +87,11 @@ struct world {
 	struct owner owners[OWNERS_MAX];
 	struct record records[OWNERS_MAX];
 	int owner_count, record_count;
-	int64_t index;
+	int64_t index, now;
+	int64_t leader_lag_s,
+	    former_lag_s;         /* how far Consul's clock is behind, and how much more when tokens were created */
+	bool hides_from_count;    /* the proxy also leaves hidden pods out of the API server's count */
+	bool agent_has_successor; /* a pod with another address runs an agent with the name of the last agent */
 	struct user_word word;
 };
 
@@ -125,6 +132,7 @@ static void add_owner(struct world *world)
 		               .lives = true,
 		               .exists = true };
 
+	owner.created_at = world->now;
 	owner.space = below(world, 2);
 	owner.name = below(world, NAMES);
 	owner.host = below(world, HOSTS);
@@ -240,7 +248,7 @@ static enum style choose_style(struct world *world)
 static void add_record(struct world *world, int number)
 {
 	const struct owner *owner = &world->owners[number];
-	struct record record = { .owner = number, .index = ++world->index }, *old;
+	struct record record = { .owner = number, .index = ++world->index, .created_at = world->now }, *old;
 
 	record.style = choose_style(world);
 	record.is_in_maintenance = record.style == BARE && below(world, 4) == 0;
@@ -263,6 +271,7 @@ static void run_events(struct world *world, int count)
 	for (; count > 0; count--) {
 		const int event = below(world, 40), number = below(world, world->owner_count);
 
+		world->now += EVENT_S;
 		if (event < 13) {
 			add_owner(world);
 		} else if (event < 31) {
@@ -311,19 +320,34 @@ static void take(int (*function)(void *, const cJSON *, struct err *), struct ca
 	cJSON_Delete(json);
 }
 
+static cJSON *timestamp(int64_t at)
+{
+	_cleanup_free_ char *text = clock_format_rfc3339(at);
+
+	return json_string(text);
+}
+
+static cJSON *pod_of_login(const struct owner *owner, const struct record *record)
+{
+	if (record->style == WRONG_NAME)
+		return json_string("s0/$(POD_NAME)");
+	if (record->style == WITHOUT_UID && record->index % 3 > 0)
+		return json_stringf("s%d/", owner->space);
+	return json_stringf("s%d/p%d", owner->space, owner->name);
+}
+
 static void read_token(const struct world *world, const struct record *record, struct catalog *catalog)
 {
 	const struct owner *owner = &world->owners[record->owner];
-	_cleanup_free_ char *meta = json_text_take(
-	    json_object("pod",
-	                record->style == WRONG_NAME ? json_string("s0/$(POD_NAME)")
-	                                            : json_stringf("s%d/p%d", owner->space, owner->name),
-	                "pod-uid", record->style == MESH ? json_stringf("u%d", record->owner) : NULL, NULL));
+	_cleanup_free_ char *meta =
+	    json_text_take(json_object("pod", pod_of_login(owner, record), "pod-uid",
+	                               record->style == MESH ? json_stringf("u%d", record->owner) : NULL, NULL));
 
 	take(catalog_take_token, catalog,
 	     json_object("AccessorID", json_string(record->id), "AuthMethod",
 	                 json_string(owner->place == EAST ? "east" : "here"), "Description",
 	                 json_stringf("token created via login: %s", meta), "ModifyIndex", json_int(record->index),
+	                 "CreateTime", timestamp(record->created_at - world->leader_lag_s - world->former_lag_s),
 	                 "Local", json_bool(owner->place != OTHER_DATACENTER), NULL));
 }
 
@@ -436,6 +460,7 @@ static void read_consul(const struct world *world, struct catalog *catalog)
 			read_node(world, node, catalog, &view);
 	}
 	catalog_take_members(catalog, &view);
+	catalog->tokens_read_at = world->now - world->leader_lag_s;
 	strv_add(&catalog->own_methods, "here");
 	if (world->filters)
 		err_set(&catalog->hidden, ERR_FORBIDDEN, "filtered");
@@ -464,6 +489,34 @@ static void confirm_missing(const struct world *world, struct pod_index *index)
 		strv_take(&index->gone_nodes, node_name(node));
 }
 
+/* The index must be sorted. A namespace without listed pods is not confirmed, because all namespaces exist. */
+static void count_pods(const struct world *world, struct pod_index *index)
+{
+	for (int space = 0; space < 2; space++) {
+		_cleanup_free_ char *name = xasprintf("s%d", space);
+		size_t count = 0;
+
+		for (int pod = 0; pod < NAMES; pod++)
+			count +=
+			    pod_exists(world, space, pod) && !(world->hides_from_count && pod == world->hidden_name);
+		if (count > 0 && count == pod_index_namespace(index, name)->count)
+			strv_add(&index->counted, name);
+	}
+	index->counted_at = world->now;
+}
+
+static void read_successor(struct pod_index *index)
+{
+	_cleanup_free_ char *node = node_name(SYNC - 1), *flag = xasprintf("-node=%s", node);
+	cJSON *container = json_object("image", json_string("consul"), "args",
+	                               json_array(json_string("agent"), json_string(flag)), NULL);
+	_cleanup_json_ cJSON *pod =
+	    json_object("metadata", json_object("namespace", json_string("agents"), "name", json_string("new"), NULL),
+	                "spec", json_object("containers", json_array(container), NULL), NULL);
+
+	pod_index_add_pod(index, pod);
+}
+
 static void read_ingresses(struct pod_index *index)
 {
 	_cleanup_json_ cJSON *ingress =
@@ -483,7 +536,8 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 		_cleanup_json_ cJSON *pod =
 		    json_object("metadata",
 		                json_object("namespace", json_stringf("s%d", owner->space), "name",
-		                            json_stringf("p%d", owner->name), "uid", json_stringf("u%d", i), NULL),
+		                            json_stringf("p%d", owner->name), "uid", json_stringf("u%d", i),
+		                            "creationTimestamp", timestamp(owner->created_at), NULL),
 		                "spec", json_object("nodeName", json_stringf("host%d", owner->host), NULL), "status",
 		                json_object("phase", json_string(owner->lives ? "Running" : "Failed"), "podIP",
 		                            owner->has_reported ? address_of(owner) : NULL, "hostIP",
@@ -505,8 +559,11 @@ static void read_kubernetes(struct world *world, struct pod_index *index)
 	}
 	if (world->lists_ingresses)
 		read_ingresses(index);
+	if (world->agent_has_successor)
+		read_successor(index);
 	confirm_missing(world, index);
 	pod_index_sort(index);
+	count_pods(world, index);
 }
 
 static void survey(struct world *world, struct catalog *catalog)
@@ -517,9 +574,11 @@ static void survey(struct world *world, struct catalog *catalog)
 	run_events(world, 8);
 	read_kubernetes(world, &index);
 	catalog_judge(catalog, &index, &world->word, NULL);
-	/* Like the plugin, look for a filter only if a result depends on it. This proxy's filter can be detected. */
+	/* Like the plugin, look for a filter only if a result depends on it. In this world, a filter can be detected
+	 * unless only tokens depend on it and the count of the pods reveals it. */
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
-		index.is_filtered |= world->hidden_name >= 0 && catalog_relies_on_list(entry);
+		index.is_filtered |= world->hidden_name >= 0 && catalog_relies_on_list(entry) &&
+		                     (entry->kind != ENTRY_TOKEN || world->hides_from_count);
 	if (index.is_filtered)
 		catalog_judge(catalog, &index, &world->word, NULL);
 }
@@ -606,6 +665,8 @@ static bool is_harmed(struct world *world, const struct catalog_entry *entry)
 	ARRAY_FOR_EACH (record, world->records, (size_t)world->record_count)
 		if (record->node == node && record_lives(world, record))
 			return true;
+	if (node == SYNC - 1 && world->agent_has_successor)
+		return true;
 	return node < SERVER ? world->host_exists[node / HOSTS][node % HOSTS] : agent_of(world, node)->lives;
 }
 
@@ -622,6 +683,11 @@ static void begin(struct world *world)
 	world->mix = (enum mix)below(world, MIXES);
 	world->mark = (enum mark)below(world, MARKS);
 	world->server_check = (enum server_check)below(world, SERVER_CHECKS);
+	world->now = EPOCH;
+	world->leader_lag_s = below(world, 4) == 0 ? 1000 : 0;
+	world->former_lag_s = below(world, 2) ? 55 : 0;
+	world->hides_from_count = world->lists_all_pods && below(world, 2);
+	world->agent_has_successor = below(world, 8) == 0;
 	for (int host = 0; host < HOSTS; host++) {
 		world->host_exists[HERE][host] = true;
 		world->host_exists[EAST][host] = world->has_east;

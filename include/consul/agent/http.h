@@ -43,6 +43,7 @@ struct agent_call {
 	long http_status;  /* 0: no answer, or not all of it */
 	struct buf answer; /* secret */
 	bool is_filtered;  /* ACLs hide a part of the list. Consul says so from 1.11 on, and only to a request with a token */
+	int64_t answered_at; /* by the agent's clock, in seconds since 1970; 0 if it is not known */
 	char *certificate;
 	struct err err;    /* of agent_call_all: there is no complete answer */
 };

@@ -100,6 +100,7 @@ struct kube_tunnel_call {
 	long http_status; /* 0: no answer, or not all of it */
 	struct buf body_out;
 	bool is_filtered; /* the answer has the header X-Consul-Results-Filtered-By-ACLs */
+	int64_t answered_at; /* from the header Date, in seconds since 1970; 0 if there is none */
 	struct err err; /* set if there is no complete answer; a status of 500 is not an err */
 	/* The server's certificate, leaf only, PEM, verified or not. Only the first request on a connection gets it. */
 	char *certificate;

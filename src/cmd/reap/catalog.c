@@ -145,7 +145,7 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 		}
 		entry->outcome = OUTCOME_PLANNED;
 		run->planned++;
-		by_address += catalog_relies_on_list(entry);
+		by_address += entry->kind != ENTRY_TOKEN && catalog_relies_on_list(entry);
 		with_agents += entry->kind == ENTRY_AGENT && !run->options->services ? entry->node->count : 0;
 	}
 	agent_names = list_names(&agents);

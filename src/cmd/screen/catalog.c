@@ -145,7 +145,9 @@ static void add_entries(const struct entry_list *list, const struct term *term, 
 	table_set_wide(table, true);
 	for (size_t i = 0; i < list->count; i++) {
 		const struct catalog_entry *entry = list->items[i];
-		_cleanup_free_ char *pod = entry->pod ? xasprintf("%s/%s", entry->namespace_name, entry->pod) : NULL;
+		_cleanup_free_ char *pod = entry->namespace_name
+		                               ? xasprintf("%s/%s", entry->namespace_name, entry->pod ? entry->pod : "")
+		                               : NULL;
 
 		table_add(table, kinds[entry->kind].name);
 		if (entry->kind == ENTRY_INSTANCE)

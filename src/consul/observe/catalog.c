@@ -108,6 +108,7 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	}
 	if (read_list(request, &call, &stream, "acl = \"write\"", err) < 0)
 		return err_wrap(err, "cannot read the ACL tokens");
+	catalog->tokens_read_at = call.answered_at;
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
 		entry->is_shared &= leader->view.self.datacenters != 1;
 		if (entry->kind == ENTRY_TOKEN)
@@ -225,7 +226,9 @@ static int read_kubernetes(const struct catalog_request *request, struct catalog
 		if (!index->has_all_ingresses && go_without(catalog, "Ingresses", err) < 0)
 			return -1;
 	}
-	return catalog_confirm_missing(request, catalog, index, err);
+	if (catalog_confirm_missing(request, catalog, index, err) < 0)
+		return -1;
+	return catalog_count_pods(request, catalog, index, err);
 }
 
 /* The agent gets our ACL token, so its pod must be in the servers' namespace. New string; NULL: none is. */
@@ -277,7 +280,7 @@ static int judge_entries(const struct catalog_request *request, struct catalog *
 	catalog_judge(catalog, index, request->word, request->unused);
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		relies_on_list |= catalog_relies_on_list(entry);
-	if (!relies_on_list)
+	if (!relies_on_list || !index->has_all_pods)
 		return 0;
 	if (catalog_detect_filter(request, catalog, index, err) < 0)
 		return -1;

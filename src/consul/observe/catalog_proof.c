@@ -181,6 +181,54 @@ int catalog_confirm_missing(const struct catalog_request *request, struct catalo
 	return look_up(request, &nodes, err);
 }
 
+/* ------------------------------------------------------------------------------------- counting pods */
+
+/* call has requested the first pod of the namespace, or the namespace itself if no pod was listed. */
+static bool confirms_count(const struct kube_call *call, const char *namespace_name, size_t listed)
+{
+	const bool has_more = !str_is_empty(json_string_at(call->json, "metadata.continue"));
+
+	if (listed == 0)
+		return kube_status_is_missing(&call->err, "namespaces", namespace_name);
+	if (cJSON_GetArraySize(json_get(call->json, "items")) != 1)
+		return false;
+	return has_more
+	           ? listed > 1 && json_int_at(call->json, "metadata.remainingItemCount", -1) == (int64_t)listed - 1
+	           : listed == 1;
+}
+
+int catalog_count_pods(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
+                       struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(request->client, request->deadline_ms);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	/* Without the time of Consul's clock, the age of a token cannot be compared with the age of a pod. */
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->namespace_name && !entry->pod && catalog->tokens_read_at > 0)
+			strv_add_once(&names, entry->namespace_name);
+	ARRAY_FOR_EACH (name, names.items, names.count) {
+		if (pod_index_namespace(index, *name)->count == 0)
+			kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, *name));
+		else
+			kube_batch_add(&batch, kube_list_path(KUBE_PODS, *name, "limit=1"),
+			               (struct kube_call){ .wants_metadata = true });
+	}
+	if (kube_batch_wait_until(&batch, request->deadline_ms, err) < 0)
+		return -1;
+	for (size_t i = 0; i < names.count; i++) {
+		const struct kube_call *call = batch.calls[i];
+
+		if (call->answered_at == 0 ||
+		    !confirms_count(call, names.items[i], pod_index_namespace(index, names.items[i])->count))
+			continue;
+		strv_add(&index->counted, names.items[i]);
+		index->counted_at = call->answered_at > index->counted_at ? call->answered_at : index->counted_at;
+	}
+	strv_sort(&index->counted);
+	return 0;
+}
+
 /* ---------------------------------------------------------------------------------------- hidden pods */
 
 /* The list of namespaces may be forbidden or filtered as well, but every cluster has kube-system. */

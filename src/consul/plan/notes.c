@@ -219,10 +219,11 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 	condition_failed_clients(diagnosis->assessment, &names);
 	if (names.count == 0)
 		return;
-	command = remedy_forget_clients(diagnosis->state, &names);
+	/* Only `health` knows whether a running pod has the name of such an agent, which must then not be removed. */
+	command = printed_command(cluster_state_target(diagnosis->state), "health");
 	strv_addf(list,
-	          "%zu client agent%s failed; without --agents reap removes only servers; to remove agents that will "
-	          "not return: %s",
+	          "%zu client agent%s failed; without --agents, reap removes only servers; to see the cause and "
+	          "the fix: %s",
 	          names.count, names.count == 1 ? " has" : "s have", command);
 }
 

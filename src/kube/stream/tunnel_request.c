@@ -28,6 +28,14 @@ static bool is_header(const char *line, size_t length, const char *name)
 	return length > name_length && line[name_length] == ':' && strncasecmp(line, name, name_length) == 0;
 }
 
+static int64_t date_in(const char *line, size_t length)
+{
+	_cleanup_free_ char *text = str_trim(line + strlen("Date:"), length - strlen("Date:"));
+	int64_t at;
+
+	return clock_parse_http_date(text, &at) == 0 ? at : 0;
+}
+
 static size_t on_header(char *line, size_t size, size_t count, void *context)
 {
 	struct tunnel_request *request = context;
@@ -44,6 +52,8 @@ static size_t on_header(char *line, size_t size, size_t count, void *context)
 		request->has_length = true;
 	else if (is_header(line, length, "X-Consul-Results-Filtered-By-ACLs"))
 		request->call->is_filtered = true;
+	else if (is_header(line, length, "Date"))
+		request->call->answered_at = date_in(line, length);
 	return length;
 }
 

@@ -33,6 +33,8 @@ enum entry_reason {
 	REASON_OTHER_CLUSTER,
 	REASON_OTHER_METHOD,
 	REASON_NAMES_NO_POD,
+	REASON_OLDER_POD,
+	REASON_PODS_UNCOUNTED,
 	REASON_ONLY_ADDRESS,
 	REASON_POD_STARTS,
 	REASON_CHECK_FAILS,
@@ -43,6 +45,7 @@ enum entry_reason {
 	REASON_PROXY_LIVES,
 
 	REASON_POD_EXISTS,
+	REASON_NAME_IN_USE,
 	REASON_ADDRESS_IN_USE,
 	REASON_CHECK_PASSES,
 	REASON_AGENT_LIVES,
@@ -52,6 +55,7 @@ enum entry_reason {
 	REASON_POD_GONE,
 	REASON_POD_ENDED,
 	REASON_POD_REPLACED,
+	REASON_NO_OLDER_POD,
 	REASON_ADDRESS_FREE,
 	REASON_SERVICE_DEAD,
 	REASON_NODE_GONE,
@@ -89,10 +93,11 @@ struct catalog_entry {
 	char *id;                  /* of an instance; the name of a node or agent; the accessor of a token */
 	char *group;               /* the service of an instance, the auth method of a token; else "" */
 	char *address;
-	char *namespace_name, *pod, *uid; /* that the entry names */
+	char *namespace_name, *pod, *uid; /* that the entry names; a token may name only a namespace */
 	char *destination;                /* of a sidecar proxy: the id of its instance */
 	char *synced_node;                /* the Kubernetes node that catalog sync recorded for the pod */
 	int64_t index;                    /* ModifyIndex */
+	int64_t created_at;               /* of a token, by Consul's clock */
 	bool is_synced;                   /* catalog sync registered it for a Kubernetes Service */
 	bool is_external;                 /* its meta or its node says that it runs outside Kubernetes */
 	bool is_critical;                 /* a check of it or of its node is, so that lookups leave it out */
@@ -115,6 +120,7 @@ struct catalog {
 	struct catalog_node **nodes;
 	size_t node_count;
 	struct strv own_methods; /* auth methods with which only pods of this Kubernetes cluster can log in */
+	int64_t tokens_read_at;  /* by Consul's clock; 0 if it is not known */
 	struct err hidden;       /* why nodes may have more instances than are listed */
 	struct strv unchecked;   /* what could not be read, each with the reason */
 

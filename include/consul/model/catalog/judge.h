@@ -29,7 +29,7 @@ void catalog_judge(struct catalog *catalog, const struct pod_index *index, const
 
 /*
  * Returns whether a dead entry depends on the list of pods being complete: the entry has no reliable pod name, so the only
- * evidence is that no listed pod has its address.
+ * evidence is that no listed pod has its address, or is old enough to hold it.
  */
 bool catalog_relies_on_list(const struct catalog_entry *entry);
 

@@ -15,7 +15,15 @@ struct indexed_pod {
 	char *uid;
 	char *node;
 	char *ip, *host_ip;
+	int64_t created_at; /* 0 if it is not known */
 	bool has_ended;
+};
+
+/* The listed pods of one namespace. */
+struct indexed_namespace {
+	char *name;
+	size_t count;
+	int64_t oldest_at; /* when its oldest living pod was created; INT64_MAX if no pod lives */
 };
 
 struct pod_index {
@@ -30,8 +38,15 @@ struct pod_index {
 	struct strv gone_pods; /* "NAMESPACE/NAME" */
 	struct strv gone_nodes;
 
+	/* The namespaces whose number of pods the API server has confirmed, or that do not exist. */
+	struct strv counted;
+	int64_t counted_at; /* when it did so, by its own clock */
+
 	struct indexed_pod *pods;
 	size_t count;
+	struct indexed_namespace *spaces;
+	size_t space_count;
+	struct strv agents;    /* the Consul node names of the client agents in living pods */
 	struct strv addresses; /* of living pods: "IP", and "IP NAME" */
 	struct strv nodes;     /* also those that only a living pod names: "NAME", "IP", and "NAME IP" */
 	struct strv ingresses; /* the addresses of their load balancers */
@@ -48,6 +63,9 @@ void pod_index_sort(struct pod_index *index);
 
 /* NULL: it has none. */
 const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name);
+
+/* Returns the listed pods of the namespace. If it has none, the result has no name. Borrowed. */
+const struct indexed_namespace *pod_index_namespace(const struct pod_index *index, const char *namespace_name);
 
 /* Returns whether gone_pods has this pod. */
 bool pod_index_is_gone(const struct pod_index *index, const char *namespace_name, const char *name);

@@ -3,6 +3,7 @@
 
 #include "consul/model/catalog/catalog.h"
 #include "util/cidr.h"
+#include "util/clock.h"
 #include "util/json.h"
 
 #define LOGIN_DESCRIPTION "token created via login: "
@@ -234,6 +235,12 @@ int catalog_take_token(void *context, const cJSON *json, struct err *err)
 		_cleanup_free_ char *namespace_name = xstrndup(pod, (size_t)(slash - pod));
 
 		set_pod(entry, namespace_name, slash + 1, json_string_at(meta, "pod-uid"));
+		/* Older releases of consul-k8s log in as "NAMESPACE/" if the pod had no name yet when it was injected.
+		 */
+		if (!slash[1] && can_be_name(namespace_name) &&
+		    clock_parse_rfc3339(json_string_at(json, "CreateTime"), &entry->created_at) == 0 &&
+		    entry->created_at > 0)
+			entry->namespace_name = TAKE(namespace_name);
 	}
 	entry->index = json_int_at(json, "ModifyIndex", 0);
 	entry->is_shared = !json_bool_at(json, "Local", false);

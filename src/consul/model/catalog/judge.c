@@ -2,6 +2,9 @@
 
 #include "util/cidr.h"
 
+/* The clock of the server that created a token may have differed by this much from the clock of the current leader. */
+#define CLOCK_MARGIN_S ((int64_t)60)
+
 struct judge {
 	struct catalog *catalog;
 	const struct pod_index *index;
@@ -168,17 +171,39 @@ static enum entry_reason judge_instance(const struct judge *judge, const struct 
 	return entry->is_synced ? judge_synced(judge, entry, reason) : reason;
 }
 
+/*
+ * A pod exists before it logs in, so a token that names only a namespace is dead if every pod there is newer. The pods
+ * were counted after the tokens were read, so lag_s is at least as large as the lag of Consul's clock behind the API
+ * server's.
+ */
+static enum entry_reason judge_nameless_token(const struct judge *judge, const struct catalog_entry *entry,
+                                              bool is_of_here)
+{
+	const struct pod_index *index = judge->index;
+	const int64_t oldest_at = pod_index_namespace(index, entry->namespace_name)->oldest_at;
+	const int64_t lag_s = index->counted_at - judge->catalog->tokens_read_at;
+	const int64_t created_at = entry->created_at + (lag_s > 0 ? lag_s : 0);
+
+	if (!index->has_all_pods && !strv_search(&index->namespaces, entry->namespace_name))
+		return REASON_NOT_LISTED;
+	if (oldest_at <= created_at + CLOCK_MARGIN_S)
+		return REASON_OLDER_POD;
+	if (!strv_search(&index->counted, entry->namespace_name) || index->is_filtered)
+		return REASON_PODS_UNCOUNTED;
+	return is_of_here ? REASON_NO_OLDER_POD : REASON_OTHER_METHOD;
+}
+
 /* Another datacenter may have an auth method of the same name. */
 static enum entry_reason judge_token(const struct judge *judge, const struct catalog_entry *entry)
 {
 	const bool is_our_method =
 	    judge->word->is_only_cluster || strv_contains(&judge->catalog->own_methods, entry->group);
+	const bool is_of_here =
+	    (is_our_method && !entry->is_shared) || strv_contains(&judge->word->methods, entry->group);
 
-	if (!entry->pod)
-		return REASON_NAMES_NO_POD;
-	return judge_pod(judge, entry,
-	                 (is_our_method && !entry->is_shared) || strv_contains(&judge->word->methods, entry->group),
-	                 REASON_OTHER_METHOD);
+	if (entry->pod)
+		return judge_pod(judge, entry, is_of_here, REASON_OTHER_METHOD);
+	return entry->namespace_name ? judge_nameless_token(judge, entry, is_of_here) : REASON_NAMES_NO_POD;
 }
 
 /* --------------------------------------------------------------------------------------------- by name */
@@ -261,6 +286,9 @@ static enum entry_reason judge_agent(const struct judge *judge, const struct cat
 	const bool was_pod = node->pod && node->host_ip;
 	const enum entry_reason reason = judge_address(judge, node->address, was_pod && judge->word->is_only_cluster);
 
+	/* Consul removes an agent by its name, which a new pod may have taken over with another address. */
+	if (strv_search(&judge->index->agents, node->name))
+		return REASON_NAME_IN_USE;
 	if (reason == REASON_ONLY_ADDRESS && was_pod)
 		return REASON_OTHER_CLUSTER;
 	return reason == REASON_ADDRESS_FREE ? REASON_NODE_GONE : reason;
@@ -340,6 +368,8 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 {
 	if (entry_verdict(entry) != ENTRY_DEAD || entry->reason == REASON_NAMED || entry->reason == REASON_SERVICE_DEAD)
 		return false;
+	if (entry->reason == REASON_NO_OLDER_POD)
+		return true;
 	return entry->kind == ENTRY_AGENT || (entry->kind == ENTRY_INSTANCE && (!entry->pod || !id_has_pod(entry)));
 }
 

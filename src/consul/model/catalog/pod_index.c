@@ -2,7 +2,10 @@
 
 #include <stdlib.h>
 
+#include "consul/model/inventory/client_pods.h"
+#include "consul/model/inventory/client_spec.h"
 #include "util/cidr.h"
+#include "util/clock.h"
 #include "util/json.h"
 
 /* Addresses in further networks are not recognized as pod addresses, which only keeps more entries. */
@@ -35,6 +38,19 @@ static void add_node(struct pod_index *index, const char *name, const char *addr
 	strv_take(&index->nodes, ip);
 }
 
+/* A configuration file can set another name than the spec shows, which is usually the name of the pod. */
+static void add_agent(struct pod_index *index, const cJSON *json, const char *pod_name)
+{
+	char *name;
+
+	if (!pod_runs_client_agent(json))
+		return;
+	name = client_member_name(json, pod_agent_container(json));
+	strv_add(&index->agents, pod_name);
+	if (name)
+		strv_take(&index->agents, name);
+}
+
 void pod_index_add_pod(struct pod_index *index, const cJSON *json)
 {
 	const char *namespace_name = json_string_at(json, "metadata.namespace"),
@@ -53,6 +69,10 @@ void pod_index_add_pod(struct pod_index *index, const cJSON *json)
 		.host_ip = cidr_canonical(json_string_at(json, "status.hostIP")),
 		.has_ended = str_equal(phase, "Succeeded") || str_equal(phase, "Failed"),
 	};
+	if (clock_parse_rfc3339(json_string_at(json, "metadata.creationTimestamp"), &pod->created_at) < 0)
+		pod->created_at = 0;
+	if (!pod->has_ended)
+		add_agent(index, json, name);
 	if (pod->has_ended || str_is_empty(node))
 		return;
 	add_node(index, node, pod->host_ip);
@@ -92,10 +112,50 @@ static int compare_pods(const void *a, const void *b)
 	return strcmp(((const struct indexed_pod *)a)->key, ((const struct indexed_pod *)b)->key);
 }
 
+static void release_namespaces(struct pod_index *index)
+{
+	ARRAY_FOR_EACH (space, index->spaces, index->space_count)
+		free(space->name);
+	free(TAKE(index->spaces));
+	index->space_count = 0;
+}
+
+/* The pods are sorted, so the pods of a namespace follow each other. */
+static void sum_up_namespaces(struct pod_index *index)
+{
+	struct indexed_namespace *space = NULL;
+
+	release_namespaces(index);
+	ARRAY_FOR_EACH (pod, index->pods, index->count) {
+		_cleanup_free_ char *name = xstrndup(pod->key, strcspn(pod->key, "/"));
+
+		if (!space || !str_equal(space->name, name)) {
+			space = ARRAY_PUSH(index->spaces, index->space_count);
+			*space = (struct indexed_namespace){ .name = TAKE(name), .oldest_at = INT64_MAX };
+		}
+		space->count++;
+		if (!pod->has_ended && pod->created_at < space->oldest_at)
+			space->oldest_at = pod->created_at;
+	}
+}
+
+const struct indexed_namespace *pod_index_namespace(const struct pod_index *index, const char *namespace_name)
+{
+	static const struct indexed_namespace empty = { .oldest_at = INT64_MAX };
+
+	ARRAY_FOR_EACH (space, index->spaces, index->space_count)
+		if (str_equal(space->name, namespace_name))
+			return space;
+	return &empty;
+}
+
 void pod_index_sort(struct pod_index *index)
 {
 	if (index->count > 1)
 		qsort(index->pods, index->count, sizeof(*index->pods), compare_pods);
+	sum_up_namespaces(index);
+	strv_sort(&index->agents);
+	strv_sort(&index->counted);
 	strv_sort(&index->namespaces);
 	strv_sort(&index->addresses);
 	strv_sort(&index->nodes);
@@ -138,6 +198,9 @@ void pod_index_release(struct pod_index *index)
 	}
 	free(index->pods);
 	free(index->starting);
+	release_namespaces(index);
+	strv_release(&index->agents);
+	strv_release(&index->counted);
 	strv_release(&index->namespaces);
 	strv_release(&index->addresses);
 	strv_release(&index->nodes);
