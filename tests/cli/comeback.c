@@ -62,6 +62,9 @@
 	"{\"affinity\":{\"podAntiAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":[{"                    \
 	"\"labelSelector\":{},\"topologyKey\":\"kubernetes.io/hostname\"}]}}}"
 
+#define CLOSED                                                                                                         \
+	GET("*/networkpolicies", "{\"items\":[{\"metadata\":{\"name\":\"closed\"},\"spec\":{\"podSelector\":{}}}]}")
+
 #define RESTART                                                                                                        \
 	{                                                                                                              \
 		"restart", "--yes"                                                                                     \
@@ -108,6 +111,12 @@ static const struct {
 	  0,
 	  "not fully checked" },
 	{ DRY("failover"), NULL, { TRIAL(422, "no") }, 0, "no pod that is deleted would come back" },
+
+	/* NetworkPolicies */
+	{ RESTART, NULL, { CLOSED }, 4, "consul-2 would not come back: NetworkPolicy closed denies 8300/TCP" },
+	{ DRY("restart", "--skip-preflight"), NULL, { CLOSED }, 0, "replace consul-2" },
+	{ DRY("scale", "5"), NULL, { CLOSED }, 0, "NetworkPolicy closed denies" },
+	{ DRY("restart"), NULL, { DENY("GET", "*/networkpolicies", 403, "no") }, 0, "list networkpolicies" },
 
 	/* a lost answer */
 	{ RESTART, NULL, { TRIAL(503, "busy") }, 1, "cannot check whether new pods can start" },

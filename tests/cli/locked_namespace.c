@@ -37,7 +37,7 @@ TestSuite(locked_namespace, .init = begin, .fini = end);
 
 Test(locked_namespace, a_policy_that_keeps_the_servers_apart_is_warned_of)
 {
-	static const char warning[] = "NetworkPolicy deny would block 8300/TCP between the servers";
+	static const char warning[] = "NetworkPolicy deny would block 8300/TCP, 8301/TCP and 8301/UDP between";
 
 	kept_expect(kept.kubeconfig, PREFLIGHT, "{}", 0, warning);
 	kept_expect(kept.kubeconfig, PREFLIGHT, SCHEDULE, 0, "the snapshot jobs' requests");

@@ -125,14 +125,14 @@ struct drained_case {
 
 static const struct drained_case drained_cases[] = {
 	{ ALL_NODES, NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
-	{ ALL_NODES, NODES(FREE), { "its volume is on node b, which does not accept the pod", "explain pod-unsch" } },
+	{ ALL_NODES, NODES(FREE), { "its volume is on node b, which does not accept the pod", "get nodes" } },
 	{ ALL_NODES,
 	  NODES(""),
 	  { "its volume is on a node that is no longer in the cluster", "kubectl consul replace consul-2 -n consul" } },
 	{ ALL_NODES, NULL, { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
 	{ ONLY_ITS_NODE, NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
 	{ ONLY_ITS_NODE, NODES(""), { "no longer in the cluster", "kubectl consul replace consul-2 -n consul" } },
-	{ "0/3 nodes are available: 1 Insufficient cpu.", NODES(FREE), { "enough free CPU", "explain pod-unsch" } },
+	{ "0/3 nodes are available: 1 Insufficient cpu.", NODES(FREE), { "enough free CPU", "describe nodes" } },
 };
 
 Test(nodes, a_pod_whose_volume_is_on_a_drained_node)

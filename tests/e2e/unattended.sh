@@ -200,3 +200,7 @@ measure_stop
 check 'the enforcer still blocks the other pod' is_blocked stranger consul-0 8501/TCP
 kube delete networkpolicy consul-servers >/dev/null
 check 'without their policy, the servers cannot connect to each other' is_blocked consul-0 consul-1 8300/TCP
+plugin health -n "$namespace"
+check 'health names the policy' grep -q 'NetworkPolicy closed denies' <(tr -s ' \n' ' ' <<<"$out")
+plugin restart -n "$namespace" --dry-run
+check 'restart is refused' test "$code" = 4

@@ -95,6 +95,7 @@ extern const struct diagnosis_check certificate_checks[];
 extern const struct diagnosis_check agent_api_checks[];
 extern const struct diagnosis_check join_checks[];
 extern const struct diagnosis_check network_checks[];
+extern const struct diagnosis_check policy_checks[];
 extern const struct diagnosis_check client_checks[];
 extern const struct diagnosis_check installation_checks[];
 extern const struct diagnosis_check controller_checks[];

@@ -138,7 +138,17 @@ struct client_access {
 	struct err unhealthy_err;
 };
 
+/* The input of consul/model/traffic.h. */
+struct network_policies {
+	cJSON *items;   /* those of the servers' namespace; NULL if they were not read */
+	cJSON *foreign; /* those of the other namespaces that have client agents; NULL if they were not read */
+	cJSON *servers; /* the servers' pod template */
+	bool has_own;   /* the values that deploy has stored ask for its NetworkPolicies */
+	struct err err, foreign_err;
+};
+
 struct diagnostics {
+	struct network_policies policies; /* only with OBSERVE_NEEDS */
 	struct stall stall;
 	struct certificates certs;
 	struct federation federation;

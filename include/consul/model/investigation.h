@@ -25,6 +25,14 @@ struct server_event {
 	bool is_of_consul; /* it is about Consul's container */
 };
 
+/* A warning about a pod that a server had before its current pod. */
+struct former_event {
+	char *server;
+	char *reason;
+	char *message;
+	int64_t first_at, last_at;
+};
+
 /* When and by whom an object was changed. */
 struct object_change {
 	char *object;  /* "configmap/consul-server" */
@@ -46,9 +54,11 @@ enum change_effect {
 struct template_change {
 	int64_t from_number; /* of the ControllerRevision; 0: there is none, or it could not be read */
 	struct object_change made;
+	int64_t first_at;        /* when the first of these changes was made, if there were several; 0 if unknown */
 	struct strv differences; /* "securityContext.runAsUser 0 -> 100" */
 	unsigned int effects;    /* of enum change_effect */
 	bool is_of_spec;         /* more than labels and annotations differ */
+	bool drops_anti_affinity; /* the old template has a required pod anti-affinity that the new one does not have */
 };
 
 /* From inside a server's container: a TCP connection to another server, or the lookup of a name in retry_join. */
@@ -65,6 +75,8 @@ struct connection_test {
 struct investigation {
 	struct server_event *events; /* the newest first */
 	size_t event_count;
+	struct former_event *former_events;
+	size_t former_event_count;
 	struct err events_err;
 
 	struct template_change template_change;
@@ -75,8 +87,6 @@ struct investigation {
 	struct connection_test *tests; /* only those with a result */
 	size_t test_count;
 	struct err tests_err; /* why a server could not try */
-	bool policies_known;
-	struct strv policies; /* the NetworkPolicies that select the servers' pods */
 
 	bool is_done;
 };

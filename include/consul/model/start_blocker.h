@@ -19,6 +19,7 @@ enum start_blocker_kind {
 	BLOCKER_GROWTH,     /* there is no room for more than some servers */
 	BLOCKER_EMPTY,      /* a server that starts without data cannot join */
 	BLOCKER_VOLUME,     /* a server whose claim is deleted gets no new volume that fits */
+	BLOCKER_NETWORK,    /* NetworkPolicies deny the connections of a server that starts */
 };
 
 /* Owns its strings. */
@@ -28,7 +29,7 @@ struct start_blocker {
 	int64_t room;      /* BLOCKER_GROWTH: the most replicas that fit */
 	char *object;      /* "secret/consul-gossip", if the blocker is that it does not exist; else NULL */
 	bool is_of_volume; /* BLOCKER_SERVER: with a new volume another node could run it */
-	bool is_transient; /* an autoscaler may add a node: no reason to refuse */
+	bool is_transient; /* no reason to refuse: an autoscaler may add a node, or the policies may not matter */
 	char *text;        /* "secret/consul-gossip does not exist" */
 	char *hint;        /* what to do */
 };

@@ -37,7 +37,7 @@ enum observe_wants {
 	OBSERVE_STATUS = 1 << 9,  /* leader and peers of servers whose ACLs refuse the rest (view.status) */
 	OBSERVE_DIAGNOSTICS = 1 << 10, /* recent logs, certificates, other datacenters */
 	OBSERVE_DEEP = 1 << 11,   /* with OBSERVE_DIAGNOSTICS: what needs a process in the container, or a further round trip */
-	OBSERVE_NEEDS = 1 << 12,       /* whether the Secrets, ConfigMaps and ServiceAccount of the pod template exist */
+	OBSERVE_NEEDS = 1 << 12,       /* whether the Secrets, ConfigMaps and ServiceAccount of the pod template exist; the NetworkPolicies */
 	OBSERVE_CLIENTS = 1 << 13,     /* the Services, some client agents' logs; with OBSERVE_DEEP also DNS, and dead instances */
 	OBSERVE_PROXIES = 1 << 14,     /* those of the service mesh, if that is on (consul/observe/applications.h) */
 

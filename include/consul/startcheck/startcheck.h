@@ -1,12 +1,13 @@
 /*
  * consul/startcheck/startcheck.h - finds what would keep the next pod of a server from running
  * (consul/model/start_blocker.h): a Secret, ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its
- * ResourceQuotas, the nodes, and files for TLS with which the server would get no vote.
+ * ResourceQuotas and NetworkPolicies, the nodes, and files for TLS with which the server would get no vote.
  *
  * Changes nothing: the pod that it creates is a dry run. What cannot be read is noted as not checked, and is no blocker.
  * It does not see an image that cannot be pulled, and nodes that other pods have filled.
  *
- * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas and nodes.
+ * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas,
+ * networkpolicies and nodes.
  */
 #ifndef CONSUL_STARTCHECK_STARTCHECK_H
 #define CONSUL_STARTCHECK_STARTCHECK_H
@@ -17,6 +18,7 @@
 
 #include "consul/model/cluster_state.h"
 #include "consul/model/start_blocker.h"
+#include "kube/apply/apply.h"
 #include "kube/rest/batch.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
@@ -26,6 +28,7 @@
 struct startcheck_plan {
 	const cJSON *template;      /* the pod template */
 	const struct strv *objects; /* that it creates or completes: "secret/consul-tls" */
+	const struct apply_list *applied, *removed;
 };
 
 /*

@@ -70,6 +70,7 @@ struct kube_mount {
 	char *path;
 	char *sub_path; /* NULL: all of the volume */
 	char *sub_path_expression; /* in its place, with variables; NULL: none */
+	bool read_only;
 };
 
 /* A container: its spec and, in a pod, its status. */
@@ -89,6 +90,8 @@ struct kube_container {
 	struct kube_mount *mounts;
 	size_t mount_count;
 	struct strv stop_command; /* lifecycle.preStop.exec: runs before SIGTERM */
+	int64_t user;                /* its own runAsUser; 0 if that is not set, or is root */
+	bool has_read_only_root;     /* readOnlyRootFilesystem */
 
 	bool always; /* restartPolicy Always: an init container with it is a sidecar */
 
@@ -124,6 +127,7 @@ struct kube_pod {
 	int64_t created_at;
 	bool deleting; /* metadata.deletionTimestamp is set */
 	bool ready;    /* condition Ready */
+	int64_t unready_since; /* when the pod became unready or unschedulable; 0 if it is ready, or that is not known */
 	/*
 	 * The node is NotReady, so the rest of the status is outdated. The node controller has set Ready to False,
 	 * while the kubelet's last status still says that all containers are ready.
@@ -140,6 +144,7 @@ struct kube_pod {
 	size_t volume_count;
 	char *service_account;
 	int64_t user, group; /* runAsUser and runAsGroup of the pod; 0: not set, or root */
+	int64_t fs_group;    /* 0 if it is not set */
 	char *default_container; /* annotation kubectl.kubernetes.io/default-container; NULL: none */
 };
 
@@ -277,6 +282,9 @@ int kube_list_items(const cJSON *list, const cJSON **ret_items, struct err *err)
 /* The container of that name, or NULL. */
 const struct kube_container *kube_container_find(const struct kube_container *containers, size_t count,
                                                  const char *name);
+
+/* Returns the pod's container or init container of that name, or NULL. */
+const struct kube_container *kube_pod_container(const struct kube_pod *pod, const char *name);
 
 /* The value of a container's environment variable; NULL if it is missing or comes from elsewhere. */
 const char *kube_container_env(const struct kube_container *container, const char *name);

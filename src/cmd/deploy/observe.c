@@ -97,7 +97,7 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 	_cleanup_strv_ struct strv objects = STRV_INIT;
 	/* The result of the API server's test also has the fields of other managers. */
 	const struct startcheck_plan planned = { json_at(set->result ? set->result : set->json, "spec.template"),
-		                                 &objects };
+		                                 &objects, &wanted->objects.applied, &wanted->objects.removed };
 
 	ARRAY_FOR_EACH (object, wanted->objects.applied.items, wanted->objects.applied.count)
 		strv_add(&objects, object->resource);

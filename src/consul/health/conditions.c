@@ -162,5 +162,5 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 	finding_put_cause(finding, most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", most->sign->cause);
 	finding_add_senders(finding, diagnosis, &senders, most->last_at);
 	finding->log_error = log_error;
-	remedy_explain(finding);
+	remedy_errors(finding);
 }

@@ -118,6 +118,11 @@ static void client_access_release(struct client_access *clients)
 
 void diagnostics_release(struct diagnostics *diagnostics)
 {
+	cJSON_Delete(diagnostics->policies.items);
+	cJSON_Delete(diagnostics->policies.foreign);
+	cJSON_Delete(diagnostics->policies.servers);
+	err_release(&diagnostics->policies.err);
+	err_release(&diagnostics->policies.foreign_err);
 	client_access_release(&diagnostics->clients);
 	instance_counts_release(&diagnostics->instances);
 	investigation_release(&diagnostics->investigation);

@@ -6,6 +6,8 @@
 #include "util/json.h"
 #include "util/mem.h"
 
+#define REQUIRED_ANTI_AFFINITY "spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution"
+
 /* A value of a template: as it is, to compare it, and redacted, to show it. Both NULL: the template does not have it.
  */
 struct value {
@@ -164,6 +166,9 @@ void template_differences(const cJSON *before, const cJSON *after, struct templa
 	redact_in_object(&redactor, new);
 	compare("", member_of(was, "spec"), member_of(is, "spec"), change);
 	change->is_of_spec = change->differences.count > first;
+	change->drops_anti_affinity =
+	    json_first(json_at(before, REQUIRED_ANTI_AFFINITY)) &&
+	    !cJSON_Compare(json_at(before, REQUIRED_ANTI_AFFINITY), json_at(after, REQUIRED_ANTI_AFFINITY), true);
 	compare("", member_of(was, "metadata"), member_of(is, "metadata"), change);
 	for (size_t i = first; i < change->differences.count; i++)
 		replace_string(&change->differences.items[i], redact_quote(change->differences.items[i]));
@@ -194,6 +199,12 @@ void investigation_release(struct investigation *investigation)
 		free(investigation->events[i].message);
 	}
 	free(investigation->events);
+	ARRAY_FOR_EACH (event, investigation->former_events, investigation->former_event_count) {
+		free(event->server);
+		free(event->reason);
+		free(event->message);
+	}
+	free(investigation->former_events);
 	err_release(&investigation->events_err);
 	object_change_release(&investigation->template_change.made);
 	strv_release(&investigation->template_change.differences);
@@ -205,6 +216,5 @@ void investigation_release(struct investigation *investigation)
 		connection_test_release(&investigation->tests[i]);
 	free(investigation->tests);
 	err_release(&investigation->tests_err);
-	strv_release(&investigation->policies);
 	*investigation = (struct investigation){ 0 };
 }

@@ -80,6 +80,21 @@ static int64_t applied_at(const cJSON *items, const cJSON *newest, const struct 
 	return at;
 }
 
+/* Returns when the oldest revision after this one was created. */
+static int64_t first_change_at(const cJSON *items, int64_t from_number, const struct kube_statefulset *set)
+{
+	int64_t first = 0;
+
+	JSON_FOR_EACH (item, items) {
+		const int64_t at = time_at(item, "metadata.creationTimestamp");
+
+		if (is_of_set(item, set) && json_int_at(item, "revision", 0) > from_number &&
+		    (first == 0 || at < first))
+			first = at;
+	}
+	return first;
+}
+
 void changes_take_template(const cJSON *set, const cJSON *revisions, struct cluster_state *state)
 {
 	struct template_change *change = &state->diagnostics.investigation.template_change;
@@ -91,6 +106,7 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 		return;
 	change->from_number = json_int_at(before, "revision", 0);
 	change->made.at = applied_at(items, newest, &state->set);
+	change->first_at = first_change_at(items, change->from_number, &state->set);
 	/* A manager's time is that of its last change to any field, and one that only removes fields has no entry. */
 	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
 		change->made.manager = manager_of(writer);

@@ -9,6 +9,10 @@
 /* resourceVersion=0 lets the API server select the Deployments from its cache. */
 #define CHART_QUERY "resourceVersion=0&labelSelector=" COLLECT_CHART_SELECTOR
 
+/* The agents' namespaces are not known yet when the policies are requested, and another round trip would be too slow.
+ */
+#define POLICIES_QUERY "limit=500"
+
 /* The injector needs gRPC. `deploy --mesh` declares the port, and the user's own settings can open one. */
 static bool may_serve_grpc(const struct inventory_run *run)
 {
@@ -87,6 +91,9 @@ void inventory_run_request(struct inventory_run *run, const cJSON *pods, const c
 	run->daemon_sets = list_controllers(run, KUBE_DAEMONSETS, NULL);
 	run->deployments = list_controllers(run, KUBE_DEPLOYMENTS, NULL);
 	run->webhooks = kube_batch_get(&run->batch, kube_list_path(KUBE_MUTATING_WEBHOOKS, NULL, NULL));
+	if (run->wants_policies)
+		run->policies =
+		    kube_batch_get(&run->batch, kube_list_path(KUBE_NETWORK_POLICIES, NULL, POLICIES_QUERY));
 	if (may_depend_on_injector(run))
 		run->home =
 		    kube_batch_get(&run->batch, kube_object_path(KUBE_NAMESPACES, NULL, run->state->namespace_name));
@@ -105,6 +112,39 @@ static void collect_workloads(const struct inventory_run *run, const cJSON *pods
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		workload->pods_known |=
 		    !state->mounts_unknown && str_equal(workload->namespace_name, state->namespace_name);
+}
+
+static bool has_agents_in(const struct inventory *inventory, const char *namespace_name)
+{
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (workload->component == COMPONENT_AGENT && str_equal(workload->namespace_name, namespace_name))
+			return true;
+	return false;
+}
+
+/* A part of a namespace's policies could deny what the whole allows, so an incomplete list is not used. */
+static void take_policies(struct kube_call *call, struct cluster_state *state)
+{
+	struct network_policies *policies = &state->diagnostics.policies;
+	bool is_needed = false;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		is_needed |= workload->component == COMPONENT_AGENT &&
+		             !str_equal(workload->namespace_name, state->namespace_name);
+	if (!is_needed || err_move(&policies->foreign_err, &call->err) < 0)
+		return;
+	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
+		err_set(&policies->foreign_err, ERR_TOO_LARGE, "the Kubernetes cluster has too many of them");
+		return;
+	}
+	policies->foreign = cJSON_CreateArray();
+	JSON_FOR_EACH (policy, json_get(call->json, "items")) {
+		const char *namespace_name = json_string_at(policy, "metadata.namespace");
+
+		if (!str_equal(namespace_name, state->namespace_name) &&
+		    has_agents_in(&state->inventory, namespace_name))
+			cJSON_AddItemToArray(policies->foreign, cJSON_Duplicate(policy, true));
+	}
 }
 
 /* Without a sign of a client, a missing permission is not worth a note in every check. */
@@ -135,6 +175,8 @@ int inventory_run_finish(struct inventory_run *run, const cJSON *pods, int64_t u
 	collect_workloads(run, pods);
 	collect_webhooks(run->state, run->webhooks->json, err_is_set(&run->narrowed) ? NULL : run->deployments->json,
 	                 run->home ? run->home->json : NULL, run->set);
+	if (run->policies)
+		take_policies(run->policies, run->state);
 	note_gaps(run);
 	return 0;
 }

@@ -8,14 +8,16 @@
 #include "consul/model/cluster_state.h"
 #include "kube/rest/batch.h"
 
-/* The caller sets the first four members, and must not move the struct afterwards. */
+/* The caller sets the first five members, and must not move the struct afterwards. */
 struct inventory_run {
 	struct kube_batch batch;
 	struct cluster_state *state;
 	const cJSON *set; /* the servers' workload */
+	bool wants_policies; /* also read the NetworkPolicies of the agents in other namespaces */
 	bool is_thorough; /* search even without a sign of a client, and report what a role hides in other namespaces */
 
 	struct kube_call *daemon_sets, *deployments, *webhooks, *home; /* NULL until they are requested */
+	struct kube_call *policies;
 	bool has_signs;
 	struct err narrowed; /* why only the servers' namespace was searched */
 };

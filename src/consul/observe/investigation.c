@@ -9,7 +9,6 @@
 #include "consul/model/redact.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
-#include "kube/objects/selector.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -23,7 +22,7 @@
 struct investigation_run {
 	struct cluster_state *state;
 	struct kube_batch batch;
-	struct kube_call *warnings, *claim_events, *set, *revisions, *policies; /* NULL: not wanted */
+	struct kube_call *warnings, *claim_events, *set, *revisions; /* NULL: not wanted */
 	struct kube_call *own_logs[DIAGNOSTICS_SERVERS_MAX], *other_logs[DIAGNOSTICS_SERVERS_MAX];
 };
 
@@ -88,6 +87,30 @@ static void take_events(const struct kube_call *call, struct cluster_state *stat
 		      compare_events);
 }
 
+/* Events outlive their pod, so they show whether a fault began before the pod was replaced. */
+static void take_former_events(const struct kube_call *call, struct cluster_state *state)
+{
+	struct investigation *investigation = &state->diagnostics.investigation;
+
+	JSON_FOR_EACH (event, json_get(call->json, "items")) {
+		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+		const char *name = json_string_at(event, "involvedObject.name");
+		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
+		int64_t first_at;
+
+		if (!server || !reason || !message || !str_equal(json_string_at(event, "involvedObject.kind"), "Pod") ||
+		    str_equal(json_string_at(event, "involvedObject.uid"), server->pod.uid) ||
+		    clock_parse_rfc3339(json_string_at(event, "metadata.creationTimestamp"), &first_at) < 0)
+			continue;
+		*ARRAY_PUSH(investigation->former_events, investigation->former_event_count) =
+		    (struct former_event){ .server = xstrdup(server->name),
+			                   .reason = redact_quote(reason),
+			                   .message = event_quote(message),
+			                   .first_at = first_at,
+			                   .last_at = event_time(event) };
+	}
+}
+
 static bool has_unbound_claim(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->claim_count; i++)
@@ -140,18 +163,6 @@ static void take_log(const struct kube_call *call, struct container_quote *quote
 
 /* ------------------------------------------------------------------------------------------ the others */
 
-static void take_policies(const struct kube_call *call, const cJSON *set, struct investigation *investigation)
-{
-	const cJSON *labels = json_at(set, "spec.template.metadata.labels");
-	const cJSON *items = call ? json_get(call->json, "items") : NULL, *policy;
-
-	investigation->policies_known = items && labels;
-	cJSON_ArrayForEach (policy, items)
-		if (json_string_at(policy, "metadata.name") &&
-		    kube_selector_matches(json_at(policy, "spec.podSelector"), labels))
-			strv_add(&investigation->policies, json_string_at(policy, "metadata.name"));
-}
-
 static int read_objects(struct kube_client *client, const cJSON *set, struct cluster_state *state, int64_t deadline_ms,
                         struct err *err)
 {
@@ -188,7 +199,6 @@ static void start(struct investigation_run *run)
 		    kube_batch_get(&run->batch, kube_object_path(KUBE_STATEFULSETS, namespace_name, state->set.name));
 		run->revisions = kube_batch_get(
 		    &run->batch, kube_selector_path(KUBE_REVISIONS, namespace_name, state->set.selector));
-		run->policies = start_list(run, KUBE_NETWORK_POLICIES, NULL);
 	}
 	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++)
 		start_logs(run, i);
@@ -203,6 +213,7 @@ static int finish(struct investigation_run *run, int64_t deadline_ms, struct err
 		return -1;
 	take_events(run->warnings, state);
 	take_events(run->claim_events, state);
+	take_former_events(run->warnings, state);
 	err_move(&investigation->events_err, &run->warnings->err);
 	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
 		take_log(run->own_logs[i], &state->servers[i].diagnostics.own);
@@ -210,7 +221,6 @@ static int finish(struct investigation_run *run, int64_t deadline_ms, struct err
 	}
 	if (!run->set)
 		return 0;
-	take_policies(run->policies, run->set->json, investigation);
 	changes_take_template(run->set->json, run->revisions->json, state);
 	err_move(&investigation->changes_err, &run->revisions->err);
 	return read_objects(run->batch.client, run->set->json, state, deadline_ms, err);

@@ -20,6 +20,8 @@
 #include "consul/model/inventory/collect.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "consul/model/settings/lost_flags.h"
+#include "consul/model/traffic.h"
 #include "consul/observe/client_access.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
@@ -32,6 +34,7 @@
 #include "pdb.h"
 #include "pv_node.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -64,11 +67,11 @@ struct observe_run {
 	const char *name;
 	enum kube_workload workload; /* of that name */
 	struct kube_batch batch;
-	struct kube_call *set, *pods, *claims, *budgets;           /* of the batch */
-	struct kube_call *config, *schedules, *records, *services; /* NULL: not wanted */
-	struct kube_call *jobs, *job_pods;                         /* NULL: the namespace has no schedule */
-	bool old_policy;                                           /* budgets are of policy/v1beta1 */
-	struct kube_batch diagnostics;                             /* logs and certificates */
+	struct kube_call *set, *pods, *claims, *budgets;                      /* of the batch */
+	struct kube_call *config, *schedules, *records, *services, *policies; /* NULL: not wanted */
+	struct kube_call *jobs, *job_pods;                                    /* NULL: the namespace has no schedule */
+	bool old_policy;                                                      /* budgets are of policy/v1beta1 */
+	struct kube_batch diagnostics;                                        /* logs and certificates */
 	struct inventory_run inventory;
 	struct config_maps maps;
 	struct pod_references needs;
@@ -143,6 +146,8 @@ static void start_all(struct observe_run *run)
 	}
 	if (run->options->wants & OBSERVE_CLIENTS)
 		run->services = start_list(run, KUBE_SERVICES, "limit=" PODS_AT_ONCE);
+	if (run->options->wants & OBSERVE_NEEDS)
+		run->policies = start_list(run, KUBE_NETWORK_POLICIES, NULL);
 }
 
 /* ----------------------------------------------------------------------------------- from JSON to state */
@@ -364,6 +369,15 @@ static void take_services(struct observe_run *run, struct cluster_state *state)
 		                            json_at(run->set->json, "spec.template.metadata.labels"), state);
 }
 
+static void take_policies(struct observe_run *run, struct network_policies *policies)
+{
+	if (run->policies->err.kind == ERR_NOT_FOUND || err_move(&policies->err, &run->policies->err) < 0)
+		return;
+	policies->items = cJSON_Duplicate(json_get(run->policies->json, "items"), true);
+	policies->servers = cJSON_Duplicate(json_at(run->set->json, "spec.template"), true);
+	policies->has_own = traffic_has_own_policies(run->set->json);
+}
+
 /* ------------------------------------------------------------------------------ the agents' settings */
 
 static void add_missing_maps(const struct agent_settings *agent, struct strv *names)
@@ -431,11 +445,34 @@ static bool are_clients(const struct cluster_state *state)
 	return clients > 0 || (state->agent.kind == AGENT_CLIENT && !discover_is_labelled(&state->set));
 }
 
+/* Returns why -server, which is in the pod template, does not reach Consul, as a new string; or NULL. */
+static char *find_lost_server_flag(const struct cluster_state *state)
+{
+	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
+	_cleanup_strv_ struct strv sentences = STRV_INIT;
+
+	if (!state->agent.container)
+		return NULL;
+	agent_command_read(state->agent.container, NULL, &command);
+	if (!strv_contains(&command.after_script, "-server") && !strv_contains(&command.after_command, "-server"))
+		return NULL;
+	lost_flags_describe(&command, &sentences);
+	return strv_join(&sentences, "; ", "; ");
+}
+
 static int refuse_clients(const struct cluster_state *state, struct err *err)
 {
+	_cleanup_free_ char *lost = NULL, *name = NULL;
+
 	if (!are_clients(state))
 		return 0;
+	lost = find_lost_server_flag(state);
+	name = shell_quote(state->set.name);
 	err_set(err, ERR_NOT_FOUND, "StatefulSet \"%s\" runs Consul client agents, not servers", state->set.name);
+	if (lost)
+		return printed_hint(err, cluster_state_target(state),
+		                    "%s\nto correct the pod template: kubectl edit %s %s {namespace}", lost,
+		                    kube_workload_word(state->set.workload), name);
 	return printed_hint(err, cluster_state_target(state),
 	                    "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
 	                    "statefulsets -A {context} shows all");
@@ -701,6 +738,7 @@ static void begin_inventory(struct observe_run *run, struct cluster_state *state
 		.batch = KUBE_BATCH(run->client, run->options->deadline_ms),
 		.state = state,
 		.set = run->set->json,
+		.wants_policies = run->policies != NULL,
 		.is_thorough = !run->services || (wants & OBSERVE_HOLDERS),
 	};
 	inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
@@ -772,6 +810,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	take_budget(run, state);
 	if (run->services)
 		take_services(run, state);
+	if (run->policies)
+		take_policies(run, &state->diagnostics.policies);
 	if (inventory_run_finish(
 	        &run->inventory, run->pods->json,
 	        run->inventory.is_thorough ? options->deadline_ms : clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)

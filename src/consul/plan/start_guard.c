@@ -42,6 +42,9 @@ static bool starts_empty(const struct cluster_state *state, const struct goal *g
 static bool stands_in_way(const struct cluster_state *state, const struct start_blocker *blocker,
                           const struct goal *goal, const char *server)
 {
+	/* A new server that cannot join costs nothing, and a single server has no other server to join. */
+	if (blocker->kind == BLOCKER_NETWORK)
+		return server && cluster_state_size(state) > 1;
 	if (blocker->kind == BLOCKER_EMPTY)
 		return starts_empty(state, goal, server);
 	if (blocker->kind == BLOCKER_GROWTH)
@@ -72,13 +75,21 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 	return 0;
 }
 
+/* Without a leader, no server can show that the policies are not enforced, and they must not prevent a recovery. */
+static bool prevents_crash(const struct cluster_state *state, const struct start_blocker *blocker)
+{
+	if (blocker->kind == BLOCKER_NETWORK)
+		return !blocker->is_transient && cluster_state_size(state) > 1 && cluster_state_claimed_leader(state);
+	return blocker->kind == BLOCKER_CONTAINER;
+}
+
 int start_guard_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
 {
 	/* The blockers are those of the set's newest template. */
 	if (server->other || cluster_state_has_old_pod(state, server))
 		return 0;
 	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
-		if (blocker->kind != BLOCKER_CONTAINER)
+		if (!prevents_crash(state, blocker))
 			continue;
 		err_set(err, ERR_REFUSED, "%s would not come back: %s%s (rule: %s)", server->name, blocker->text,
 		        blocker->object ? ", and its container needs it to start" : "", rule_name(RULE_COMES_BACK));
@@ -97,8 +108,12 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 		bool matters = goal->kind == GOAL_ROLLOUT ? server && goal_replaces(goal, state, server)
 		                                          : stands_in_way(state, blocker, goal, NULL);
 
-		if (blocker->is_transient && matters)
+		if (blocker->kind == BLOCKER_NETWORK) {
+			if (grows(state, goal) || (blocker->is_transient && cluster_state_size(state) > 1))
+				strv_add(list, blocker->text);
+		} else if (blocker->is_transient && matters) {
 			strv_addf(list, "%s; a pod stays Pending unless an autoscaler adds a node", blocker->text);
+		}
 	}
 	if (state->blockers.is_key_unchecked && starts_empty(state, goal, NULL))
 		strv_add(list, "not checked whether a server without data gets the gossip key that is in use: Consul "
@@ -115,5 +130,8 @@ void start_guard_crash_notes(const struct cluster_state *state, struct strv *lis
 		          blocker->text);
 		break;
 	}
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count)
+		if (blocker->kind == BLOCKER_NETWORK && cluster_state_size(state) > 1)
+			strv_add(list, blocker->text);
 	start_blockers_unchecked(&state->blockers, NULL, list);
 }

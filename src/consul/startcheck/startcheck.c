@@ -8,6 +8,7 @@
 #include "consul/observe/certificates.h"
 #include "consul/observe/observe.h"
 #include "consul/observe/pod_references.h"
+#include "consul/startcheck/network.h"
 #include "consul/startcheck/storage.h"
 #include "kube/objects/dry_run_pod.h"
 #include "kube/objects/quota.h"
@@ -320,11 +321,25 @@ static void check_tls(struct kube_batch *batch, const cJSON *next_set, struct cl
 		    xstrdup("correct it first; for what a server needs: kubectl consul explain certificate-unusable");
 }
 
-/* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */
-static int check_answered(const struct start_facts *facts, const struct kube_pod_test *test,
-                          const struct pod_references *needs, struct err *err)
+/* NotFound means that the API server has no NetworkPolicies at all. */
+static void check_policies(const struct kube_call *call, const struct start_input *input,
+                           const struct startcheck_plan *plan, struct cluster_state *state)
 {
-	const struct kube_call *calls[] = { facts->calls[START_PODS], facts->calls[START_QUOTAS] };
+	_cleanup_json_ cJSON *policies = startcheck_policies_after(
+	    json_get(call->json, "items"), plan ? plan->applied : NULL, plan ? plan->removed : NULL);
+
+	if (!err_is_set(&call->err))
+		startcheck_network(&(struct network_check){ input->set, input->template, input->pods, policies },
+		                   state);
+	else if (call->err.kind != ERR_NOT_FOUND)
+		pod_references_note_unchecked(&state->blockers, "list networkpolicies", &call->err);
+}
+
+/* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */
+static int check_answered(const struct start_facts *facts, const struct kube_call *policies,
+                          const struct kube_pod_test *test, const struct pod_references *needs, struct err *err)
+{
+	const struct kube_call *calls[] = { facts->calls[START_PODS], facts->calls[START_QUOTAS], policies };
 	const struct err *lost = NULL;
 
 	for (size_t i = 0; i < needs->batch.count; i++)
@@ -351,6 +366,7 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 	struct start_facts facts = { .batch = &batch, .namespace_name = state->namespace_name };
 	struct start_input input = { .batch = &batch, .is_planned = plan != NULL };
 	_cleanup_json_ cJSON *next_set = NULL;
+	const struct kube_call *policies;
 
 	start_blockers_release(&state->blockers);
 	if (kube_batch_wait(&batch, err) < 0)
@@ -361,6 +377,7 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 	input.template = plan ? plan->template : json_at(set->json, "spec.template");
 	pod_references_start(&needs, state->namespace_name, input.template, deadline_ms);
 	request_lists(&facts, state);
+	policies = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, state->namespace_name, NULL));
 	next_set = json_object("spec", json_object("template", cJSON_Duplicate(input.template, true), NULL), NULL);
 	certificates_request(&batch, state, next_set);
 	if (test_pod(&batch, &input, state, err) < 0 || kube_batch_wait(&batch, err) < 0 ||
@@ -368,7 +385,8 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 		return -1;
 	check_tls(&batch, next_set, state);
 	judge(&facts, &input, state);
-	return check_answered(&facts, &input.test, &needs, err);
+	check_policies(policies, &input, plan, state);
+	return check_answered(&facts, policies, &input.test, &needs, err);
 }
 
 /* ------------------------------------------------------------------------------------------------ the lists */

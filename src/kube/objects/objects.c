@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "kube/objects/selector.h"
+#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -114,6 +115,7 @@ static const struct json_field mount_fields[] = {
 	JSON_FIELD(struct kube_mount, path, JSON_STRING, "mountPath", true),
 	JSON_FIELD(struct kube_mount, sub_path, JSON_STRING, "subPath", false),
 	JSON_FIELD(struct kube_mount, sub_path_expression, JSON_STRING, "subPathExpr", false),
+	JSON_FIELD(struct kube_mount, read_only, JSON_BOOL, "readOnly", false),
 	{ 0 },
 };
 
@@ -236,6 +238,9 @@ static const struct json_field spec_fields[] = {
 	JSON_FIELD(struct kube_container, name, JSON_STRING, "name", true),
 	JSON_FIELD(struct kube_container, image, JSON_STRING, "image", false),
 	JSON_FIELD(struct kube_container, memory_limit, JSON_TEXT, "resources.limits.memory", false),
+	JSON_FIELD(struct kube_container, user, JSON_INT, "securityContext.runAsUser", false),
+	JSON_FIELD(struct kube_container, has_read_only_root, JSON_BOOL, "securityContext.readOnlyRootFilesystem",
+	           false),
 	JSON_FIELD(struct kube_container, cpu_limit, JSON_TEXT, "resources.limits.cpu", false),
 	{ 0 },
 };
@@ -420,6 +425,7 @@ static const struct json_field pod_fields[] = {
 	JSON_FIELD(struct kube_pod, service_account, JSON_STRING, "spec.serviceAccountName", false),
 	JSON_FIELD(struct kube_pod, user, JSON_INT, "spec.securityContext.runAsUser", false),
 	JSON_FIELD(struct kube_pod, group, JSON_INT, "spec.securityContext.runAsGroup", false),
+	JSON_FIELD(struct kube_pod, fs_group, JSON_INT, "spec.securityContext.fsGroup", false),
 	JSON_FIELD(struct kube_pod, default_container, JSON_STRING,
 	           "metadata.annotations|kubectl.kubernetes.io/default-container", false),
 	{ 0 },
@@ -474,6 +480,9 @@ static int decode_conditions(const cJSON *json, struct kube_pod *pod, struct err
 
 		if (str_equal(type, "Ready"))
 			pod->ready = str_equal(status, "True");
+		if ((str_equal(type, "Ready") || str_equal(type, "PodScheduled")) && str_equal(status, "False") &&
+		    clock_parse_rfc3339(json_string_at(condition, "lastTransitionTime"), &pod->unready_since) < 0)
+			pod->unready_since = 0;
 		if (str_equal(type, "ContainersReady"))
 			containers_ready = str_equal(status, "True");
 		if (str_equal(type, "PodScheduled") && str_equal(status, "False")) {
@@ -530,6 +539,13 @@ void kube_pod_release(struct kube_pod *pod)
 	release_volumes(pod->volumes, pod->volume_count);
 	strv_release(&pod->claims);
 	*pod = (struct kube_pod)KUBE_POD_INIT;
+}
+
+const struct kube_container *kube_pod_container(const struct kube_pod *pod, const char *name)
+{
+	const struct kube_container *container = kube_container_find(pod->containers, pod->container_count, name);
+
+	return container ? container : kube_container_find(pod->init_containers, pod->init_count, name);
 }
 
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod)

@@ -16,6 +16,7 @@ void evidence_of_pods(struct diagnosis *diagnosis);        /* containers' logs, 
 void evidence_of_connections(struct diagnosis *diagnosis); /* those that have succeeded */
 void evidence_of_changes(struct diagnosis *diagnosis);     /* how the broken servers differ from the others */
 void evidence_of_logs(struct diagnosis *diagnosis);        /* also adds findings, for what belongs to none */
+void evidence_of_specs(struct diagnosis *diagnosis);       /* what the spec of a running server says about its fault */
 
 /* The first finding that says what is wrong with the server; NULL: there is none. */
 struct finding *finding_of_server(const struct diagnosis *diagnosis, const struct server_info *info);

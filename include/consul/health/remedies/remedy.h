@@ -9,11 +9,17 @@
 
 #include "consul/health/diagnosis.h"
 
-/* The log of the server's container (of its previous run); `explain` if it was read, and so is quoted. */
+/* Prints the log of the server's container, or of its previous run. */
 void remedy_logs(const struct server_info *info, bool previous, struct finding *finding);
 void remedy_describe_pod(const struct server_info *info, struct finding *finding);
 
-/* The same for any pod in the namespace of the finding's target. container may be NULL. */
+/* Prints each distinct warning and error in the logs of all servers. */
+void remedy_errors(struct finding *finding);
+
+/* Describes the Secrets with the servers' certificates, which shows the tool that renews them; `explain` if none is known. */
+void remedy_describe_certificates(const struct diagnosis *diagnosis, struct finding *finding);
+
+/* Print the log or the description of any pod in the namespace of the finding's target. container may be NULL. */
 void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding);
 void remedy_describe_client(const struct kube_pod *pod, struct finding *finding);
 
@@ -38,7 +44,7 @@ void remedy_find_address(const char *address, struct finding *finding);
 /* `kubectl consul health OPTION` for this cluster. */
 void remedy_health(const char *option, struct finding *finding);
 
-/* Doubles the claims of these servers; `explain` if one has no claim. */
+/* Doubles the PVCs of these servers. If one of them has no PVC, describes its pod. */
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /* Gives the server a new volume. False, and the finding is unchanged: `replace` would refuse that. */
@@ -56,6 +62,16 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 /* Deletes the pods of these broken servers, so that they get the newest template; nothing if that may lose data. */
 void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
+/* Does the same if every one of these pods can be deleted safely. Otherwise says why not, and lists the pods' revisions. */
+void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
+
+/* Sets an environment variable of a container in the servers' template. assignment, "NAME=value", needs no quotes. */
+void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
+			 struct finding *finding);
+
+/* Removes the pod anti-affinity from the StatefulSet, so that several servers can run on one node. */
+void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *finding);
+
 /*
  * What follows a change of the template, to delete these pods (as shell_quote_all gives them). Kubernetes may be replacing
  * one just then, and kubectl would wait without end for the deletion of its successor: so it does not wait. New string.
@@ -66,15 +82,25 @@ char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods);
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding);
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);
 
-/* For an object that deploy makes, if it has made the cluster; else `explain`. */
+/* For an object that deploy makes, if it has made the cluster; otherwise lists the Services. */
 void remedy_own_object(const struct diagnosis *diagnosis, struct finding *finding);
+
+/*
+ * For NetworkPolicies in the servers' namespace that deny connections. If deploy's policy SET-own_suffix has been deleted,
+ * says so, restores it and returns true. Otherwise describes the policies with these names. own_suffix may be NULL.
+ */
+bool remedy_policies(const struct diagnosis *diagnosis, const struct strv *names, const char *own_suffix,
+		     struct finding *finding);
 
 /* Raises http_max_conns_per_client above limit; 0: that is not known. */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
 
 #define CLIENTS_NAMED_MAX 8
 
-/* Makes Consul forget these failed client agents; with more than CLIENTS_NAMED_MAX, all that have failed. New string. */
+/*
+ * Returns a command that removes these failed client agents, whose names no running pod may have. With more than
+ * CLIENTS_NAMED_MAX names, it removes all failed agents; or only the first names, if a pod has the name of a failed agent.
+ */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
 /* `kubectl consul explain` for this kind of finding: if the solution does not fit in one command. */
@@ -133,11 +159,18 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 
 /*
- * The first that applies: the right to read the Secret with the token; wait for a leader, if Consul does not know the token
+ * The first that applies: the right to read the Secret with the token; the servers' errors, if Consul does not know the token
  * without one; deploy, which completes the set-up of ACLs; the container's own token, which
  * exec uses; `explain`, which has the rules.
  */
 void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding);
+
+/*
+ * For an administrator: allows the user that err names to use stream, "exec" or "portforward", on the servers' pods.
+ * `explain` if err names no user.
+ */
+void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *err, const char *stream,
+			 struct finding *finding);
 
 /* Lets these servers read their files again. */
 void remedy_reload(const struct group *group, struct finding *finding);

@@ -36,6 +36,10 @@ struct agent_command {
 	struct strv names;      /* the container's environment; a value that is not known is a reference, "$(POD_IP)" */
 	struct strv values;
 	struct strv missing; /* ConfigMaps that have variables, and were not read */
+
+	/* Words in the container's spec that a shell keeps from the program. Like flags, they may contain secrets. */
+	struct strv after_script;  /* the arguments after the script of `sh -c` that the script does not use */
+	struct strv after_command; /* lines of a script that begin with a flag and follow the agent's command */
 };
 
 #define AGENT_COMMAND_INIT                                                                                             \

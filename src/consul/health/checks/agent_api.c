@@ -158,7 +158,7 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 	user = refused_user(err);
 	right = permission_error_right(err, "pods/exec");
 	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->state->namespace_name);
-	remedy_explain(finding);
+	remedy_grant_stream(diagnosis, err, "exec", finding);
 }
 
 /* By tunnel alone, or by exec as well; or exec was allowed, and failed for another reason. */
@@ -181,7 +181,7 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 		finding_set_cause(finding, "%s lacks %s in namespace %s%s%s", user, forward,
 		                  diagnosis->state->namespace_name, err->parts ? "; by exec: " : "",
 		                  err->parts ? err->parts[PART_EXEC].message : "");
-	remedy_explain(finding);
+	remedy_grant_stream(diagnosis, err, "portforward", finding);
 }
 
 /* How the first server whose ACLs refused something was asked. */
@@ -220,7 +220,7 @@ static void check_client_certificate(struct diagnosis *diagnosis)
 		return;
 	finding_set_cause(finding, "verify_incoming is on: clients need a certificate from the servers' authority");
 	if (cluster_state_server_by_name(diagnosis->state, finding->servers.items[0])->view.via == VIA_EXEC)
-		remedy_explain(finding);
+		remedy_describe_set(diagnosis, finding);
 	else
 		remedy_health("--via exec", finding);
 }
@@ -234,7 +234,7 @@ static void check_other_agent(struct diagnosis *diagnosis)
 	if (!finding)
 		return;
 	finding_set_cause(finding, "the pod runs a client agent too, and the server's own port is not known");
-	remedy_explain(finding);
+	remedy_describe_set(diagnosis, finding);
 }
 
 static void check_tls_mismatch(struct diagnosis *diagnosis)
@@ -475,6 +475,11 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	           "you may not list controllerrevisions");
 	add_unread(list, "connections between the servers", &diagnostics->investigation.tests_err,
 	           "you may not exec into the pods");
+	if (diagnostics->is_deep) {
+		add_unread(list, "NetworkPolicies", &diagnostics->policies.err, "you may not list them");
+		add_unread(list, "the NetworkPolicies of agents in other namespaces",
+		           &diagnostics->policies.foreign_err, "you may not list them");
+	}
 	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
 	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
 	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);

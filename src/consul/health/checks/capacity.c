@@ -63,7 +63,7 @@ static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_ki
 	finding_set_cause(finding, "%s", said->sign->cause);
 	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs: %s", server_name(group->infos[0]), said->words);
 	finding->log_error = log_error;
-	remedy_explain(finding);
+	remedy_errors(finding);
 	return finding;
 }
 

@@ -50,7 +50,7 @@ static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *
 	    !diagnosis->state->diagnostics.certs.renewer)
 		remedy_plugin(diagnosis, cert->is_leaf ? "rotate certs" : "rotate ca", finding);
 	else
-		remedy_explain(finding);
+		remedy_describe_certificates(diagnosis, finding);
 }
 
 static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cert)
@@ -123,7 +123,7 @@ static void check_own_ca(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_SELF_SIGNED, NULL,
 	                        "the servers' certificate is its own CA, so " TLS_SECRET_OWN_CA_EFFECT);
 	finding_guess(finding, "the issuer has the type SelfSigned; " TLS_SECRET_OWN_CA_FIX);
-	remedy_explain(finding);
+	remedy_describe_certificates(diagnosis, finding);
 }
 
 /* An authority that has expired is the cause, and has its finding. */
@@ -155,7 +155,7 @@ static void check_unusable(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_UNUSABLE, NULL,
 	                        "a server that restarts would not start, or would get no vote");
 	finding_set_cause(finding, "%s", certs->unusable.message);
-	remedy_explain(finding);
+	remedy_describe_certificates(diagnosis, finding);
 }
 
 static void check_published(struct diagnosis *diagnosis)
@@ -191,8 +191,8 @@ static void check_mesh(struct diagnosis *diagnosis)
 		if (info->wanted && !server_has_settled(diagnosis, info))
 			return;
 	if (diagnosis->state->diagnostics.certs.mesh_lacks_root && diagnosis_works(diagnosis))
-		remedy_explain(diagnosis_add(diagnosis, FINDING_MESH_NO_AUTHORITY, NULL,
-		                             "the service mesh has no authority: no service gets a certificate"));
+		remedy_errors(diagnosis_add(diagnosis, FINDING_MESH_NO_AUTHORITY, NULL,
+		                            "the service mesh has no authority: no service gets a certificate"));
 }
 
 const struct diagnosis_check certificate_checks[] = {

@@ -33,7 +33,7 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 
 	condition_group(diagnosis, condition_is_full, &full);
 	condition_group(diagnosis, has_failing_storage, &failing);
-	remedy_explain(finding);
+	remedy_errors(finding);
 	if (full.count > 0) {
 		finding_set_cause(finding, "the data volume%s of %s %s full", PLURAL(full.count), group_names(&full),
 		                  full.count == 1 ? "is" : "are");
@@ -85,7 +85,7 @@ static void explain_elections(const struct diagnosis *diagnosis, struct finding 
 
 	condition_group(diagnosis, condition_is_full, &full);
 	condition_group(diagnosis, has_met_newer_term, &deposed);
-	remedy_explain(finding);
+	remedy_errors(finding);
 	if (full.count > 0) {
 		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
 	} else if (deposed.count > 0) {
@@ -171,7 +171,7 @@ static void check_replication(struct diagnosis *diagnosis)
 	else
 		finding_guess(finding, "the replication token is missing or was deleted, or port 8300 does not reach "
 		                       "the primary datacenter");
-	remedy_explain(finding);
+	remedy_errors(finding);
 }
 
 const struct diagnosis_check commit_checks[] = {

@@ -70,7 +70,7 @@ static void check_unknown(struct diagnosis *diagnosis)
 	                        "the volume with the data of %s is not known", group_names(&group));
 	finding_set_cause(finding, "the server does not report its data directory, and no volume is mounted at %s",
 	                  data_dir);
-	remedy_explain(finding);
+	remedy_describe_pod(group.infos[0], finding);
 }
 
 static void check_deleted_claims(struct diagnosis *diagnosis)
@@ -99,7 +99,7 @@ static void check_former_claims(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL, *age = NULL;
+	_cleanup_free_ char *list = NULL, *age = NULL, *words = NULL;
 	int64_t oldest_at = state->taken_at;
 	bool has_first = false; /* claims without that of the first pod are left of a scale-down */
 	struct finding *finding;
@@ -120,7 +120,8 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	                        "the servers' claims are only %s old, and no pod mounts the older %s", age, list);
 	finding_guess(finding, "the StatefulSet or its claim template was renamed, and the servers started without "
 	                       "their data; what the older claims hold was not checked");
-	remedy_explain(finding);
+	words = shell_quote_all(&names);
+	finding_set_lookup(finding, "kubectl describe pvc%s {namespace}", words);
 }
 
 const struct diagnosis_check data_checks[] = {

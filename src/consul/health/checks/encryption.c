@@ -41,7 +41,7 @@ static void advise_rotation(const struct diagnosis *diagnosis, struct finding *f
 	if (encryption_has_our_certificates(&diagnosis->state->set) && !diagnosis->state->diagnostics.certs.renewer)
 		remedy_plugin(diagnosis, authority_ends(diagnosis) ? "rotate ca" : "rotate certs", finding);
 	else
-		remedy_explain(finding);
+		remedy_describe_certificates(diagnosis, finding);
 }
 
 /* ----------------------------------------------------------------------------------------- certificates */

@@ -1,5 +1,6 @@
 /* Findings 606, 610 and 611: workloads of the inventory that are not ready. Each is judged from its controller down. */
 #include "consul/health/evidence/log_quotes.h"
+#include "consul/health/evidence/pod_spec.h"
 
 #include <inttypes.h>
 
@@ -73,6 +74,28 @@ static void add_event(const struct diagnosis *diagnosis, const struct inventory_
 		                     event->object, age, event->message);
 }
 
+/* The next upgrade would undo a direct change of a Helm release's workload, so only other workloads get a command. */
+static void look_up_quote(const struct inventory_workload *workload, const struct client_pod *pod,
+                          struct finding *finding)
+{
+	const struct kube_container *container = kube_pod_container(&pod->pod, pod->quote.container);
+	_cleanup_spec_lookup_ struct spec_lookup lookup = { 0 };
+	_cleanup_free_ char *object = NULL, *name = shell_quote(pod->quote.container);
+
+	if (!container)
+		return;
+	spec_look_up(&pod->pod, container, pod->quote.words, &lookup);
+	finding_add_lookup(finding, &lookup);
+	if (lookup.fix == SPEC_FIX_NONE || workload->release || !inventory_can_restart(workload))
+		return;
+	object = shell_quote(lookup.fix == SPEC_FIX_CONFIG_MAP ? lookup.config_map : workload->name);
+	if (lookup.fix == SPEC_FIX_PERMISSIONS)
+		finding_set_command(finding, "kubectl set env %s {namespace} -c %s %s", object, name,
+		                    SPEC_SKIP_PERMISSIONS);
+	else
+		finding_set_lookup(finding, "kubectl edit %s {namespace}", object);
+}
+
 static void explain_pod(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
                         const struct inventory_pod *pod, struct finding *finding)
 {
@@ -90,6 +113,8 @@ static void explain_pod(const struct diagnosis *diagnosis, const struct inventor
 		remedy_inspect_client(inspected, finding);
 	else
 		remedy_describe_object(workload->namespace_name, object, finding);
+	if (inspected && inspected->quote.words)
+		look_up_quote(workload, inspected, finding);
 }
 
 static void explain(const struct diagnosis *diagnosis, const struct inventory_workload *workload,

@@ -304,10 +304,10 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	cause = condition_expired(diagnosis->state);
 	if (cause) {
 		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
-		finding_set_lookup(finding, "kubectl consul explain authority-expired");
+		remedy_describe_certificates(diagnosis, finding);
 		return;
 	}
-	remedy_explain(finding);
+	remedy_errors(finding);
 	if (!explain_bootstrap(diagnosis, finding))
 		finding_guess_network(finding,
 		                      "an election is in progress, or the servers do not reach each other's port 8300");
@@ -357,7 +357,10 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 		                  diagnosis->peers_of->name);
 	else
 		finding_guess_network(finding, "the leadership is changing now, or the network is cut in two");
-	remedy_explain(finding);
+	if (stranger)
+		remedy_explain(finding); /* The user must choose which cluster's data to keep. */
+	else
+		remedy_health("--wait", finding);
 }
 
 const struct diagnosis_check leader_checks[] = {

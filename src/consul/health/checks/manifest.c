@@ -51,7 +51,7 @@ static void check_data(struct diagnosis *diagnosis)
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "the pod template names one volume for all, and only one server can use it; a "
 	                           "StatefulSet's volumeClaimTemplates give each server its own claim");
-	remedy_explain(finding);
+	remedy_describe_set(diagnosis, finding);
 }
 
 static char *node_name_of(const struct server *server)
@@ -79,7 +79,7 @@ static void check_identity(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, FINDING_IDENTITY_SHARED, NULL, "%s have the same %s", group_names(&group), shared);
 	group_mark(&group, finding, false);
-	remedy_explain(finding);
+	remedy_edit_set(diagnosis, "a separate -node and -advertise for each server", finding);
 }
 
 const struct diagnosis_check manifest_checks[] = { { .cluster = check_data }, { .cluster = check_identity }, { 0 } };

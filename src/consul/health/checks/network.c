@@ -5,7 +5,10 @@
 
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/parse.h"
+#include "consul/model/traffic.h"
+#include "kube/objects/selector.h"
 #include "util/format.h"
+#include "util/json.h"
 #include "util/mem.h"
 
 #define FOR_EACH_TEST(test_, diagnosis_)                                                                               \
@@ -93,17 +96,35 @@ static void add_failures(const struct diagnosis *diagnosis, const char *from, co
 	                     PLURAL(tally.ports.count), ports, failures);
 }
 
+static void list_selecting(const struct network_policies *policies, struct strv *names)
+{
+	JSON_FOR_EACH (policy, policies->items)
+		if (json_string_at(policy, "metadata.name") &&
+		    kube_selector_matches(json_at(policy, "spec.podSelector"),
+		                          json_at(policies->servers, "metadata.labels")))
+			strv_add(names, json_string_at(policy, "metadata.name"));
+}
+
 static void guess_barrier(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
-	_cleanup_free_ char *names = list_names(&investigation->policies),
-	                    *words = shell_quote_all(&investigation->policies);
+	const struct network_policies *policies = &diagnosis->state->diagnostics.policies;
+	const struct traffic_party servers = traffic_servers(diagnosis->state, policies->servers, policies->items);
+	_cleanup_denied_traffic_ struct denied_traffic denied = { 0 };
+	_cleanup_strv_ struct strv selecting = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
 
-	remedy_explain(finding);
-	if (investigation->policies.count > 0) {
-		finding_guess(finding, "NetworkPolicy %s, which selects these pods; or a firewall", names);
-		finding_set_lookup(finding, "kubectl describe networkpolicy%s {namespace}", words);
-	} else if (investigation->policies_known) {
+	traffic_check_servers(diagnosis->state, &servers, &denied);
+	list_selecting(policies, &selecting);
+	remedy_list_pods(finding);
+	if (denied.has_tcp) {
+		text = denied_traffic_text(&denied);
+		finding_guess(finding, "%s", text);
+		remedy_policies(diagnosis, &denied.policies, "servers", finding);
+	} else if (selecting.count > 0) {
+		text = list_names(&selecting);
+		finding_guess(finding, "NetworkPolicy %s, which selects these pods; or a firewall", text);
+		remedy_policies(diagnosis, &selecting, NULL, finding);
+	} else if (policies->items) {
 		finding_guess(finding,
 		              "a firewall on the nodes or between them, or the network plugin; no NetworkPolicy "
 		              "selects these pods");
@@ -268,7 +289,7 @@ static bool check_settings(struct diagnosis *diagnosis, struct server_info *info
 	if (other && other->view.self_known && info->server->view.self_known && other != info->server)
 		difference = difference_of(info->server, other);
 	if (difference)
-		remedy_explain(diagnosis_add(diagnosis, FINDING_SETTINGS_DIFFER, info, "%s", difference));
+		remedy_describe_pod(info, diagnosis_add(diagnosis, FINDING_SETTINGS_DIFFER, info, "%s", difference));
 	return false;
 }
 

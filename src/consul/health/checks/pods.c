@@ -3,6 +3,7 @@
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/data_too_new.h"
 #include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/tls/encryption.h"
 
 #include <inttypes.h>
 
@@ -169,6 +170,8 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 
 static const char *unscheduled_cause(const char *message)
 {
+	if (strstr(message, "existing pods anti-affinity"))
+		return "a running pod has a required anti-affinity rule that keeps this pod off its node";
 	if (strstr(message, "anti-affinity") || strstr(message, "topology spread"))
 		return "too few nodes: anti-affinity or topology spread allows one server on each";
 	if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim"))
@@ -246,14 +249,42 @@ static char *unscheduled(const struct server_info *info)
 	                                              : NULL;
 }
 
+/* Only a cluster that has never had voters is told to relax its rule. In any other cluster, a node is missing. */
+static bool may_share_nodes(const struct diagnosis *diagnosis, const char *message)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+
+	return strstr(message, "match pod anti-affinity") && !strstr(message, "unschedulable") &&
+	       diagnosis->answered > 0 && !diagnosis->leader_address && diagnosis->assessment->quorum.voters == 0 &&
+	       set->workload == KUBE_STATEFULSET && !statefulset_is_ours(set);
+}
+
+static void advise_on_scheduling(const struct diagnosis *diagnosis, const char *message, struct finding *finding)
+{
+	finding_guess(finding, "%s", unscheduled_cause(message));
+	if (may_share_nodes(diagnosis, message)) {
+		finding_guess(finding,
+		              "too few nodes: anti-affinity allows one server on each. Add nodes, or remove the "
+		              "rule and accept that the failure of one node can stop the cluster");
+		remedy_share_nodes(diagnosis, finding);
+	} else if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim")) {
+		finding_set_lookup(finding, "kubectl get pvc,storageclasses {namespace}");
+	} else if (strstr(message, "Insufficient") || strstr(message, "taint")) {
+		finding_set_lookup(finding, "kubectl describe nodes {context}");
+	} else if (strstr(message, "free ports") || strstr(message, "existing pods")) {
+		finding_set_lookup(finding, "kubectl get pods -A -o wide {context}");
+	} else {
+		finding_set_lookup(finding, "kubectl get nodes --show-labels {context}");
+	}
+}
+
 static void check_unschedulable(struct diagnosis *diagnosis)
 {
 	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
 	while ((finding = add_alike(diagnosis, FINDING_POD_UNSCHEDULABLE, unscheduled, &info))) {
-		finding_guess(finding, "%s", unscheduled_cause(info->server->pod.unscheduled_message));
-		remedy_explain(finding);
+		advise_on_scheduling(diagnosis, info->server->pod.unscheduled_message, finding);
 		if (is_tied_by_volume(diagnosis, info))
 			explain_volume_node(diagnosis, info, finding);
 	}

@@ -109,7 +109,7 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	                        err ? ": " : "", err ? err->message : "");
 	finding_guess(finding, err && permission_error_is_acl(err) ? "no token, or one that lacks operator = \"read\""
 	                                                           : "this Consul may be too old to report them");
-	remedy_explain(finding);
+	finding_set_lookup(finding, "kubectl consul exec {set} -- operator raft list-peers -stale");
 }
 
 /* Another finding is about the member of this peer: a failed one without a pod, or one outside these pods. */
@@ -203,7 +203,7 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 	if (running_for(diagnosis, info) < STABILIZATION_S)
 		remedy_health("--wait", finding);
 	else
-		remedy_explain(finding);
+		remedy_errors(finding);
 	return true;
 }
 

@@ -28,7 +28,7 @@ static void check_objects(struct diagnosis *diagnosis)
 		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else
-			remedy_explain(finding);
+			remedy_explain(finding); /* The content may have to be copied from a running pod. */
 	}
 }
 

@@ -10,6 +10,10 @@
 /* If no server works, a change that is older than this is no suspect. */
 #define RECENT_CHANGE_S ((int64_t)3600)
 #define DIFFERENCES_MAX ((size_t)4)
+/* A pod that became unready less than this before a change may only have been starting. */
+#define START_SLACK_S ((int64_t)15)
+/* While a fault lasts, Kubernetes repeats its warning about every five minutes. */
+#define EVENT_REPEAT_S ((int64_t)6 * 60)
 
 /* A finding that follows from no other, its servers, and those that run without a finding. */
 struct comparison {
@@ -120,6 +124,59 @@ static char *when_and_who(const struct diagnosis *diagnosis, const struct object
 	                 change->manager ? change->manager : "");
 }
 
+/* ----------------------------------------------------------------------- faults that are older than a change */
+
+/* Returns whether the event reports the same kind of fault as the finding. */
+static bool reports_fault(const struct former_event *event, const struct finding *finding)
+{
+	/* The reason alone is not enough, because the pods of every new cluster wait a moment for their volumes. */
+	if (finding_is(finding, FINDING_POD_UNSCHEDULABLE))
+		return str_equal(event->reason, "FailedScheduling") && strstr(finding->message, event->message);
+	if (finding_is(finding, FINDING_POD_CRASHING))
+		return str_starts_with(event->message, "Back-off restarting failed container");
+	if (finding_is(finding, FINDING_POD_IMAGE))
+		return str_starts_with(event->message, "Failed to pull image");
+	return finding->cause && strstr(finding->cause, event->message);
+}
+
+/* Returns the earliest time at which the broken servers are known to have had the fault, if it lasted until changed_at.
+ */
+static int64_t fault_began_at(const struct comparison *comparison, int64_t changed_at)
+{
+	const struct cluster_state *state = comparison->diagnosis->state;
+	const struct investigation *investigation = &state->diagnostics.investigation;
+	int64_t began_at = INT64_MAX;
+
+	for (size_t i = 0; i < comparison->broken.count; i++) {
+		const struct server *server = comparison->broken.infos[i]->server;
+		const int64_t unready_since = server->pod.unready_since;
+
+		if (unready_since > 0 && unready_since + START_SLACK_S < changed_at && unready_since < began_at)
+			began_at = unready_since;
+		ARRAY_FOR_EACH (event, investigation->former_events, investigation->former_event_count)
+			if (str_equal(event->server, server->name) && reports_fault(event, comparison->finding) &&
+			    event->first_at >= state->set.created_at && event->first_at < began_at &&
+			    event->last_at + EVENT_REPEAT_S >= changed_at)
+				began_at = event->first_at;
+	}
+	return began_at;
+}
+
+/* If the fault is older than the change, says so and returns true. what is "the pod template" or an object. */
+static bool rule_out(const struct comparison *comparison, const char *what, const char *made, int64_t changed_at)
+{
+	const int64_t began_at = fault_began_at(comparison, changed_at);
+	_cleanup_free_ char *age = NULL;
+
+	if (began_at >= changed_at)
+		return false;
+	age = diagnosis_age(comparison->diagnosis, began_at);
+	finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
+	                     "%s was changed%s, but the fault is older: it was already present %s ago", what, made,
+	                     age);
+	return true;
+}
+
 /* ------------------------------------------------------------------------------------- the pod template */
 
 /* A pod that does not exist would get it, too. */
@@ -169,6 +226,41 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		remedy_roll_back(comparison->diagnosis, &comparison->broken, comparison->finding);
 }
 
+/* The scheduler checks a pod's own rules first, and mentions the rules of existing pods only if its own are met. */
+static bool fails_own_rules(const struct comparison *comparison, const struct server *server)
+{
+	const char *message = server->pod.unscheduled_message;
+
+	return has_newest(comparison, server) && message && !strstr(message, "existing pods anti-affinity");
+}
+
+/*
+ * A required anti-affinity rule works in both directions, so a running pod that still has the old rule keeps the new
+ * pods off its node. Returns whether that is the cause.
+ */
+static bool blame_old_rule(struct comparison *comparison)
+{
+	struct diagnosis *diagnosis = comparison->diagnosis;
+	struct finding *finding = comparison->finding;
+	_cleanup_group_ struct group old = GROUP_INIT;
+
+	if (!diagnosis->state->diagnostics.investigation.template_change.drops_anti_affinity ||
+	    !finding_is(finding, FINDING_POD_UNSCHEDULABLE) || !strstr(finding->message, "anti-affinity") ||
+	    count_if(comparison, &comparison->broken, fails_own_rules) > 0)
+		return false;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(&old, info);
+	if (old.count == 0)
+		return false;
+	finding_set_cause(finding,
+	                  "the required anti-affinity was changed in the pod template, but %s still %s the old rule, "
+	                  "which also keeps the other servers off the node of a running pod",
+	                  group_names(&old), old.count == 1 ? "has" : "have");
+	remedy_renew_all_pods(diagnosis, &old, finding);
+	return true;
+}
+
 static void compare_templates(struct comparison *comparison)
 {
 	const struct diagnosis *diagnosis = comparison->diagnosis;
@@ -178,10 +270,11 @@ static void compare_templates(struct comparison *comparison)
 	_cleanup_free_ char *made = when_and_who(diagnosis, &change->made), *differences = differences_text(change);
 	bool is_recent = diagnosis->state->taken_at - change->made.at <= RECENT_CHANGE_S;
 
-	if (change->differences.count == 0 || !can_explain(comparison, change->effects))
+	if (change->differences.count == 0 || !can_explain(comparison, change->effects) || blame_old_rule(comparison))
 		return;
 	if (broken == comparison->broken.count && sound == 0 && (comparison->sound.count > 0 || is_recent)) {
-		add_new_template(comparison, made, differences);
+		if (!rule_out(comparison, "the pod template", made, change->first_at))
+			add_new_template(comparison, made, differences);
 		return;
 	}
 	if (broken > 0 || (sound == 0 && comparison->sound.count > 0))
@@ -217,7 +310,8 @@ static void compare_object(struct comparison *comparison, const struct object_ch
 	    change->at <= diagnosis->state->set.created_at + JOIN_S / 3 ||
 	    count_if(comparison, broken, has_started_since) < broken->count ||
 	    count_if(comparison, sound, has_started_since) > 0 ||
-	    (sound->count == 0 && diagnosis->state->taken_at - change->at > RECENT_CHANGE_S))
+	    (sound->count == 0 && diagnosis->state->taken_at - change->at > RECENT_CHANGE_S) ||
+	    rule_out(comparison, change->object, made, change->at))
 		return;
 	if (sound->count > 0)
 		finding_add_evidence(

@@ -15,7 +15,7 @@ static void take_sign(const struct diagnosis *diagnosis, const struct log_patter
 	if (sign->cure && statefulset_is_ours(&diagnosis->state->set))
 		remedy_plugin(diagnosis, sign->cure, finding);
 	else
-		remedy_explain(finding);
+		remedy_errors(finding);
 }
 
 /* ------------------------------------------------------------------------------------ for other findings */
@@ -117,7 +117,7 @@ static struct finding *own_finding(struct diagnosis *diagnosis, const struct log
 			return finding;
 	added = diagnosis_add(diagnosis, FINDING_LOG_ERRORS, NULL,
 	                      "the same warnings or errors are logged again and again");
-	remedy_explain(added);
+	remedy_errors(added);
 	if (cause)
 		take_sign(diagnosis, group->sign, added);
 	return added;

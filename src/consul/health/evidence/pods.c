@@ -2,6 +2,7 @@
 #include "consul/health/evidence/evidence.h"
 
 #include "consul/health/evidence/log_quotes.h"
+#include "consul/health/evidence/pod_spec.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/settings/data_volume.h"
 #include "consul/model/tls/encryption.h"
@@ -79,7 +80,8 @@ static bool says_more(const struct server_event *event, const struct finding *fi
 	        str_equal(event->reason, "FailedPostStartHook"));
 }
 
-static void advise(const struct diagnosis *diagnosis, const struct server_event *event, struct finding *finding)
+static void advise(const struct diagnosis *diagnosis, const struct server_info *info, const struct server_event *event,
+                   struct finding *finding)
 {
 	if (finding_has_cure(finding))
 		return;
@@ -88,9 +90,12 @@ static void advise(const struct diagnosis *diagnosis, const struct server_event 
 		                finding);
 		return;
 	}
-	remedy_explain(finding); /* `kubectl describe` would show the same event */
+	if (info->server->has_pod)
+		remedy_describe_pod(info, finding);
+	else
+		remedy_describe_set(diagnosis, finding);
 	if (str_equal(event->reason, "FailedMount") && str_ends_with(event->message, " not found"))
-		finding_set_lookup(finding, "kubectl consul explain object-missing");
+		finding_set_lookup(finding, "kubectl get secrets,configmaps {namespace}");
 	for (size_t i = 0; i < ARRAY_SIZE(lookups); i++)
 		if (strstr(event->message, lookups[i].words))
 			finding_set_lookup(finding, "kubectl describe %s {namespace}", lookups[i].objects);
@@ -112,8 +117,9 @@ static bool blame_webhook(const struct diagnosis *diagnosis, const struct server
 	return true;
 }
 
-static void add_events(const struct diagnosis *diagnosis, const struct server *server, struct finding *finding)
+static void add_events(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
+	const struct server *server = info->server;
 	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
 	_cleanup_strv_ struct strv reasons = STRV_INIT;
 
@@ -128,13 +134,38 @@ static void add_events(const struct diagnosis *diagnosis, const struct server *s
 		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes says (%s, %s ago): %s", event->reason, age,
 		                     event->message);
 		if (finding_take_as_cause(finding) && !blame_webhook(diagnosis, server, event, finding))
-			advise(diagnosis, event, finding);
+			advise(diagnosis, info, event, finding);
 	}
 }
 
-/* Consul's reason is a cause. Other lines may have nothing to do with the end. */
-static void quote_consul(const struct server *server, struct finding *finding)
+/* Adds what the spec of the server's pod says about words, which one of its containers has printed. */
+static void look_up(const struct diagnosis *diagnosis, const struct server *server,
+                    const struct kube_container *container, const char *words, struct finding *finding)
 {
+	_cleanup_spec_lookup_ struct spec_lookup lookup = { 0 };
+
+	if (!container)
+		return;
+	spec_look_up(&server->pod, container, words, &lookup);
+	finding_add_lookup(finding, &lookup);
+	/* If the template has changed since the pod was created, it may already be correct. */
+	if (lookup.fix == SPEC_FIX_NONE || finding_has_cure(finding) || server->other ||
+	    cluster_state_has_old_pod(diagnosis->state, server))
+		return;
+	if (lookup.fix == SPEC_FIX_PERMISSIONS && !statefulset_is_ours(&diagnosis->state->set))
+		remedy_set_variable(diagnosis, container->name, SPEC_SKIP_PERMISSIONS, finding);
+	else if (lookup.fix == SPEC_FIX_CONFIG_MAP && diagnosis->state->owner.kind == OWNER_NONE &&
+	         !statefulset_is_ours(&diagnosis->state->set))
+		remedy_edit_object(diagnosis, lookup.config_map, finding);
+	else if (lookup.fix == SPEC_FIX_TEMPLATE)
+		remedy_edit_set(diagnosis, "the corrected arguments or volumes", finding);
+	finding->is_lookup = true; /* If a change has caused the fault, it is better to revert that change. */
+}
+
+/* Consul's reason is a cause. Other lines may have nothing to do with the end. */
+static void quote_consul(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct server *server = info->server;
 	const struct container_quote *quote = &server->diagnostics.own;
 	const bool is_of_exit = finding_has_class(finding, CLASS_OF_EXIT);
 	const bool quotes_exit = quote->is_previous || !server->container || !server->container->running;
@@ -144,16 +175,19 @@ static void quote_consul(const struct server *server, struct finding *finding)
 
 		finding_add_evidence(finding, EVIDENCE_LOG, "Consul says: %s", words);
 		(void)finding_take_as_cause(finding);
+		look_up(diagnosis, server, server->container, words, finding);
 	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {
 		finding_add_container_quote(finding, quote);
+		look_up(diagnosis, server, server->container, quote->words, finding);
 	} else {
 		return;
 	}
 	if (finding->shows_log)
-		remedy_explain(finding);
+		remedy_describe_pod(info, finding);
 }
 
-static void quote_other_container(const struct server *server, struct finding *finding)
+static void quote_other_container(const struct diagnosis *diagnosis, const struct server *server,
+                                  struct finding *finding)
 {
 	const struct container_quote *quote = &server->diagnostics.other;
 	const bool holds_up =
@@ -163,8 +197,10 @@ static void quote_other_container(const struct server *server, struct finding *f
 	if (!quote->words || finding_is(finding, FINDING_POD_TERMINATING) || (!holds_up && !quote->states_error))
 		return;
 	finding_add_container_quote(finding, quote);
-	if (holds_up)
-		remedy_container_log(&server->pod, quote->container, quote->is_previous, finding);
+	if (!holds_up)
+		return;
+	remedy_container_log(&server->pod, quote->container, quote->is_previous, finding);
+	look_up(diagnosis, server, kube_pod_container(&server->pod, quote->container), quote->words, finding);
 }
 
 /* Whatever is wrong with a file of its data: a server can get all of it from the leader. */
@@ -180,7 +216,7 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	group_add(&group, info);
 	if (sign && sign->log_error == LOG_ERROR_FULL)
 		remedy_volumes(diagnosis, &group, finding);
-	else if (strstr(words, directory) && remedy_replace(diagnosis, info, finding))
+	else if (strstr(words, directory) && !strstr(words, "read-only") && remedy_replace(diagnosis, info, finding))
 		finding->is_lookup = true; /* a change that has caused it is better taken back */
 }
 
@@ -190,12 +226,41 @@ void evidence_of_pods(struct diagnosis *diagnosis)
 		/* Pods that share a finding have the same trouble. */
 		const char *name = finding->servers.count > 0 ? finding->servers.items[0] : NULL;
 		const struct server *server = name ? cluster_state_server_by_name(diagnosis->state, name) : NULL;
+		struct server_info *info;
 
 		if (!server || !finding_has_class(finding, CLASS_OF_POD) || finding->cause_id)
 			continue;
-		quote_consul(server, finding);
-		quote_other_container(server, finding);
-		add_events(diagnosis, server, finding);
-		advise_on_data(diagnosis, &diagnosis->infos[server - diagnosis->state->servers], finding);
+		info = &diagnosis->infos[server - diagnosis->state->servers];
+		quote_consul(diagnosis, info, finding);
+		quote_other_container(diagnosis, server, finding);
+		add_events(diagnosis, info, finding);
+		advise_on_data(diagnosis, info, finding);
+	}
+}
+
+/* Returns a running server that the finding is about, or NULL. A finding without servers is about all of them. */
+static const struct server *find_running(const struct diagnosis *diagnosis, const struct finding *finding)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->running &&
+		    (finding->servers.count == 0 || strv_contains(&finding->servers, server_name(info))))
+			return info->server;
+	return NULL;
+}
+
+void evidence_of_specs(struct diagnosis *diagnosis)
+{
+	FOR_EACH_FINDING (finding, diagnosis) {
+		const struct server *server = find_running(diagnosis, finding);
+		const char *words = "";
+
+		if (!server || finding->cause_id || finding_has_class(finding, CLASS_OF_POD) ||
+		    !(finding_has_class(finding, CLASS_APART | CLASS_OUTAGE | CLASS_KEEPS_APART) ||
+		      finding_is(finding, FINDING_STORAGE_ERRORS)))
+			continue;
+		for (size_t i = finding->evidence_count; i > 0; i--)
+			if (finding->evidence[i - 1].source == EVIDENCE_LOG)
+				words = finding->evidence[i - 1].text;
+		look_up(diagnosis, server, server->container, words, finding);
 	}
 }

@@ -49,7 +49,7 @@ static void patch_claims(const struct diagnosis *diagnosis, const struct group *
 		_cleanup_free_ char *size = claim ? doubled(claim->requested) : NULL;
 
 		if (!size) {
-			finding_set_command(finding, "kubectl consul explain volume-full");
+			remedy_describe_pod(group->infos[i], finding);
 			return;
 		}
 		strv_add_once(&sizes, claim->requested);
@@ -150,7 +150,7 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 		return;
 	/* The update replaces every pod. */
 	if (!limit || set->workload != KUBE_STATEFULSET || !data_volume_outlives_pod(&home)) {
-		finding_set_command(finding, "kubectl consul explain memory-near-limit");
+		remedy_describe_pod(info, finding);
 		return;
 	}
 	name = shell_quote(container->name);
@@ -173,7 +173,7 @@ void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *inf
 		return;
 	if (!limit || info->server->other || state->set.workload != KUBE_STATEFULSET ||
 	    !data_volume_outlives_pod(&home)) {
-		remedy_explain(finding);
+		remedy_describe_pod(info, finding);
 		return;
 	}
 	name = shell_quote(container->name);
@@ -192,14 +192,25 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
 		remedy_explain(finding);
 }
 
+static bool has_failed_name_in_use(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
+			if (member->status == MEMBER_FAILED &&
+			    inventory_find_agent(&state->inventory, member, inventory_pod_has_name, NULL))
+				return true;
+	return false;
+}
+
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names)
 {
 	const struct command_target target = cluster_state_target(state);
-	_cleanup_free_ char *words = shell_quote_all(names);
+	const struct strv first = { names->items, names->count < CLIENTS_NAMED_MAX ? names->count : CLIENTS_NAMED_MAX };
+	_cleanup_free_ char *words = shell_quote_all(&first);
 
 	if (names->count == 1)
 		return printed_text(target, "kubectl consul exec {set} -- force-leave -prune --%s", words);
-	if (names->count <= CLIENTS_NAMED_MAX)
+	if (names->count <= CLIENTS_NAMED_MAX || has_failed_name_in_use(state))
 		return printed_text(
 		    target, "for n in%s; do kubectl consul exec {set} -- force-leave -prune -- \"$n\"; done", words);
 	return printed_text(

@@ -6,6 +6,7 @@
 #include "consul/model/settings/data_volume.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/owners/owner_advice.h"
+#include "consul/model/traffic.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -19,19 +20,22 @@ static bool can_be_spared(const struct diagnosis *diagnosis, const struct server
 	       diagnosis->assessment->quorum.tolerance > 0;
 }
 
-/* Of the servers that have a pod, and keep their data without it. New string: " POD…". */
+static bool can_delete(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	const struct data_volume home = data_volume_of(diagnosis->state, info->server);
+
+	return info->server->has_pod && data_volume_outlives_pod(&home) &&
+	       (!info->live || !diagnosis_works(diagnosis) || can_be_spared(diagnosis, info));
+}
+
+/* Returns " POD…" for the pods that can be deleted without losing data or the quorum. A new string. */
 static char *deletable_pods(const struct diagnosis *diagnosis, const struct group *group)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 
-	for (size_t i = 0; i < group->count; i++) {
-		const struct server_info *info = group->infos[i];
-		const struct data_volume home = data_volume_of(diagnosis->state, info->server);
-
-		if (info->server->has_pod && data_volume_outlives_pod(&home) &&
-		    (!info->live || !diagnosis_works(diagnosis) || can_be_spared(diagnosis, info)))
-			strv_add(&pods, server_name(info));
-	}
+	for (size_t i = 0; i < group->count; i++)
+		if (can_delete(diagnosis, group->infos[i]))
+			strv_add(&pods, server_name(group->infos[i]));
 	return shell_quote_all(&pods);
 }
 
@@ -41,6 +45,47 @@ void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *gr
 
 	if (*pods && diagnosis->state->set.partition == 0)
 		finding_set_command(finding, "kubectl delete pod%s {namespace}", pods);
+}
+
+/*
+ * Returns a command that deletes the group's pods that have a node, and afterwards all Pending pods. When a pod with an
+ * anti-affinity rule is gone, the scheduler may take minutes to retry the pods that the rule has repelled.
+ */
+static char *delete_scheduled_first(const struct diagnosis *diagnosis, const struct group *group)
+{
+	_cleanup_group_ struct group scheduled = GROUP_INIT, pending = GROUP_INIT;
+	_cleanup_free_ char *first = NULL, *rest = NULL, *then = NULL;
+
+	for (size_t i = 0; i < group->count; i++)
+		if (group->infos[i]->server->pod.node)
+			group_add(&scheduled, group->infos[i]);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && !info->server->pod.node)
+			group_add(&pending, info);
+	first = deletable_pods(diagnosis, &scheduled);
+	rest = deletable_pods(diagnosis, &pending);
+	then = *first && *rest ? remedy_then_delete(diagnosis, rest) : xstrdup("");
+	if (!*first && !*rest)
+		return NULL;
+	return printed_text(cluster_state_target(diagnosis->state), "kubectl delete pod%s {namespace}%s",
+	                    *first ? first : rest, then);
+}
+
+void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
+{
+	_cleanup_free_ char *command = delete_scheduled_first(diagnosis, group);
+
+	finding_set_lookup(finding, "kubectl get pods {namespace} -o wide -L controller-revision-hash");
+	for (size_t i = 0; i < group->count; i++) {
+		if (can_delete(diagnosis, group->infos[i]))
+			continue;
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "deleting %s now could lose the quorum or data, so add a node if you can",
+		                     server_name(group->infos[i]));
+		return;
+	}
+	if (command && diagnosis->state->set.partition == 0)
+		finding_set_command(finding, "%s", command);
 }
 
 char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods)
@@ -75,6 +120,45 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 	finding_set_command(finding, "%s%s", back, then ? then : "");
 }
 
+void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
+                         struct finding *finding)
+{
+	_cleanup_group_ struct group unready = GROUP_INIT;
+	_cleanup_free_ char *name = shell_quote(container), *pods = NULL, *then = NULL;
+	_cleanup_free_ char *field = xasprintf("the environment variable %s", assignment);
+
+	if (remedy_owner(diagnosis, NULL, field, finding))
+		return;
+	/* Kubernetes does not replace the pods that are not ready. */
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && !info->server->pod.ready)
+			group_add(&unready, info);
+	pods = deletable_pods(diagnosis, &unready);
+	then = *pods ? remedy_then_delete(diagnosis, pods) : xstrdup("");
+	finding_set_command(finding, "kubectl set env %s/%s {namespace} -c %s %s%s",
+	                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word, name, assignment,
+	                    then);
+}
+
+void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_group_ struct group all = GROUP_INIT;
+	_cleanup_free_ char *deletion = NULL, *then = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other)
+			group_add(&all, info);
+	deletion = delete_scheduled_first(diagnosis, &all);
+	then = deletion ? xasprintf(" && %s", deletion) : xstrdup("");
+	if (!remedy_owner(diagnosis, "server.affinity=null", "a preferred podAntiAffinity", finding))
+		finding_set_command(
+		    finding,
+		    "kubectl patch statefulset %s {namespace} --type=merge -p "
+		    "'{\"spec\":{\"template\":{\"spec\":{\"affinity\":{\"podAntiAffinity\":null}}}}}'%s",
+		    diagnosis->set_word, then);
+	finding->is_lookup = true; /* If a change has introduced the rule, it is better to revert that change. */
+}
+
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding)
 {
 	_cleanup_free_ char *word = shell_quote(object);
@@ -88,7 +172,7 @@ void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, s
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding)
 {
 	if (statefulset_is_ours(&diagnosis->state->set))
-		remedy_explain(finding);
+		remedy_describe_set(diagnosis, finding);
 	else if (!remedy_owner(diagnosis, NULL, field, finding))
 		finding_set_command(finding, "kubectl edit %s %s {namespace}",
 		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
@@ -100,5 +184,23 @@ void remedy_own_object(const struct diagnosis *diagnosis, struct finding *findin
 	if (statefulset_is_ours(&diagnosis->state->set))
 		remedy_plugin(diagnosis, "deploy", finding);
 	else
-		remedy_explain(finding);
+		finding_set_lookup(finding, "kubectl get services {namespace} -o wide");
+}
+
+bool remedy_policies(const struct diagnosis *diagnosis, const struct strv *names, const char *own_suffix,
+                     struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct network_policies *policies = &state->diagnostics.policies;
+	_cleanup_free_ char *words = shell_quote_all(names);
+
+	if (!own_suffix || !policies->has_own || !traffic_lacks_own_policy(state, policies->items, own_suffix)) {
+		finding_set_lookup(finding, "kubectl describe networkpolicy%s {namespace}", words);
+		return false;
+	}
+	finding_add_evidence(finding, EVIDENCE_STATE,
+	                     "NetworkPolicy %s-%s, which deploy creates to allow these connections, does not exist",
+	                     state->set.name, own_suffix);
+	remedy_plugin(diagnosis, "deploy", finding);
+	return true;
 }

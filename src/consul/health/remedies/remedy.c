@@ -28,12 +28,32 @@ void remedy_logs(const struct server_info *info, bool previous, struct finding *
 {
 	const struct kube_container *container = info->server->container;
 
-	if (!previous && info->server->diagnostics.log.known) {
-		remedy_explain(finding);
-		return;
-	}
 	remedy_container_log(&info->server->pod, container ? container->name : NULL, previous, finding);
 	finding->shows_log = true;
+}
+
+void remedy_errors(struct finding *finding)
+{
+	finding_set_lookup(finding, "kubectl consul logs --errors {set}");
+}
+
+void remedy_describe_certificates(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+	_cleanup_strv_ struct strv secrets = STRV_INIT;
+	_cleanup_free_ char *words = NULL;
+
+	ARRAY_FOR_EACH (cert, certs->items, certs->count) {
+		const char *secret = strstr(cert->place, "secret/");
+
+		if (secret)
+			strv_add_once(&secrets, secret + strlen("secret/"));
+	}
+	words = shell_quote_all(&secrets);
+	if (secrets.count > 0)
+		finding_set_lookup(finding, "kubectl describe secret%s {namespace}", words);
+	else
+		remedy_explain(finding);
 }
 
 void remedy_describe_client(const struct kube_pod *pod, struct finding *finding)
@@ -141,6 +161,21 @@ static bool is_of_this_set(const struct diagnosis *diagnosis, const char *name)
 	return ordinal >= 0 && !cluster_state_wants_ordinal(diagnosis->state, ordinal);
 }
 
+/* Returns a running server that has this node name. A server that does not respond may be named after its pod or node.
+ */
+static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const char *name)
+{
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct server *server = info->server;
+
+		if (info->running &&
+		    (server->view.self.name ? str_equal(server->view.self.name, name)
+		                            : str_equal(server->name, name) || str_equal(server->pod.node, name)))
+			return info;
+	}
+	return NULL;
+}
+
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding)
 {
 	_cleanup_strv_ struct strv words = STRV_INIT;
@@ -148,6 +183,14 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 	bool all_ours = true;
 
 	for (size_t i = 0; i < names->count; i++) {
+		const struct server_info *namesake = find_namesake(diagnosis, names->items[i]);
+
+		/* force-leave goes by name. `reap` can tell a former server from a live one, but not from a silent one.
+		 */
+		if (namesake && (!namesake->live || diagnosis->state->set.workload != KUBE_STATEFULSET)) {
+			remedy_logs(namesake, false, finding);
+			return;
+		}
 		strv_take(&words, shell_quote(names->items[i]));
 		all_ours &= is_of_this_set(diagnosis, names->items[i]);
 	}
@@ -375,6 +418,29 @@ static bool grant_secret(const struct diagnosis *diagnosis, struct finding *find
 	return true;
 }
 
+void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *err, const char *stream,
+                         struct finding *finding)
+{
+	_cleanup_free_ char *user = permission_error_user(err), *user_word = user ? shell_quote(user) : NULL;
+	_cleanup_free_ char *space = shell_quote(diagnosis->state->namespace_name);
+	_cleanup_free_ char *name = xasprintf("%s-%s", diagnosis->state->set.name, stream), *role = shell_quote(name);
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *names = NULL;
+
+	if (!user) {
+		remedy_explain(finding);
+		return;
+	}
+	FOR_EACH_SERVER (info, diagnosis)
+		strv_add(&pods, info->word);
+	names = strv_join(&pods, " --resource-name=", " --resource-name=");
+	finding_set_command(finding,
+	                    "kubectl create role %s -n %s {admin} --verb=get,create --resource=pods/%s "
+	                    "--resource-name=%s "
+	                    "&& kubectl create rolebinding %s -n %s {admin} --role=%s --user=%s",
+	                    role, space, stream, names, role, space, role, user_word);
+}
+
 void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding)
 {
 	const struct token_state *token = &diagnosis->state->token;
@@ -382,7 +448,7 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
 	if (acl_denial_lacks_leader(diagnosis))
-		finding_set_lookup(finding, "kubectl consul explain no-leader");
+		remedy_errors(finding);
 	else if (!diagnosis->state->owner.is_chart &&
 	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
 		remedy_plugin(diagnosis, "deploy", finding);

@@ -25,6 +25,8 @@ void agent_command_release(struct agent_command *command)
 	strv_release(&command->names);
 	strv_release(&command->values);
 	strv_release(&command->missing);
+	strv_release(&command->after_script);
+	strv_release(&command->after_command);
 	*command = (struct agent_command)AGENT_COMMAND_INIT;
 }
 
@@ -281,14 +283,34 @@ static void read_words(char *const *words, int depth, struct agent_command *comm
 static void read_script(const char *text, int depth, struct agent_command *command)
 {
 	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
+	bool follows_agent = false;
 
 	shell_script_read(text, variable_of_script, command, &script);
-	for (size_t i = 0; i < script.count; i++)
-		read_words(script.commands[i].items, depth + 1, command);
+	ARRAY_FOR_EACH (words, script.commands, script.count) {
+		const bool was_known = command->start == AGENT_START_KNOWN;
+
+		if (follows_agent && words->items[0][0] == '-') {
+			strv_add_all(&command->after_command, words);
+			continue;
+		}
+		read_words(words->items, depth + 1, command);
+		follows_agent = !was_known && command->start == AGENT_START_KNOWN;
+	}
 }
 
-/* The script of `sh -ec SCRIPT`, or NULL. */
-static const char *script_of_shell(char *const *words)
+/* The first word after the script of `sh -c` becomes $0, and the others become "$@". */
+static void note_unused_arguments(char *const *script, struct agent_command *command)
+{
+	static const char *const first[] = { "$0", "${0", NULL };
+	static const char *const others[] = { "$@", "${@", "$*", "${*", "$1", "${1", NULL };
+
+	for (size_t i = 1; script[i]; i++)
+		if (!str_has_any(*script, i == 1 ? first : others))
+			strv_add(&command->after_script, script[i]);
+}
+
+/* Returns the words of `sh -ec SCRIPT ARGUMENT…` from the script on, or NULL. */
+static char *const *script_of_shell(char *const *words)
 {
 	bool has_script = false;
 
@@ -297,7 +319,7 @@ static const char *script_of_shell(char *const *words)
 		if (str_ends_with(*words, "o") && words[1])
 			words++;
 	}
-	return has_script ? *words : NULL;
+	return has_script && *words ? words : NULL;
 }
 
 static bool has_server_flag(char *const *words)
@@ -331,18 +353,21 @@ static char *const *find_wrapped(char *const *words)
 static void read_words(char *const *words, int depth, struct agent_command *command)
 {
 	static const char *const shells[] = { "sh", "bash", "ash", "dash", NULL };
-	const char *name, *script;
+	const char *name;
 
 	words = skip_prefix(words);
 	if (!*words || depth > DEPTH_MAX)
 		return;
 	name = base_name(*words);
 	if (str_is_one_of(name, shells)) {
-		script = script_of_shell(words);
-		if (script)
-			read_script(script, depth, command);
-		else if (words[1] && command->start == AGENT_START_NONE)
+		char *const *script = script_of_shell(words);
+
+		if (script) {
+			read_script(*script, depth, command);
+			note_unused_arguments(script, command);
+		} else if (words[1] && command->start == AGENT_START_NONE) {
 			command->start = AGENT_START_UNKNOWN;
+		}
 	} else if (str_equal(name, "consul")) {
 		if (str_equal(words[1], "agent"))
 			read_agent(words + 2, command, false);

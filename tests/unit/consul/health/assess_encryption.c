@@ -198,7 +198,7 @@ Test(assess_encryption, a_secret_that_is_newer_than_what_servers_present)
 	renew_secret(&snapshot, 100);
 	err_set(&snapshot.diagnostics.certs.unusable, ERR_INVALID, "its key does not fit");
 	expect_finding(&snapshot, "certificate-unusable", NULL, "its key does not fit",
-	               "kubectl consul explain certificate-unusable", "DEGRADED certificate-unusable");
+	               "kubectl describe secret consul-tls -n ns", "DEGRADED certificate-unusable");
 }
 
 Test(assess_encryption, a_late_issuer_is_not_answered_with_rotate)
@@ -549,7 +549,7 @@ Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 		                     "the given token"
 		                   : "no leader: a server without a leader since its start knows no token, and so not "
 		                     "the token of secret/consul-acl-bootstrap",
-		               "kubectl consul explain no-leader", "CRITICAL no-leader acl-denied(consul-2)");
+		               "kubectl consul logs --errors -n ns", "CRITICAL no-leader acl-denied(consul-2)");
 	}
 }
 

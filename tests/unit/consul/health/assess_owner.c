@@ -188,6 +188,6 @@ Test(assess_owner, lost_data_is_seen_without_a_token)
 		              "kubectl consul recover -n ns");
 		lose_two(&snapshot, has_restarted);
 		expect_advice(&snapshot, "acl-denied", "a server without a leader since its start knows no token",
-		              "kubectl consul explain no-leader");
+		              "kubectl consul logs --errors -n ns");
 	}
 }

@@ -89,7 +89,7 @@ Test(conditions, writes_that_do_not_commit_are_critical_and_stop_every_change)
 	sample_init(&snapshot, 5);
 	snapshot.servers[0].view.self.last_log_index += 3;
 	snapshot.diagnostics.stall.watched_ms = 4100;
-	expect_finding(&snapshot, "writes-stalled", "leader consul-0 · writes do not commit", "explain writes-stalled");
+	expect_finding(&snapshot, "writes-stalled", "leader consul-0 · writes do not commit", "logs --errors");
 	plan_check(&snapshot, SCALE(3), "refuse -: writes do not commit*");
 	plan_check(&snapshot, SCALE(7), "refuse -: writes do not commit*");
 	sample_new_template(&snapshot);
@@ -168,7 +168,7 @@ Test(conditions, elections_count_only_after_the_last_start_of_a_server)
 
 	sample_init(&snapshot, 3);
 	say(&snapshot, 2, ELECTED, 6, 5);
-	expect_finding(&snapshot, "leader-unstable", "6 elections in 105s", "explain leader-unstable");
+	expect_finding(&snapshot, "leader-unstable", "6 elections in 105s", "logs --errors");
 	sample_expect(&snapshot, "DEGRADED leader-unstable");
 }
 
@@ -180,8 +180,8 @@ Test(conditions, elections_for_a_returning_server_are_not_blamed_on_the_leader)
 		const char *said, *command;
 	} rows[] = {
 		{ "Nonvoter", 6, "newer raft term, and consul-1 stepped down", "health --wait" },
-		{ "Voter", 6, "the leader stalls", "explain leader-unstable" },
-		{ "Nonvoter", 200, "the leader stalls", "explain leader-unstable" },
+		{ "Voter", 6, "the leader stalls", "logs --errors" },
+		{ "Nonvoter", 200, "the leader stalls", "logs --errors" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -300,12 +300,12 @@ Test(conditions, the_authority_that_has_signed_the_servers_certificate_counts)
 	sample_expect(&snapshot, "HEALTHY");
 
 	trust_two(&snapshot, 1u << CERT_USE_RPC, 29, 300);
-	expect_finding(&snapshot, "authority-expires", "the authority of RPC expires in 29 days", "explain");
+	expect_finding(&snapshot, "authority-expires", "the authority of RPC expires in 29 days", "describe secret s");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "step *");
 
 	trust_two(&snapshot, 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS, -5, 300);
-	expect_finding(&snapshot, "authority-expired", "CN=test CA, ca.crt of secret/s", "explain");
+	expect_finding(&snapshot, "authority-expired", "CN=test CA, ca.crt of secret/s", "describe secret s");
 	sample_expect(&snapshot, "DEGRADED authority-expired");
 }
 
@@ -319,7 +319,7 @@ Test(conditions, no_server_stops_that_could_not_connect_again)
 	plan_expect(&snapshot, ROLLOUT, "refuse -: the authority of RPC has expired*");
 
 	trust_two(&snapshot, 1u << CERT_USE_GRPC, -5, 300);
-	expect_finding(&snapshot, "authority-expired", "the authority of gRPC", "explain");
+	expect_finding(&snapshot, "authority-expired", "the authority of gRPC", "describe secret s");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "step *");
 }
@@ -420,7 +420,7 @@ Test(conditions, a_datacenter_is_lost_when_none_of_its_servers_lives)
 	sample_expect(&snapshot, "DEGRADED datacenter-lost");
 
 	federate(&snapshot, "[" WAN("b", "dc1", 1) "]", fails);
-	expect_finding(&snapshot, "acl-replication", "Consul says: ACL not found", "explain");
+	expect_finding(&snapshot, "acl-replication", "Consul says: ACL not found", "logs --errors");
 	sample_expect(&snapshot, "DEGRADED acl-replication");
 }
 

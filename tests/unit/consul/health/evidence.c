@@ -113,6 +113,7 @@ static void change_template(size_t server)
 	replace_string(&state.set.managed_by, NULL);
 	replace_string(&state.servers[server].pod.revision, xstrdup(state.set.update_revision));
 	investigation->template_change.from_number = 4;
+	investigation->template_change.first_at = SAMPLE_NOW - 50;
 	investigation->template_change.made = (struct object_change){ NULL, SAMPLE_NOW - 50, xstrdup("kubectl-patch") };
 	strv_add(&investigation->template_change.differences, "securityContext.runAsUser 0 -> 100");
 	investigation->template_change.effects = AFFECTS_PROGRAM | AFFECTS_START;
@@ -140,7 +141,7 @@ Test(evidence, a_known_line_adds_its_cause_and_the_cure_only_where_it_works)
 {
 	say(1, "[ERROR] agent: Coordinate update error: error=\"ACL not found\"");
 	cr_expect_str_eq(find("log-errors")->cause, "Consul does not know the agent's own ACL token");
-	cr_expect_str_eq(find("log-errors")->command, "kubectl consul explain log-errors");
+	cr_expect_str_eq(find("log-errors")->command, "kubectl consul logs --errors -n ns");
 	replace_string(&state.set.managed_by, xstrdup("kubectl-consul"));
 	cr_expect(str_starts_with(find("log-errors")->command, "kubectl consul deploy -n "));
 }
@@ -248,6 +249,49 @@ Test(evidence, a_template_that_only_the_broken_server_has_is_named_with_the_way_
 	cr_expect(str_ends_with(find("pod-crashing")->command, "pod consul-2 -n ns --ignore-not-found --wait=false"));
 }
 
+Test(evidence, a_template_is_not_blamed_for_a_crash_that_the_previous_pod_had)
+{
+	struct former_event *event = ARRAY_PUSH(investigation->former_events, investigation->former_event_count);
+
+	*event = (struct former_event){ xstrdup("consul-2"), xstrdup("BackOff"),
+		                        xstrdup("Back-off restarting failed container consul"), SAMPLE_NOW - 900,
+		                        SAMPLE_NOW - 60 };
+	change_template(2);
+	crash(2, "permission denied");
+	cr_expect(has_seen(find("pod-crashing"), "but the fault is older: it was already present 15m ago"));
+	cr_expect_null(strstr(find("pod-crashing")->command, "undo"));
+	event->last_at = SAMPLE_NOW - 800;
+	cr_expect(strstr(find("pod-crashing")->command, "undo"), "that crash had ended long before the change");
+}
+
+Test(evidence, a_configmap_is_not_blamed_if_the_pod_was_unready_before)
+{
+	crash(2, "invalid config key");
+	state.servers[2].pod.containers[0].last_finished_at = SAMPLE_NOW - 10;
+	state.servers[2].pod.unready_since = SAMPLE_NOW - 500;
+	*ARRAY_PUSH(investigation->changes, investigation->change_count) =
+	    (struct object_change){ xstrdup("configmap/settings"), SAMPLE_NOW - 100, xstrdup("helm") };
+	cr_expect(
+	    has_seen(find("pod-crashing"), "configmap/settings was changed 100s ago by helm, but the fault is older"));
+	cr_expect_null(strstr(find("pod-crashing")->command, "configmap"));
+}
+
+Test(evidence, a_relaxed_anti_affinity_is_not_reverted_and_a_needed_voter_is_not_deleted)
+{
+	change_template(2);
+	investigation->template_change.effects = AFFECTS_ALL;
+	investigation->template_change.drops_anti_affinity = true;
+	sample_never_ran(&state, 2, NULL);
+	replace_string(&state.servers[2].pod.unscheduled_message,
+	               xstrdup("2 node(s) didn't satisfy existing pods anti-affinity rules"));
+	cr_expect(strstr(find("pod-unschedulable")->cause, "consul-0 and consul-1 still have the old rule"));
+	cr_expect(str_starts_with(find("pod-unschedulable")->command, "kubectl get pods"));
+	sample_no_leader(&state);
+	cr_expect_str_eq(find("pod-unschedulable")->command,
+	                 "kubectl delete pod consul-0 consul-1 -n ns && kubectl delete pod consul-2 -n ns "
+	                 "--ignore-not-found --wait=false");
+}
+
 Test(evidence, a_template_that_works_on_another_server_is_no_suspect)
 {
 	change_template(2);
@@ -309,7 +353,10 @@ Test(evidence, a_server_that_is_cut_off_has_that_as_the_cause_of_the_rest)
 	cr_expect(has_seen(find("cannot-connect"), "but is Ready"));
 	cr_expect_str_eq(cause_of("member-failed"), "cannot-connect");
 	cr_expect_null(find("member-failed")->cause);
-	strv_add(&investigation->policies, "deny-all");
+	state.diagnostics.policies.servers = cJSON_CreateObject();
+	state.diagnostics.policies.items =
+	    cJSON_Parse("[{\"metadata\":{\"name\":\"deny-all\"},\"spec\":{\"podSelector\":{}}}]");
+	cr_expect(strstr(find("cannot-connect")->cause, "NetworkPolicy deny-all denies 8300/TCP"));
 	cr_expect(strstr(find("cannot-connect")->command, "kubectl describe networkpolicy deny-all"));
 }
 

@@ -291,7 +291,7 @@ Test(remedy, refusals_of_kubernetes_are_short)
 	cr_expect_str_eq(finding->message, "you may not forward ports to consul-0, consul-1 and consul-2");
 	cr_expect_str_eq(finding->cause,
 	                 "user \"jane\" has neither get on pods/portforward nor get on pods/exec in namespace ns");
-	cr_expect_str_eq(finding->command, "kubectl consul explain portforward-denied");
+	cr_expect(strstr(finding->command, "--resource=pods/portforward --resource-name=consul-0 --resource-name="));
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "UNKNOWN portforward-denied");
 }
@@ -445,7 +445,7 @@ Test(remedy, a_client_agent_in_the_servers_place_is_named)
 	sample_init(&snapshot, 1);
 	sample_silence(&snapshot, 0, ERR_UNREACHABLE, "a client agent answers in pod consul-0, not the server");
 	snapshot.servers[0].view.is_other_agent = true;
-	expect_command(&snapshot, "other-agent", "kubectl consul explain other-agent");
+	expect_command(&snapshot, "other-agent", "kubectl describe statefulset consul -n ns");
 }
 
 Test(remedy, commands_in_the_container_have_the_agents_port)
@@ -457,4 +457,19 @@ Test(remedy, commands_in_the_container_have_the_agents_port)
 	server.agent.cli_needs_address = false;
 	none = remedy_environment(&server);
 	cr_expect_str_eq(none, "");
+}
+
+Test(remedy, does_not_force_leave_the_name_of_a_running_server)
+{
+	struct cluster_state snapshot;
+	struct assessment assessment;
+
+	sample_init(&snapshot, 3);
+	snapshot.set.workload = KUBE_DAEMONSET;
+	sample_add_member(&snapshot, "node-2", "10.0.0.99", MEMBER_FAILED, true);
+	sample_silence(&snapshot, 2, ERR_TIMEOUT, "timed out");
+	assess(&snapshot, &assessment);
+	cr_expect(str_starts_with(sample_finding(&assessment, "leftover-failed")->command, "kubectl logs consul-2"));
+	assessment_release(&assessment);
+	cluster_state_release(&snapshot);
 }

@@ -81,7 +81,7 @@ Test(write_ahead_log, room_comes_before_the_restart)
 
 	set_up();
 	say(1, SEALED, "");
-	expect_next("store-sealed", "explain store-sealed");
+	expect_next("store-sealed", "logs --errors");
 	cluster_state_release(&state);
 }
 

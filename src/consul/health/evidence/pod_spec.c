@@ -1,0 +1,341 @@
+#include "consul/health/evidence/pod_spec.h"
+
+#include <inttypes.h>
+
+#include "consul/model/settings/lost_flags.h"
+#include "util/buf.h"
+#include "util/format.h"
+
+#define PATHS_MAX    ((size_t)2)
+#define PATH_ENDS    " \t\"'`:,;()[]\\"
+#define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
+#define LOCAL_CONFIG "CONSUL_LOCAL_CONFIG"
+
+/* Borrows everything but command. */
+struct search {
+	const struct kube_pod *pod;
+	const struct kube_container *container;
+	const char *words;
+	struct agent_command command;
+	struct spec_lookup *lookup;
+};
+
+static bool says(const struct search *search, const char *text)
+{
+	return str_has_any_nocase(search->words, (const char *const[]){ text, NULL });
+}
+
+static bool says_denied(const struct search *search)
+{
+	return says(search, "permission denied") || says(search, "not permitted");
+}
+
+/* The first fix that is found counts. */
+static void propose(const struct search *search, enum spec_fix fix)
+{
+	if (search->lookup->fix == SPEC_FIX_NONE)
+		search->lookup->fix = fix;
+}
+
+/* ----------------------------------------------------------------------------------------------- paths */
+
+/* Adds the absolute paths in the words. The path of a URL does not count, because it follows a host or "url=". */
+static void find_paths(const char *words, struct strv *paths)
+{
+	for (const char *at = words; paths->count < PATHS_MAX && (at = strchr(at, '/')); at += strcspn(at, PATH_ENDS)) {
+		size_t length = strcspn(at, PATH_ENDS);
+		_cleanup_free_ char *path = NULL;
+
+		if (at > words && !strchr(" \"'`([", at[-1]))
+			continue;
+		length -= at[length - 1] == '.';
+		path = xstrndup(at, length);
+		if (length > 1 && !str_starts_with(path, "/v1/"))
+			strv_add_once(paths, path);
+	}
+}
+
+/* Returns "configmap/settings", or a description of another kind of volume, as a new string. */
+static char *volume_text(const struct kube_volume *volume)
+{
+	if (volume->config_files_count == 1 && !volume->has_secrets)
+		return xasprintf("configmap/%s", volume->config_files[0].config_map);
+	if (volume->secret)
+		return xasprintf("secret/%s", volume->secret);
+	if (volume->claim)
+		return xasprintf("PVC %s", volume->claim);
+	if (volume->host_path)
+		return xasprintf("the node's directory %s", volume->host_path);
+	return xasprintf("volume %s", volume->name);
+}
+
+static void describe_user(const struct search *search, const struct kube_volume *volume, struct buf *fact)
+{
+	const int64_t user = search->container->user ? search->container->user : search->pod->user;
+
+	if (user == 0)
+		return;
+	buf_addf(fact, "; the container runs as user %" PRId64, user);
+	if (volume && volume->host_path)
+		buf_adds(fact, ", and fsGroup does not apply to a hostPath volume");
+	else if (volume && search->pod->fs_group == 0)
+		buf_adds(fact, ", and the pod has no fsGroup");
+}
+
+static void describe_items(const struct kube_mount *mount, const struct kube_volume *volume, struct buf *fact)
+{
+	_cleanup_free_ char *files =
+	    volume->config_files_count == 1 && !volume->has_secrets ? list_names(&volume->config_files[0].paths) : NULL;
+
+	if (mount->sub_path)
+		buf_addf(fact, ", with the subPath %s", mount->sub_path);
+	else if (!str_is_empty(files))
+		buf_addf(fact, ", and its items select only %s", files);
+}
+
+static void look_up_mount(const struct search *search, const struct kube_mount *mount, const struct kube_volume *volume)
+{
+	_cleanup_free_ char *source = volume_text(volume);
+	_cleanup_buf_ struct buf fact = BUF_TEXT;
+
+	buf_addf(&fact, "%s is mounted at %s", source, mount->path);
+	if (says(search, "read-only") && (mount->read_only || volume->life == KUBE_VOLUME_READ_ONLY)) {
+		buf_adds(&fact, mount->read_only ? " with readOnly: true" : ", and such a volume is always read-only");
+		propose(search, SPEC_FIX_TEMPLATE);
+	} else if (says_denied(search)) {
+		describe_user(search, volume, &fact);
+	} else if (says(search, "no such file") || says(search, "a directory")) {
+		describe_items(mount, volume, &fact);
+	} else if (volume->config_files_count == 1 && !volume->has_secrets && !search->lookup->config_map) {
+		search->lookup->config_map = xstrdup(source);
+		propose(search, SPEC_FIX_CONFIG_MAP);
+	}
+	strv_add(&search->lookup->facts, buf_text(&fact));
+}
+
+/* A path in the image is only worth a remark if the error is about access to it. */
+static void look_up_unmounted(const struct search *search, const char *path)
+{
+	_cleanup_strv_ struct strv mounted = STRV_INIT;
+	_cleanup_buf_ struct buf fact = BUF_TEXT;
+	_cleanup_free_ char *list = NULL;
+
+	ARRAY_FOR_EACH (mount, search->container->mounts, search->container->mount_count)
+		if (!str_starts_with(mount->path, "/var/run/secrets/"))
+			strv_add(&mounted, mount->path);
+	list = list_names(&mounted);
+	buf_addf(&fact, "%s is not on a volume", path);
+	if (says(search, "read-only") && search->container->has_read_only_root)
+		buf_adds(&fact, ", and the container has readOnlyRootFilesystem");
+	else if (says(search, "no such file") && mounted.count > 0)
+		buf_addf(&fact, "; the container mounts only %s", list);
+	else if (says_denied(search))
+		describe_user(search, NULL, &fact);
+	else if (!says(search, "no such file"))
+		return;
+	strv_add(&search->lookup->facts, buf_text(&fact));
+	propose(search, SPEC_FIX_TEMPLATE);
+}
+
+static const struct kube_volume *volume_of(const struct search *search, const struct kube_mount *mount)
+{
+	return mount ? kube_volume_find(search->pod->volumes, search->pod->volume_count, mount->volume) : NULL;
+}
+
+static void look_up_paths(const struct search *search, const struct strv *paths)
+{
+	const struct kube_mount *last = NULL;
+
+	for (size_t i = 0; i < paths->count; i++) {
+		const struct kube_mount *mount = kube_container_mount(search->container, paths->items[i]);
+		const struct kube_volume *volume = volume_of(search, mount);
+
+		if (volume && mount != last)
+			look_up_mount(search, mount, volume);
+		else if (!mount && !str_ends_with(paths->items[i], "sh"))
+			look_up_unmounted(search, paths->items[i]);
+		last = mount;
+	}
+}
+
+/* ------------------------------------------------------------------------------------- the entry point */
+
+/* The entry point also manages permissions if the arguments begin with "consul agent". */
+static bool manages_permissions(const struct search *search)
+{
+	const struct agent_command *command = &search->command;
+
+	if (agent_command_has_variable(command, "CONSUL_DISABLE_PERM_MGMT"))
+		return false;
+	return command->entrypoint == AGENT_ENTRYPOINT_OFFICIAL ||
+	       (command->start == AGENT_START_KNOWN && search->container->command.count == 0 &&
+	        search->container->args.count > 0 && str_equal(search->container->args.items[0], "consul"));
+}
+
+/* Returns whether the official image's entry point has failed before it started Consul. path may be NULL. */
+static bool blame_entry_point(const struct search *search, const char *path)
+{
+	const struct kube_mount *mount = path ? kube_container_mount(search->container, path) : NULL;
+	const struct kube_volume *volume = volume_of(search, mount);
+	_cleanup_free_ char *source = volume ? volume_text(volume) : xstrdup("the image");
+	_cleanup_free_ char *step = NULL;
+
+	if (path && str_ends_with(path, "/local.json") && says(search, "read-only") &&
+	    agent_command_has_variable(&search->command, LOCAL_CONFIG)) {
+		search->lookup->cause = xasprintf(
+		    "the image's entry point writes " LOCAL_CONFIG " to %s, but %s is read-only there", path, source);
+		propose(search, SPEC_FIX_TEMPLATE);
+		return true;
+	}
+	if (!manages_permissions(search))
+		return false;
+	if (path && says(search, "chown:") && volume && says(search, "read-only"))
+		step = xasprintf("change the owner of %s, because %s is mounted there read-only", path, source);
+	else if (path && says(search, "chown:"))
+		step = xasprintf("change the owner of %s, which is in %s", path, source);
+	else if (says(search, "su-exec:") && says_denied(search))
+		step = xstrdup("switch to the user consul, because the container lacks the privileges of root");
+	else
+		return false;
+	search->lookup->cause = xasprintf("the image's entry point cannot %s. With " SPEC_SKIP_PERMISSIONS
+	                                  " it skips that step, and Consul runs as the container's user",
+	                                  step);
+	propose(search, SPEC_FIX_PERMISSIONS);
+	return true;
+}
+
+/* A container with its own command runs without the entry point, which adds two flags and writes one file. */
+static void look_up_skipped_entry_point(const struct search *search)
+{
+	const struct agent_command *command = &search->command;
+	const struct kube_container *container = search->container;
+	bool is_used_in_script = false;
+
+	if (command->start != AGENT_START_KNOWN || command->entrypoint != AGENT_ENTRYPOINT_NONE ||
+	    container->command.count == 0 || strstr(container->command.items[0], "entrypoint"))
+		return;
+	ARRAY_FOR_EACH (word, container->command.items, container->command.count)
+		is_used_in_script |= strstr(*word, LOCAL_CONFIG) != NULL;
+	ARRAY_FOR_EACH (word, container->args.items, container->args.count)
+		is_used_in_script |= strstr(*word, LOCAL_CONFIG) != NULL;
+	if (agent_command_has_variable(command, LOCAL_CONFIG) && !is_used_in_script)
+		strv_add(&search->lookup->facts,
+		         LOCAL_CONFIG " does not reach Consul: the container's command replaces "
+		                      "the image's entry point, which reads that variable");
+	else if (says(search, "data_dir cannot be empty") && search->lookup->fix == SPEC_FIX_NONE)
+		strv_add(&search->lookup->facts,
+		         "the container's command replaces the image's entry point, which would add -data-dir");
+	else
+		return;
+	propose(search, SPEC_FIX_TEMPLATE);
+}
+
+/* --------------------------------------------------------------------------------- flags and variables */
+
+/* Returns whether text contains the word, and not merely a longer name that begins or ends with it. */
+static bool has_word(const char *text, const char *word)
+{
+	for (const char *at = text; (at = strstr(at, word)); at++) {
+		const char after = at[strlen(word)];
+
+		if ((at == text || !strchr(NAME_LETTERS, at[-1])) && (!after || !strchr(NAME_LETTERS "-", after)))
+			return true;
+	}
+	return false;
+}
+
+/* Returns the name of the first flag of the agent that contains text, as a new string, or NULL. */
+static char *flag_with(const struct search *search, const char *text)
+{
+	const struct strv *flags = &search->command.flags;
+
+	for (size_t i = 0; i < flags->count; i++)
+		if (has_word(flags->items[i], text))
+			return flag_name(flags->items[flags->items[i][0] == '-' || i == 0 ? i : i - 1]);
+	return NULL;
+}
+
+/* Consul can only quote "$(NAME)" or "$NAME" if nothing has expanded it. */
+static void look_up_variable(const struct search *search)
+{
+	const char *at = strchr(search->words, '$');
+	const size_t bracket = at && (at[1] == '(' || at[1] == '{');
+	const size_t length = at ? strspn(at + 1 + bracket, NAME_LETTERS) : 0;
+	_cleanup_free_ char *name = NULL, *reference = NULL, *flag = NULL;
+
+	if (length == 0 || (bracket && !at[2 + length]))
+		return;
+	name = xstrndup(at + 1 + bracket, length);
+	reference = xstrndup(at, 1 + length + 2 * bracket);
+	flag = flag_with(search, reference);
+	if (!flag)
+		return;
+	if (at[1] != '(')
+		strv_addf(&search->lookup->facts,
+		          "no shell expands %s in %s, and Kubernetes expands only the form $(%s)", reference, flag,
+		          name);
+	else if (!agent_command_has_variable(&search->command, name))
+		strv_addf(&search->lookup->facts, "%s contains %s, but the container's env does not define %s", flag,
+		          reference, name);
+	else
+		return;
+	propose(search, SPEC_FIX_TEMPLATE);
+}
+
+static void look_up_flags(const struct search *search)
+{
+	struct strv *facts = &search->lookup->facts;
+	const size_t before = facts->count;
+
+	lost_flags_describe(&search->command, facts);
+	for (size_t i = 0; facts->count == before && i < search->command.flags.count; i++) {
+		_cleanup_free_ char *name = flag_name(search->command.flags.items[i]);
+
+		if (name && says(search, "flag") && has_word(search->words, name))
+			strv_addf(facts, "Consul receives %s from the container's command or args", name);
+	}
+	if (facts->count > before)
+		propose(search, SPEC_FIX_TEMPLATE);
+}
+
+/* ------------------------------------------------------------------------------------------ the lookup */
+
+void spec_look_up(const struct kube_pod *pod, const struct kube_container *container, const char *words,
+                  struct spec_lookup *ret_lookup)
+{
+	struct search search = { .pod = pod, .container = container, .words = words, .lookup = ret_lookup };
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+
+	agent_command_read(container, NULL, &search.command);
+	find_paths(words, &paths);
+	if (!blame_entry_point(&search, paths.count > 0 ? paths.items[0] : NULL)) {
+		look_up_paths(&search, &paths);
+		look_up_variable(&search);
+		if (search.command.start == AGENT_START_KNOWN || agent_command_is_official(container->image))
+			look_up_flags(&search);
+		look_up_skipped_entry_point(&search);
+	}
+	ARRAY_FOR_EACH (fact, ret_lookup->facts.items, ret_lookup->facts.count)
+		replace_string(fact, str_visible(*fact, 0));
+	if (ret_lookup->cause)
+		replace_string(&ret_lookup->cause, str_visible(ret_lookup->cause, 0));
+	agent_command_release(&search.command);
+}
+
+void spec_lookup_release(struct spec_lookup *lookup)
+{
+	strv_release(&lookup->facts);
+	free(lookup->cause);
+	free(lookup->config_map);
+	*lookup = (struct spec_lookup){ 0 };
+}
+
+void finding_add_lookup(struct finding *finding, const struct spec_lookup *lookup)
+{
+	if (lookup->cause && finding->cause && finding->basis == CAUSE_SEEN)
+		finding_add_evidence(finding, EVIDENCE_STATE, "%s", lookup->cause);
+	else if (lookup->cause)
+		finding_set_cause(finding, "%s", lookup->cause);
+	for (size_t i = 0; i < lookup->facts.count; i++)
+		finding_add_evidence(finding, EVIDENCE_STATE, "%s", lookup->facts.items[i]);
+}

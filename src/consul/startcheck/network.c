@@ -1,0 +1,83 @@
+#include "consul/startcheck/network.h"
+
+#include "consul/model/traffic.h"
+#include "util/format.h"
+#include "util/json.h"
+
+static bool has_policy(const struct apply_list *list, const char *name)
+{
+	for (size_t i = 0; list && i < list->count; i++)
+		if (apply_is_kind(&list->items[i], "NetworkPolicy") &&
+		    str_equal(json_string_at(list->items[i].json, "metadata.name"), name))
+			return true;
+	return false;
+}
+
+cJSON *startcheck_policies_after(const cJSON *live, const struct apply_list *applied, const struct apply_list *removed)
+{
+	cJSON *policies = cJSON_CreateArray();
+
+	JSON_FOR_EACH (policy, live) {
+		const char *name = json_string_at(policy, "metadata.name");
+
+		if (!has_policy(applied, name) && !has_policy(removed, name))
+			cJSON_AddItemToArray(policies, cJSON_Duplicate(policy, true));
+	}
+	for (size_t i = 0; applied && i < applied->count; i++)
+		if (apply_is_kind(&applied->items[i], "NetworkPolicy"))
+			cJSON_AddItemToArray(policies, cJSON_Duplicate(applied->items[i].json, true));
+	return policies;
+}
+
+/* A running server shows nothing about the next pods if only their labels are selected by the policies. */
+static const struct server *find_witness(const struct network_check *check, const struct cluster_state *state,
+                                         const struct denied_traffic *denied)
+{
+	const struct server *witness = traffic_find_witness(state, check->policies, denied);
+	const cJSON *pod = witness ? kube_find_named(check->pods, witness->name) : NULL;
+	const struct traffic_party running = traffic_servers(state, pod, check->policies);
+	_cleanup_denied_traffic_ struct denied_traffic now = { 0 };
+
+	if (!pod)
+		return NULL;
+	traffic_check_servers(state, &running, &now);
+	return now.has_tcp ? witness : NULL;
+}
+
+void startcheck_network(const struct network_check *check, struct cluster_state *state)
+{
+	const struct traffic_party servers = traffic_servers(state, check->template, check->policies);
+	const bool lacks_own =
+	    traffic_has_own_policies(check->set) && traffic_lacks_own_policy(state, check->policies, "servers");
+	_cleanup_denied_traffic_ struct denied_traffic denied = { 0 };
+	_cleanup_free_ char *text = NULL, *names = NULL;
+	const struct server *witness;
+	struct start_blocker *blocker;
+
+	traffic_check_servers(state, &servers, &denied);
+	if (denied.connections.count == 0)
+		return;
+	text = denied_traffic_text(&denied);
+	names = shell_quote_all(&denied.policies);
+	/* Servers that started while deploy's own policy existed say nothing about enforcement. */
+	witness = lacks_own ? NULL : find_witness(check, state, &denied);
+	if (witness)
+		blocker = start_blockers_add(
+		    &state->blockers, BLOCKER_NETWORK,
+		    "%s. %s started later and has joined, so the policies may not be enforced; but if "
+		    "a policy that allowed it was deleted since, a stopped server cannot rejoin",
+		    text, witness->name);
+	else
+		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK, "%s; " TRAFFIC_NOT_CHECKED, text);
+	/* Without UDP, gossip falls back to TCP. Without DNS, a server still knows the addresses of its former peers.
+	 */
+	blocker->is_transient = witness || !denied.has_tcp;
+	if (lacks_own)
+		blocker->hint =
+		    printed_text(cluster_state_target(state),
+		                 "restore the servers' own NetworkPolicy first: kubectl consul deploy {set}");
+	else
+		blocker->hint = printed_text(
+		    cluster_state_target(state),
+		    "allow these connections first; details: kubectl describe networkpolicy%s {namespace}", names);
+}
