@@ -18,7 +18,7 @@ void remedy_restart_workload(const struct diagnosis *diagnosis, const struct inv
 /* Shows the log of the pod's container that fails, or the pod's description if that container has not run. */
 void remedy_inspect_client(const struct client_pod *pod, struct finding *finding);
 
-/* Checks why the workload of this pod cannot use Consul. */
+/* Checks why the application in this pod cannot use Consul. */
 void remedy_check_application(const struct client_pod *pod, struct finding *finding);
 
 /* Runs `kubectl describe` for an object such as "pod/shop" in the namespace. */

@@ -43,8 +43,10 @@ void remedy_inspect_client(const struct client_pod *pod, struct finding *finding
 
 void remedy_check_application(const struct client_pod *pod, struct finding *finding)
 {
-	finding->target.namespace_name = pod->pod.namespace_name;
-	remedy_container_log(&pod->pod, NULL, false, finding);
+	_cleanup_free_ char *reference = xasprintf("%s/pod/%s", pod->pod.namespace_name, pod->pod.name);
+	_cleanup_free_ char *word = shell_quote(reference);
+
+	finding_set_lookup(finding, "kubectl consul health --from %s {set}", word);
 }
 
 void remedy_describe_object(const char *namespace_name, const char *object, struct finding *finding)

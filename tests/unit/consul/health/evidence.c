@@ -447,6 +447,7 @@ Test(evidence, an_unknown_error_of_requests_is_a_warning_with_rate_and_workload)
 	                 "requests from deployment/shop in namespace web fail about 6 times a minute: PUT /v1/kv");
 	cr_expect(has_seen(find("requests-fail"), "PUT /v1/kv/a: something new"));
 	cr_expect_null(find("requests-fail")->cause);
+	cr_expect_str_eq(find("requests-fail")->command, "kubectl consul health --from web/pod/shop-5d-x -n ns");
 	pod->pod.created_at = SAMPLE_NOW + 1;
 	cr_expect(strstr(find("requests-fail")->message, "from 10.9.9.9 fail"), "a later pod is blamed");
 }
