@@ -1,4 +1,5 @@
 /* `kubectl consul rotate`. */
+#include "cmd/common/ca_notes.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
@@ -12,6 +13,7 @@
 #include "consul/model/owners/owner_advice.h"
 #include "consul/observe/inventory.h"
 #include "consul/run/state_annotations.h"
+#include "consul/model/inventory/ca_steps.h"
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
@@ -64,13 +66,14 @@ struct rotate_run {
 	struct term_live live;
 	struct progress progress;
 	struct renew_result renewed;
-	struct strv secrets;   /* of clients that have the CA */
-	struct strv workloads; /* that have to load a new one */
-	bool prefers_pause;    /* for them */
-	bool was_paused;       /* by an earlier run */
-	bool cannot_mark;      /* so the next run will not know of a pause */
-	bool has_changed;      /* the present rotation has told of a change */
-	bool would_write;      /* in a dry run: it has passed its checks */
+	struct strv secrets; /* of clients that have the CA */
+	struct strv steps;   /* the lines that say what the user must do for the clients */
+	bool has_own_agents; /* those of `client agent` */
+	bool prefers_pause;  /* for the clients */
+	bool was_paused;     /* by an earlier run */
+	bool cannot_mark;    /* so the next run will not know of a pause */
+	bool has_changed;    /* the present rotation has told of a change */
+	bool would_write;    /* in a dry run: it has passed its checks */
 	int64_t deadline_ms;
 };
 
@@ -118,7 +121,7 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 	_cleanup_err_ struct err second = ERR_INIT;
 	bool was_marked;
 
-	if (cluster_observe(run->cluster, changes_ca(run) ? OBSERVE_HOLDERS : 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	if (cluster_observe(run->cluster, changes_ca(run) ? CA_NOTES_WANTS : 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	if (!statefulset_is_ours(&state.set))
 		return rotate(run, &state, err);
@@ -141,22 +144,18 @@ static void find_clients(struct rotate_run *run, const struct cluster_state *sta
 {
 	const struct cmd_context *context = run->context;
 	const struct inventory *inventory = &state->inventory;
-	_cleanup_strv_ struct strv gaps = STRV_INIT;
-	bool is_trusted = false;
+	_cleanup_ca_holders_ struct ca_holders holders =
+	    ca_holders_find(state, state->pauses_authority ? CA_GOAL_NEXT : CA_GOAL_FUTURE);
 
+	ca_steps_lines(&holders, true, &run->steps);
+	ca_notes_warn_of_gaps(context, state);
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		if (!workload->is_ours && workload->credentials.ca.kind != CREDENTIAL_UNKNOWN)
-			strv_take(&run->workloads, inventory_restart_command(workload, cluster_state_target(state)));
-	inventory_describe_gaps(inventory, &gaps);
-	for (size_t i = 0; i < gaps.count; i++)
-		cmd_notify(context, "Warning: %s", gaps.items[i]);
-	JSON_FOR_EACH (secret, inventory->secrets) {
-		is_trusted |= client_secret_needs_ca(secret);
+		run->has_own_agents |= workload->is_ours;
+	JSON_FOR_EACH (secret, inventory->secrets)
 		if (json_at(secret, "data|" MANIFEST_KEY_AUTHORITY))
 			strv_take(&run->secrets, client_secret_text(secret));
-	}
 	run->was_paused = state->pauses_authority;
-	if (run->was_paused || run->rotation->pauses || (!is_trusted && run->workloads.count == 0))
+	if (run->was_paused || run->rotation->pauses || (holders.secret_count == 0 && run->steps.count == 0))
 		return;
 	run->prefers_pause = confirm_is_possible(context) && !option_was_given(context->words, "pause");
 	if (!run->prefers_pause && run->rotation->authority)
@@ -225,21 +224,6 @@ static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 	                            words);
 }
 
-static void print_list(const struct rotate_run *run, const char *heading, const struct strv *lines)
-{
-	_cleanup_buf_ struct buf out = BUF_TEXT;
-
-	if (lines->count > 0)
-		cmd_add_line(&out, &run->context->output_term, heading, "");
-	for (size_t i = 0; i < lines->count; i++) {
-		_cleanup_free_ char *shown = str_visible(lines->items[i], 0);
-
-		buf_addf(&out, "  %s\n", shown);
-	}
-	fputs(buf_text(&out), run->context->output);
-	fflush(run->context->output);
-}
-
 static void print_pause(const struct rotate_run *run)
 {
 	struct rotation rest = *run->rotation;
@@ -251,8 +235,8 @@ static void print_pause(const struct rotate_run *run)
 		replace_string(&words, xasprintf("%s --pause=false", words));
 	command = printed_command(cluster_target(run->cluster), words);
 	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
-	print_list(run, "restart these, unless they reload the CA themselves:", &run->workloads);
-	fprintf(run->context->output, "when all clients have loaded both, finish: %s\n", command);
+	ca_notes_print(run->context, "to give the clients both CAs, follow these steps in order:", &run->steps);
+	fprintf(run->context->output, "when all clients have both CAs, finish the rotation:\n  %s\n", command);
 }
 
 static int rotate(const struct cmd_context *context, struct rotate_run *run, struct err *err)
@@ -273,8 +257,7 @@ static int try_one(struct rotate_run *run, rotate_one *one, const char *what, st
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	run->would_write = false;
-	if ((cluster_observe(run->cluster, changes_ca(run) ? OBSERVE_HOLDERS : 0, CLUSTER_OBSERVE_MS, &state, err) <
-	         0 ||
+	if ((cluster_observe(run->cluster, changes_ca(run) ? CA_NOTES_WANTS : 0, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
 	     one(run, &state, err) < 0) &&
 	    !run->would_write)
 		return -1;
@@ -282,6 +265,25 @@ static int try_one(struct rotate_run *run, rotate_one *one, const char *what, st
 	cmd_add_linef(&out, &run->context->output_term, "  ", "%s/%s: %s", state.namespace_name, state.set.name, what);
 	fputs(buf_text(&out), run->context->output);
 	return 0;
+}
+
+static void print_planned_clients(const struct rotate_run *run)
+{
+	const struct cmd_context *context = run->context;
+
+	if (run->was_paused)
+		fputs("the first stage is complete, and the rotation is paused\n", context->output);
+	else
+		ca_notes_print(context, "these Secrets would get both CAs first:", &run->secrets);
+	if (run->has_own_agents)
+		fputs("the agents of `client agent` would load the new CA without a restart\n", context->output);
+	ca_notes_print(context,
+	               run->was_paused ? "these clients may not have the new CA yet; follow these steps in order:"
+	                               : "after the first stage, you would have to follow these steps in order:",
+	               &run->steps);
+	if (run->prefers_pause)
+		fputs("on a terminal the rotation pauses for the clients, unless the CA has expired\n",
+		      context->output);
 }
 
 /* All checks that come before the first change. */
@@ -301,17 +303,8 @@ static int dry_run(struct rotate_run *run, struct err *err)
 	     try_one(run, run_gossip_key, "all agents would install and use a new gossip key, and remove the old one",
 	             err) < 0))
 		return -1;
-	if (rotation->authority) {
-		if (run->was_paused)
-			fputs("the first step is done already: the change is paused after it\n", run->context->output);
-		else
-			print_list(run, "these would get both CAs first:", &run->secrets);
-		fputs("agents of `client agent`, if any, would reload the new certificates\n", run->context->output);
-		print_list(run, "these would need a restart, unless they reload the CA themselves:", &run->workloads);
-		if (run->prefers_pause)
-			fputs("on a terminal the change pauses for that, unless the CA has expired\n",
-			      run->context->output);
-	}
+	if (rotation->authority)
+		print_planned_clients(run);
 	fputs("dry run: nothing was changed; the permissions to write were not checked\n", run->context->output);
 	return 0;
 }
@@ -336,9 +329,16 @@ static int find_servers(const struct cmd_context *context, struct rotate_run *ru
 	    cluster_observe(run->cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
-	if (owner_is_other(&state))
-		return refuse_owned(run->rotation, &state, err);
-	return 0;
+	if (!owner_is_other(&state))
+		return 0;
+	if (run->rotation->authority) {
+		cluster_state_release(&state);
+		if (cluster_observe(run->cluster, OBSERVE_RELEASE | CA_NOTES_WANTS, CLUSTER_OBSERVE_MS, &state, err) <
+		    0)
+			return -1;
+		ca_notes_warn_of_gaps(context, &state);
+	}
+	return refuse_owned(run->rotation, &state, err);
 }
 
 int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code, struct err *err)
@@ -370,12 +370,13 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	if (run.renewed.is_paused)
 		print_pause(&run);
 	else if (run.renewed.bundle)
-		print_list(&run,
-		           run.was_paused ? "not checked whether these have restarted since the pause:"
-		                          : "restart these now, unless they reload the CA themselves:",
-		           &run.workloads);
+		ca_notes_print(context,
+		               run.was_paused
+		                   ? "these clients may not have the new CA yet; follow these steps in order:"
+		                   : "to give the clients the new CA, follow these steps now, in order:",
+		               &run.steps);
 	strv_release(&run.secrets);
-	strv_release(&run.workloads);
+	strv_release(&run.steps);
 	key_pair_release(&run.authority);
 	free_secret(run.key_in_use);
 	free(run.renewed.bundle);

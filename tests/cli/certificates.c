@@ -304,6 +304,23 @@ Test(certificates, health_tells_it_also_of_a_secret_with_the_usual_name)
 	expect_new_authority_is_noticed("consul-tls", "{}");
 }
 
+Test(certificates, deploy_asks_for_the_key_of_a_new_ca_to_renew_the_agents_certificate)
+{
+	const struct pki_request agent = { .common_name = "client.dc1.consul", .usage = BOTH, .until_s = 300 * DAY_S };
+	_cleanup_(pki_pair_release) struct pki_pair pair = pki_issue(&authority, &agent);
+
+	put_certificate("theirs", NULL, BOTH, 300);
+	kept_put_tls(&kept, "consul-agent", of_deploy(), &pair, NULL);
+	start_servers("certificateSecret: theirs");
+	expect_unchanged(running, RUN_ARGV("diff"), NULL, 0, "no object would change");
+	pki_pair_release(&authority);
+	authority = make_authority();
+	put_certificate("theirs", NULL, BOTH, 300);
+	expect_unchanged(running, RUN_ARGV("diff"), NULL, 1, "secret/consul-agent: a new certificate, because");
+	expect_unchanged(running, RUN_ARGV("deploy", "--dry-run"), NULL, 0, "the issuer has a new CA");
+	kept_expect(running, RUN_ARGV("deploy", "--secrets=only"), NULL, 0, "--tls-ca-cert and --tls-ca-key");
+}
+
 /* --------------------------------------------------------------------------------------- another issuer */
 
 static void put_object(const char *path, const char *yaml)

@@ -150,7 +150,7 @@ healthy_again
 # ------------------------------------------------------------------------------------------------- another authority
 plugin rotate ca -n "$namespace" --timeout 12m
 expect 'rotate ca updates both Secrets' 0 'consul-app-web .* has the same authorities' 'prometheus .* has the same authorities' \
-	'restart these now'
+	'follow these steps now'
 check 'the token stays' test "$(their_key consul-app-web CONSUL_HTTP_TOKEN)" = "$web_token"
 check 'the application restarts' start_app "$scratch/app.yaml"
 check 'and registers again' app consul services register -name web -id second -address 192.0.2.8 -port 80

@@ -84,7 +84,7 @@ run_report() {
 cluster_wide=(
 	'not fully checked whether new pods can start: no permission to (list nodes|list storageclasses|get persistentvolumes|, | and )+$'
 	'(nodes|persistentvolumes) "[^"]+" is forbidden'
-	'not checked which Secrets of applications exist: you may not list Secrets in all namespaces'
+	'not checked: (the Secrets of applications in other namespaces|agents and controllers in other namespaces|mesh pods) \(permission denied\)'
 )
 
 # ------------------------------------------------------------------------------------------------------ state

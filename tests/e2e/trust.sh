@@ -67,7 +67,7 @@ ours rotate ca --pause --dry-run
 expect 'a dry run names the Secret' 0 'would get both CAs' 'secret/early'
 check 'and changes nothing' publishes 1
 ours rotate ca --pause
-expect 'rotate ca pauses' 0 'secret/early .* has the same authorities' 'finish: kubectl consul rotate ca -n'
+expect 'rotate ca pauses' 0 'secret/early .* has the same authorities' '^  kubectl consul rotate ca -n'
 check 'the ConfigMap has both authorities' publishes 2
 check 'a client with only the old one still works' verifies "$scratch/early.crt" second.example.com 0
 ours rotate certs
@@ -95,7 +95,8 @@ kube create -f - >/dev/null <<<'{"apiVersion": "rbac.authorization.k8s.io/v1", "
 	"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]}'
 kube create rolebinding all --role all --user tenant >/dev/null
 ours rotate ca --as tenant
-expect 'rotate ca says what it cannot do' 0 'configmap/consul-ca is not updated: it does not exist' 'not checked which Secrets'
+expect 'rotate ca says what it cannot do' 0 'configmap/consul-ca is not updated: it does not exist' \
+	'not checked: the Secrets of applications'
 ours deploy
 check 'the next deploy makes the ConfigMap' publishes 1
 check 'no server was restarted for all that' no_restart

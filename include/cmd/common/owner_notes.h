@@ -14,7 +14,7 @@
 #include "util/str.h"
 
 /* Adds what the user must know of the owner before this goal is pursued. Reads Helm's release; fails only when interrupted. */
-int owner_notes(const struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
+int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
 		struct strv *lines, struct err *err) __attribute__((warn_unused_result));
 
 /*

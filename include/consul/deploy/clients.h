@@ -28,7 +28,7 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 		 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Gives the client agents a new certificate if theirs is in its last third, and lets them load it. Blocks. */
+/* Gives the client agents a new certificate if theirs is due or from a former CA, and lets them load it. Blocks. */
 int clients_renew_agents(struct kube_client *client, const struct deploy_request *request, const struct cluster_state *state,
 			 const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

@@ -19,7 +19,7 @@
 struct deploy_renewal {
 	struct strv added, dropped;
 	bool is_due; /* the names change before the apply, so that an interrupted run still finds the change */
-	bool is_old, agents_are_old; /* the servers' or the client agents' certificate is in its last third */
+	bool is_old, agents_are_old; /* the servers' or the client agents' certificate is in its last third, or has a former CA */
 	bool authority_ends;         /* the CA expires soon */
 	bool has_failed;             /* set by the run */
 	int64_t ends_s;              /* the first expiry of a certificate that deploy renews; 0: there is none */

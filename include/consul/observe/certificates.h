@@ -46,7 +46,7 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
  */
 void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set);
 
-/* After the batch has ended: fills the state's diagnostics.certs. */
+/* After the batch has ended: fills the state's diagnostics.certs, and the servers' part of inventory.ca. */
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set);
 
 /*

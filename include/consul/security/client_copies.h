@@ -16,4 +16,11 @@
 int client_copies_publish(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 			  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Records on the ConfigMap NAME-ca that clients get a CA with a new key now, so that `health` can find the processes that are
+ * older. Keeps an existing record of the same CA. A missing permission is a warning to progress. Blocks.
+ */
+int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
+				const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+
 #endif

@@ -18,7 +18,22 @@
 
 /* ------------------------------------------------------------------------------------------ a change */
 
-int owner_notes(const struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
+/* The advice for a new number of servers names the chart's client agents. */
+static int add_inventory(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state other = CLUSTER_STATE_INIT;
+
+	if (!state->owner.is_chart || state->inventory.count > 0)
+		return 0;
+	if (cluster_observe(cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &other, err) < 0)
+		return -1;
+	inventory_release(&state->inventory);
+	state->inventory = other.inventory;
+	other.inventory = (struct inventory){ 0 };
+	return 0;
+}
+
+int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
                 struct strv *lines, struct err *err)
 {
 	if (goal->held_revision)
@@ -28,7 +43,8 @@ int owner_notes(const struct consul_cluster *cluster, struct cluster_state *stat
 		                "without POD and --older-than rolls it out");
 	if (goal->kind != GOAL_SCALE || state->owner.kind == OWNER_NONE)
 		return 0;
-	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0)
+	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0 ||
+	    add_inventory(cluster, state, err) < 0)
 		return -1;
 	owner_advice_scale(state, goal->replicas, lines);
 	return 0;
@@ -73,7 +89,8 @@ int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	bool with_strategy;
 
-	if (cluster_observe(cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	if (cluster_observe(cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
+	    (goal->kind == GOAL_SCALE && add_inventory(cluster, &state, err) < 0))
 		return -1;
 	with_strategy = goal->kind == GOAL_ROLLOUT && state.owner.is_rolling &&
 	                (!str_equal(state.set.update_strategy, "OnDelete") || may_hold_again(&state));

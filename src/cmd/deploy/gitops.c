@@ -15,6 +15,7 @@
 #include "kube/rest/patch.h"
 #include "kube/rest/resource.h"
 #include "modes.h"
+#include "new_ca.h"
 #include "observe.h"
 #include "render.h"
 #include "servers.h"
@@ -73,7 +74,7 @@ static int apply_keys(struct deploy_run *run, struct deploy_round *round, struct
 	deploy_warn(run, &round->wanted.warnings);
 	apply_list_move(&objects->applied, &round->wanted.schedule);
 	deploy_keep_part(objects, DEPLOY_SECRETS_ONLY);
-	if (deploy_apply(run, objects, err) < 0)
+	if (deploy_distribute_ca(run, objects, err) < 0 || deploy_apply(run, objects, err) < 0)
 		return -1;
 	if (deploy_only_shows(run->options))
 		return 0;
@@ -141,7 +142,7 @@ static int complete_setup(struct deploy_run *run, struct deploy_round *round, st
 		return -1;
 	notify_of_new_schedule(run);
 	deploy_print_addresses(run, &round->wanted);
-	return 0;
+	return deploy_print_ca_steps(run, err);
 }
 
 int deploy_secrets_only(struct deploy_run *run, struct err *err)
@@ -163,5 +164,5 @@ int deploy_secrets_only(struct deploy_run *run, struct err *err)
 	cmd_notify(run->context,
 	           "After the sync, run this command again%s: it waits for the servers, and completes their set-up.",
 	           run->options->wait ? "" : " without --wait=false");
-	return 0;
+	return deploy_print_ca_steps(run, err);
 }

@@ -4,6 +4,7 @@
 #include "cmd/common/change.h"
 #include "consul/run/poller.h"
 #include "migration.h"
+#include "new_ca.h"
 
 /* The controller takes up a change within a moment. */
 #define OBSERVED_TIMEOUT_MS  ((int64_t)10 * 1000)
@@ -49,7 +50,8 @@ int deploy_apply_stage(void *context, struct deploy_objects *objects, bool begin
 {
 	struct deploy_run *run = context;
 
-	if ((begins_rollout && prepare_rollout(run, objects, err) < 0) || deploy_renew_license(run, err) < 0)
+	if ((begins_rollout && prepare_rollout(run, objects, err) < 0) || deploy_renew_license(run, err) < 0 ||
+	    deploy_distribute_ca(run, objects, err) < 0)
 		return -1;
 	return deploy_apply(run, objects, err);
 }

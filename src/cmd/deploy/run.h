@@ -33,6 +33,7 @@ struct deploy_run {
 	bool is_staged;           /* the run has begun the first of several changes */
 	bool has_tried_lock;      /* for a cluster without its StatefulSet, where the Lease is optional */
 	bool has_renewed;         /* the servers' certificate */
+	bool has_new_ca;          /* the run has given the clients a CA with a new key */
 	bool overwrites_schedule; /* the user has agreed to that */
 	char *asked_secret;       /* of a Certificate that this run has created */
 

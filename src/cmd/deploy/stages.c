@@ -12,6 +12,7 @@
 #include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"
 #include "modes.h"
+#include "new_ca.h"
 #include "observe.h"
 #include "rollout.h"
 #include "servers.h"
@@ -248,7 +249,7 @@ int deploy_run_stages(struct deploy_run *run, struct err *err)
 	ops.perform = perform;
 	if (deploy_execute(&ops, &run->request, &run->history, &round, err) == 0) {
 		print_result(run, &round);
-		return 0;
+		return deploy_print_ca_steps(run, err);
 	}
 	deploy_explain_failure(run, &round, err);
 	if (err->kind == ERR_REFUSED)

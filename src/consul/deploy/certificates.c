@@ -1,6 +1,7 @@
 /* Plans the renewal of the certificates that deploy has issued, and checks those of another issuer. */
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/model/tls/tls_secret.h"
 #include "parts.h"
 #include "util/clock.h"
@@ -125,6 +126,28 @@ static bool plan_age(const struct deploy_request *request, const struct deploy_e
 	return true;
 }
 
+static bool verifies(const char *certificate, const char *authorities)
+{
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	return certificate_verify(certificate, authorities, CERTIFICATE_ANY_TIME, &reason) == 0;
+}
+
+/* Returns whether the client agents' certificate is from a CA that the servers no longer trust. */
+static bool plan_agents_trust(const struct deploy_request *request, const struct deploy_existing *existing,
+                              const char *signer, struct deploy_wanted *wanted)
+{
+	const bool has_key = request->authority || (signer && existing->authority_pair.key);
+
+	if (!existing->agents_certificate || !existing->bundle || !existing->certificate ||
+	    !verifies(existing->certificate, existing->bundle) ||
+	    verifies(existing->agents_certificate, existing->bundle))
+		return false;
+	strv_addf(&wanted->changes, "secret/%s-agent: a new certificate, because the servers have a new CA%s",
+	          request->name, has_key ? "" : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
+	return true;
+}
+
 static void plan_renewal(const struct deploy_request *request, const struct deploy_existing *existing,
                          const struct manifest_settings *settings, struct deploy_wanted *wanted)
 {
@@ -146,6 +169,7 @@ static void plan_renewal(const struct deploy_request *request, const struct depl
 		renewal->is_old = plan_age(request, existing, signer, "-tls", renewal->stored_ends_s, wanted);
 	}
 	renewal->agents_are_old =
+	    plan_agents_trust(request, existing, signer, wanted) ||
 	    plan_age(request, existing, signer, "-agent", end_of(existing->agents_certificate), wanted);
 }
 
@@ -168,6 +192,22 @@ static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *
 		          wanted->tls_secret);
 }
 
+static void warn_of_new_ca(const struct deploy_existing *existing, struct deploy_wanted *wanted)
+{
+	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, wanted->request.name);
+	const struct apply_object *object = apply_list_find(&existing->objects, "ConfigMap", name);
+	const char *published = object ? json_string_at(object->live, "data|" MANIFEST_KEY_AUTHORITY) : NULL;
+
+	if (!existing->renewer || !serves_tls(existing) || existing->unpublished || existing->mounted.name ||
+	    !published || !existing->certificate || verifies(existing->certificate, published))
+		return;
+	strv_take(
+	    &wanted->warnings,
+	    printed_text(
+	        deploy_target(&wanted->request),
+	        "the issuer has a new CA, which all clients need; to list them: kubectl consul health --deep {set}"));
+}
+
 /* A running cluster gets the setting only by its values, since all servers restart for it. */
 static void plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
                         struct deploy_wanted *wanted)
@@ -186,6 +226,7 @@ static void plan_issuer(const struct deploy_existing *existing, struct manifest_
 		return;
 	wanted->awaits_issuer = issuer && existing->tls.known && !existing->tls.there;
 	warn_of_issuer(existing, issuer, wanted);
+	warn_of_new_ca(existing, wanted);
 	if (issuer && before && !cJSON_Compare(issuer, before, true))
 		strv_add(&wanted->losses, VALUES_ISSUER ": if that issuer has another CA, the servers load it at once, "
 		                                        "and clients with the old CA cannot connect");

@@ -224,6 +224,7 @@ struct file {
 	char *place;         /* NULL: it was not */
 	char *object;        /* "secret/consul-tls" */
 	const cJSON *source; /* that object; borrowed */
+	struct tls_source origin;
 };
 
 static void file_release(struct file *file)
@@ -250,6 +251,7 @@ static int read_key(const struct kube_call *call, const struct tls_source *sourc
 	else if (secret_bytes(call->json, source->key, &ret_file->text, err) < 0)
 		return err_wrap(err, "%s/%s", kind, source->name);
 	ret_file->source = call->json;
+	ret_file->origin = *source;
 	ret_file->object = xasprintf("%s/%s", kind, source->name);
 	ret_file->place = xasprintf("%s of %s", source->key, ret_file->object);
 	return 0;
@@ -401,10 +403,24 @@ static bool all_present(const struct cluster_state *state, const char *path)
 	return true;
 }
 
+/* Keeps what the clients' copies of the CA are compared with. The files for RPC come first. */
+static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, const struct file *authorities)
+{
+	strv_add(&copies->certificates, text_of(leaf));
+	if (copies->certificates.count > 1 || !authorities->place)
+		return;
+	copies->authorities = xstrdup(text_of(authorities));
+	copies->source = (struct kube_source){ .kind = authorities->origin.is_secret ? "secret" : "configmap",
+		                               .name = xstrdup(authorities->origin.name),
+		                               .key = xstrdup(authorities->origin.key) };
+}
+
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
 {
 	struct tls_pair pairs[TLS_PORTS];
 	size_t count = pairs_of(state, pairs);
+	const struct kube_call *published = published_of(batch, state);
+	bool has_all_leaves = true;
 
 	for (size_t i = 0; i < count; i++) {
 		_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF };
@@ -417,7 +433,14 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 		state->diagnostics.certs.is_leaf_shared |= leaf.place && all_present(state, pairs[i].leaf);
 		if (leaf.place && authorities.place)
 			tls_files_find_untrusted(state, &pairs[i], buf_text(&leaf.text), buf_text(&authorities.text));
+		if (leaf.place)
+			keep_for_clients(&state->inventory.ca, &leaf, &authorities);
+		has_all_leaves &= leaf.place || !pairs[i].leaf;
 	}
+	/* A client may need only the certificate that could not be read. */
+	if (!has_all_leaves)
+		strv_release_secret(&state->inventory.ca.certificates);
+	ca_copies_read_change(&state->inventory.ca, published ? published->json : NULL);
 	if (certificates_check(batch, state, set, &state->diagnostics.certs.unusable) < 0 &&
 	    state->diagnostics.certs.err.kind == ERR_NOT_FOUND)
 		err_release(&state->diagnostics.certs.err);

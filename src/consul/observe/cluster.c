@@ -1,5 +1,6 @@
 #include "consul/observe/cluster.h"
 
+#include "ca_copies.h"
 #include "consul/agent/operation.h"
 #include "consul/observe/applications.h"
 #include "consul/observe/catalog.h"
@@ -139,7 +140,8 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 		return err_hint(err, "give a longer --timeout");
 	}
 	if ((wants & OBSERVE_HOLDERS) &&
-	    inventory_read_holders(cluster->client, state, holders_deadline(cluster, wants), err) < 0)
+	    (inventory_read_holders(cluster->client, state, holders_deadline(cluster, wants), err) < 0 ||
+	     ca_copies_read(cluster->client, state, holders_deadline(cluster, wants), err) < 0))
 		return -1;
 	if (!(wants & OBSERVE_DEEP))
 		return 0;

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "ca_copies.h"
 #include "consul/model/owners/injector.h"
 #include "consul/observe/certificates.h"
 #include "consul/observe/inventory.h"
@@ -711,6 +712,8 @@ static void start_diagnostics(struct observe_run *run, struct cluster_state *sta
 	recent_logs_request(&run->diagnostics, state);
 	client_logs_request(&run->diagnostics, state);
 	certificates_request(&run->diagnostics, state, run->set->json);
+	if (run->options->wants & (OBSERVE_INVENTORY | OBSERVE_HOLDERS))
+		ca_copies_request(&run->diagnostics, state, run->pods->json);
 }
 
 /* The servers' answers may have led to other StatefulSets, and may name other files. */
@@ -817,6 +820,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	        run->inventory.is_thorough ? options->deadline_ms : clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
 		return -1;
 	inventory_note_unread_machines(state);
+	ca_copies_take(&run->diagnostics, state);
 	if (run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
 	if (run->schedules && run->schedules->json)

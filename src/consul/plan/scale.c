@@ -205,9 +205,11 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 	if (state->owner.kind != OWNER_NONE) {
 		_cleanup_free_ char *values = owner_advice_size_values(&state->owner, replicas, state->set.replicas);
 		_cleanup_free_ char *way = owner_advice(state, values, "bootstrap_expect to 3");
+		_cleanup_free_ char *agents = owner_agents_warning(state);
 
 		if (adds)
-			return xasprintf("let %s add servers first: %s", state->owner.title, way);
+			return xasprintf("let %s add servers first: %s%s%s", state->owner.title, way,
+			                 agents ? "\n" : "", agents ? agents : "");
 		return xasprintf("%s owns that setting: %s", state->owner.title, way);
 	}
 	if (!place)

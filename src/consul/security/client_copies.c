@@ -2,8 +2,11 @@
 
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/labels.h"
+#include "consul/model/tls/client_copy.h"
 #include "consul/observe/inventory.h"
+#include "consul/run/state_annotations.h"
 #include "kube/objects/secret.h"
+#include "kube/rest/resource.h"
 #include "util/clock.h"
 
 /* The API server reads all Secrets of the cluster to select some. */
@@ -66,5 +69,27 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 		progress_notify(progress, "Warning: %s", failure.message);
 		progress_notify(progress, "%s needs the new CA: %s", name, command);
 	}
+	return 0;
+}
+
+int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
+                                const struct progress *progress, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
+	_cleanup_free_ char *value = ca_change_text(state->taken_at, new_ca);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (str_equal(state->inventory.ca.new_ca, new_ca))
+		return 0;
+	if (progress_before_write(progress, err) < 0)
+		return -1;
+	if (state_annotation_set(client, path, CA_CHANGE_ANNOTATION, value, request_deadline(), &failure) == 0)
+		return 0;
+	if (failure.kind != ERR_FORBIDDEN) {
+		err_move(err, &failure);
+		return err_wrap(err, "cannot record the new CA in configmap/%s", name);
+	}
+	progress_notify(progress, "Warning: health cannot report the clients that need a restart: %s", failure.message);
 	return 0;
 }

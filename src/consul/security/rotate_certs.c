@@ -685,8 +685,25 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 	return change_secret(ops, &ops->tls, tls, ARRAY_SIZE(tls), err);
 }
 
-/* A cluster of an earlier release has no ConfigMap until its next deploy. */
-static int publish_config_map(struct kube_ops *ops, const char *bundle, struct err *err)
+/* Returns whether clients with the published CAs need the next CA. They do not if that CA has kept its key. */
+static bool needs_next(const struct kube_ops *ops, const char *published, const char *next)
+{
+	_cleanup_free_ char *certificate = NULL;
+	_cleanup_err_ struct err reason = ERR_INIT;
+	bool has_next = false;
+
+	if (!published || certificate_is_part(next, published, &has_next, &reason) < 0 ||
+	    secret_text(ops->tls, "tls.crt", &certificate, &reason) < 0 || !certificate)
+		return true;
+	if (has_next)
+		return false;
+	return certificate_verify(certificate, next, CERTIFICATE_ANY_TIME, &reason) < 0 ||
+	       certificate_verify(certificate, published, ops->order->now_s, &reason) < 0;
+}
+
+/* next is the new CA if bundle contains it, or else NULL. A cluster of an earlier release has no ConfigMap until its
+ * next deploy. */
+static int publish_config_map(struct kube_ops *ops, const char *bundle, const char *next, struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, ops->state->set.name);
 	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, ops->state->namespace_name, name);
@@ -710,6 +727,9 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, struct e
 		                                                : "it does not exist; the next deploy creates it");
 	if (ops->skips_config_map || str_equal(json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY), bundle))
 		return 0;
+	if (next && needs_next(ops, json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY), next) &&
+	    client_copies_record_change(ops->client, ops->state, next, ops->progress, err) < 0)
+		return -1;
 	body = json_object("data", json_object(MANIFEST_KEY_AUTHORITY, json_string(bundle), NULL), NULL);
 	marks = sync_marks_protect_from_flux(live);
 	if (marks)
@@ -755,9 +775,10 @@ static int ops_publish(void *context, const char *bundle, struct err *err)
 
 	if (!ops->ca)
 		return 0;
-	if (publish_config_map(ops, bundle, err) < 0 || secret_text(ops->ca, "next.crt", &next.certificate, err) < 0 ||
+	if (secret_text(ops->ca, "next.crt", &next.certificate, err) < 0 ||
 	    secret_text(ops->ca, "next.key", &next.key, err) < 0 ||
-	    (next.certificate && certificate_is_part(next.certificate, bundle, &has_next, err) < 0))
+	    (next.certificate && certificate_is_part(next.certificate, bundle, &has_next, err) < 0) ||
+	    publish_config_map(ops, bundle, has_next ? next.certificate : NULL, err) < 0)
 		return -1;
 	if (!has_next)
 		return 0;

@@ -12,6 +12,7 @@
 #include <cjson/cJSON.h>
 
 #include "consul/model/agent_view.h"
+#include "consul/model/inventory/ca_copies.h"
 #include "consul/model/inventory/client_pods.h"
 #include "consul/model/inventory/client_spec.h"
 #include "consul/model/inventory/credentials.h"
@@ -123,6 +124,8 @@ struct inventory {
 	bool has_holders;
 	cJSON *secrets;         /* those that `client app` and `client prometheus` wrote: an array, secret */
 	struct strv copied_cas; /* each PEM text once */
+
+	struct ca_copies ca; /* only with OBSERVE_DIAGNOSTICS */
 
 	struct inventory_gap *gaps;
 	size_t gap_count;

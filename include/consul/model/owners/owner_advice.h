@@ -38,6 +38,12 @@ char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int6
 /* What the owner will do to a cluster of this number of servers, which is not its own. */
 char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));
 
+/*
+ * Returns what a new server.replicas does to the chart's client agents in the state's inventory, or NULL if it does not affect
+ * them. The chart gives each agent one -retry-join for each server.
+ */
+char *owner_agents_warning(const struct cluster_state *state) __attribute__((warn_unused_result));
+
 /* The owner, what will undo a scale to this number, and how to make it last. Nothing if it is the owner's number. */
 void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines);
 
@@ -61,6 +67,7 @@ char *owner_advice_back(const struct cluster_state *state, const char *image) __
 
 enum owner_secret { OWNER_CERTIFICATES, OWNER_AUTHORITY, OWNER_GOSSIP_KEY };
 
+/* For OWNER_AUTHORITY, the steps name the clients in the state's inventory. */
 void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines);
 
 /* How to pause Argo CD or Flux; nothing for Helm, which acts only when the user runs it. */

@@ -210,10 +210,13 @@ static bool syncs_our_render(const struct cluster_state *state)
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
-	_cleanup_free_ char *command = NULL, *words = NULL;
+	_cleanup_free_ char *command = NULL, *words = NULL, *agents = NULL;
 
 	if (state->owner.kind == OWNER_NONE)
 		return false;
+	agents = values && str_starts_with(values, "server.replicas=") ? owner_agents_warning(state) : NULL;
+	if (agents)
+		finding_add_evidence(finding, EVIDENCE_STATE, "%s", agents);
 	command = owner_advice_command(state, values);
 	if (command) {
 		finding_set_command(finding, "%s", command);

@@ -244,6 +244,7 @@ void inventory_release(struct inventory *inventory)
 	machines_release(&inventory->machines);
 	json_free_secret(inventory->secrets);
 	strv_release(&inventory->copied_cas);
+	ca_copies_release(&inventory->ca);
 	strv_release(&inventory->neighbors);
 	*inventory = (struct inventory){ 0 };
 }

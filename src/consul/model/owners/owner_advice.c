@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "consul/model/inventory/ca_steps.h"
 #include "util/buf.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -125,12 +126,45 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 	return buf_detach(&text);
 }
 
+/* With the value client.join, the agents' template does not depend on the number of servers. */
+static bool joins_each_server(const struct inventory_workload *workload)
+{
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+
+	client_server_addresses(json_get(workload->template, "spec"), &addresses);
+	ARRAY_FOR_EACH (address, addresses.items, addresses.count)
+		if (strstr(*address, "-server-0."))
+			return true;
+	return false;
+}
+
+static bool keeps_data_on_node(const struct inventory_workload *workload)
+{
+	return json_get(json_named(json_at(workload->template, "spec.volumes"), "data"), "hostPath") != NULL;
+}
+
+char *owner_agents_warning(const struct cluster_state *state)
+{
+	if (!state->owner.is_chart)
+		return NULL;
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		if (workload->component != COMPONENT_AGENT || !workload->release || !joins_each_server(workload))
+			continue;
+		return xasprintf(
+		    "a new server.replicas also replaces all client agents of %s, unless its updateStrategy is "
+		    "OnDelete; the applications on each node lose their sessions and locks%s",
+		    workload->name,
+		    keeps_data_on_node(workload) ? "" : ", and must register their services and checks again");
+	}
+	return NULL;
+}
+
 void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines)
 {
 	const struct owner *owner = &state->owner;
 	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
 	                    *values = owner_advice_size_values(owner, replicas, replicas);
-	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
+	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas), *agents = owner_agents_warning(state);
 
 	if (owner->replicas_known && owner->replicas == replicas)
 		return;
@@ -140,6 +174,8 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 	else
 		strv_addf(lines, "%s owns the StatefulSet; %s", owner->title, warning);
 	owner_advice_pause(owner, lines);
+	if (agents)
+		strv_add(lines, agents);
 	add_way(lines, "to make the new number last, after this command:", state, values, field);
 	if (owner->is_chart)
 		strv_take(lines,
@@ -243,6 +279,48 @@ static void rotate_gossip_key(const struct cluster_state *state, struct strv *li
 	          printed_text(target, "5. remove the old one: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
 }
 
+static void add_client_steps(const struct cluster_state *state, struct strv *lines)
+{
+	_cleanup_ca_holders_ struct ca_holders holders = ca_holders_find(state, CA_GOAL_FUTURE);
+	_cleanup_strv_ struct strv steps = STRV_INIT;
+
+	ca_steps_lines(&holders, false, &steps);
+	strv_add(lines, steps.count > 0 ? "3. give the clients both CAs, in this order:"
+	                                : "3. give all clients both CAs (the plugin has found no clients)");
+	ARRAY_FOR_EACH (step, steps.items, steps.count)
+		strv_addf(lines, RESTART_COMMAND_INDENT "%s", *step);
+}
+
+/* The chart signs with the first certificate of caCert. Its agents get their certificates when they start. */
+static void rotate_authority(const struct cluster_state *state, struct strv *lines)
+{
+	const struct owner *owner = &state->owner;
+	const struct inventory_workload *agents = inventory_first(&state->inventory, COMPONENT_AGENT);
+	const struct command_target target = cluster_state_target(state);
+	_cleanup_free_ char *upgrade = helm_upgrade(state, NULL), *restart = printed_command(target, "restart");
+
+	if (owner->is_chart)
+		strv_add(lines, "1. append the new CA to the chart's CA Secret (the value global.tls.caCert)");
+	else
+		strv_addf(lines, "1. append the new CA to the servers' CA file, in the source of %s", owner->title);
+	strv_addf(lines, "2. %s", restart);
+	add_client_steps(state, lines);
+	if (owner->is_chart)
+		strv_add(lines,
+		         "4. put the new CA first in that Secret, and its key into the Secret of global.tls.caKey; "
+		         "then upgrade the release, which issues a server certificate");
+	else
+		strv_add(lines, "4. give the servers a certificate that the new CA has signed");
+	if (upgrade)
+		strv_addf(lines, RESTART_COMMAND_INDENT "%s", upgrade);
+	strv_addf(lines, "5. %s", restart);
+	if (agents && agents->release)
+		strv_take(lines, printed_text(target, RESTART_COMMAND_INDENT "kubectl consul restart --agents {set}"));
+	strv_add(lines, "6. remove the old CA, restart the servers again, and check the clients:");
+	strv_addf(lines, RESTART_COMMAND_INDENT "%s", restart);
+	strv_take(lines, printed_text(target, RESTART_COMMAND_INDENT "kubectl consul health --deep {set}"));
+}
+
 void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines)
 {
 	_cleanup_free_ char *upgrade = helm_upgrade(state, NULL);
@@ -251,10 +329,8 @@ void owner_advice_rotate(const struct cluster_state *state, enum owner_secret se
 		rotate_gossip_key(state, lines);
 		return;
 	}
-	if (secret == OWNER_AUTHORITY && state->owner.is_chart) {
-		strv_add(lines,
-		         "the values global.tls.caCert and global.tls.caKey name the Secrets with the CA; all agents "
-		         "must trust both CAs before the first server gets a certificate of the new one");
+	if (secret == OWNER_AUTHORITY) {
+		rotate_authority(state, lines);
 		return;
 	}
 	if (state->owner.is_chart)

@@ -1,0 +1,17 @@
+/* cmd/common/ca_notes.h - tells the user which clients need a new CA, for `rotate ca` and `deploy`. */
+#ifndef CMD_COMMON_CA_NOTES_H
+#define CMD_COMMON_CA_NOTES_H
+
+#include "cmd/cmd.h"
+#include "consul/observe/cluster.h"
+
+/* What an observation needs for consul/model/inventory/ca_holders.h. */
+#define CA_NOTES_WANTS (OBSERVE_HOLDERS | OBSERVE_DIAGNOSTICS)
+
+/* Prints a warning for each part of the installation that could not be read. */
+void ca_notes_warn_of_gaps(const struct cmd_context *context, const struct cluster_state *state);
+
+/* Prints the heading and the indented lines on context->output, or nothing if there are no lines. */
+void ca_notes_print(const struct cmd_context *context, const char *heading, const struct strv *lines);
+
+#endif

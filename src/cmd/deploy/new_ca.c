@@ -1,0 +1,71 @@
+#include "new_ca.h"
+
+#include "cmd/common/ca_notes.h"
+#include "cmd/common/live_progress.h"
+#include "consul/model/inventory/ca_steps.h"
+#include "consul/model/labels.h"
+#include "consul/model/tls/client_copy.h"
+#include "consul/security/client_agents.h"
+#include "consul/security/client_copies.h"
+
+#define CA_PATH "data|" MANIFEST_KEY_AUTHORITY
+
+/* Clients with the published CA cannot connect if that CA has another key, or if it has expired. */
+static bool disconnects_clients(const struct cluster_state *state)
+{
+	const struct certificates *certs = &state->diagnostics.certs;
+
+	return certs->publishes_other_authority ||
+	       (certs->published_expires_s > 0 && certs->published_expires_s < state->taken_at);
+}
+
+int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *objects, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, run->request.name);
+	const struct apply_object *published = apply_list_find(&objects->applied, "ConfigMap", name);
+	const char *before = published ? json_string_at(published->live, CA_PATH) : NULL;
+	const char *bundle = published ? json_string_at(published->json, CA_PATH) : NULL;
+	const struct progress progress = plain_progress(run->context, run->cluster);
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct kube_client *client = run->cluster->client;
+
+	if (!before || !bundle || str_equal(before, bundle) || deploy_only_shows(run->options))
+		return 0;
+	if (cluster_observe(run->cluster, OBSERVE_DIAGNOSTICS, CLUSTER_OBSERVE_MS, &state, err) < 0) {
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err_release(err);
+		return 0;
+	}
+	if (!state.diagnostics.certs.renewer)
+		return 0;
+	run->has_new_ca |= disconnects_clients(&state);
+	if ((disconnects_clients(&state) && client_copies_record_change(client, &state, bundle, &progress, err) < 0) ||
+	    client_copies_publish(client, &state, bundle, &progress, err) < 0)
+		return -1;
+	return client_agents_reload(client, &state, bundle, &progress, err);
+}
+
+int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_ca_holders_ struct ca_holders holders = { 0 };
+	_cleanup_strv_ struct strv steps = STRV_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (!run->has_new_ca)
+		return 0;
+	if (cluster_observe(run->cluster, CA_NOTES_WANTS, CLUSTER_OBSERVE_MS, &state, &failure) < 0) {
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		cmd_notify(run->context, "Warning: not checked which clients still have the old CA: %s",
+		           failure.message);
+		return 0;
+	}
+	holders = ca_holders_find(&state, CA_GOAL_CURRENT);
+	ca_steps_lines(&holders, false, &steps);
+	ca_notes_warn_of_gaps(run->context, &state);
+	ca_notes_print(run->context,
+	               "the servers have a new CA; to reconnect the clients, follow these steps in order:", &steps);
+	return 0;
+}

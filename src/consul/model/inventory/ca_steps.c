@@ -1,0 +1,191 @@
+#include "consul/model/inventory/ca_steps.h"
+
+#include "consul/model/inventory/client_secrets.h"
+#include "util/format.h"
+
+/* Further agents are counted, and a command lists them. */
+#define NAMED_AGENTS_MAX 40
+
+char *ca_steps_agents_command(const struct cluster_state *state)
+{
+	return printed_text(cluster_state_target(state), "kubectl consul deploy --secrets=only {set}%s",
+	                    state->diagnostics.certs.renewer ? " --tls-ca-cert CA-FILE --tls-ca-key CA-KEY-FILE" : "");
+}
+
+char *ca_steps_copy_text(const struct inventory_workload *workload)
+{
+	const struct kube_source *source = &workload->credentials.ca.source;
+
+	return xasprintf("%s/%s in namespace %s", source->kind, source->name, workload->namespace_name);
+}
+
+static char *read_command(const struct cluster_state *state)
+{
+	const struct kube_source *source = &state->inventory.ca.source;
+	_cleanup_free_ char *template = xasprintf("go-template={{index .data \"%s\"%s}}", source->key,
+	                                          str_equal(source->kind, "secret") ? " | base64decode" : "");
+	_cleanup_free_ char *name = shell_quote(source->name), *output = shell_quote(template);
+
+	return printed_text(cluster_state_target(state), "kubectl get %s %s {namespace} -o %s", source->kind, name,
+	                    output);
+}
+
+/* A patch keeps the object's other keys. Nothing is written if the CA cannot be read. */
+char *ca_steps_copy_command(const struct cluster_state *state, const struct inventory_workload *workload)
+{
+	const struct kube_source *source = &workload->credentials.ca.source;
+	struct command_target target = cluster_state_target(state);
+	_cleanup_free_ char *name = shell_quote(source->name), *key = shell_quote(source->key), *read = NULL;
+
+	if (!state->inventory.ca.source.name)
+		return NULL;
+	read = read_command(state);
+	target.namespace_name = workload->namespace_name;
+	return printed_text(
+	    target,
+	    "ca=$(%s) && kubectl create %s %s {namespace} --from-literal %s=\"$ca\" --dry-run=client -o json"
+	    " | kubectl patch %s %s {namespace} --patch-file /dev/stdin",
+	    read, str_equal(source->kind, "secret") ? "secret generic" : "configmap", name, key, source->kind, name);
+}
+
+/* ----------------------------------------------------------------------------------------------- steps */
+
+static struct restart_step *add_step(struct restart_steps *steps, const char *title)
+{
+	struct restart_step *step = ARRAY_PUSH(steps->items, steps->count);
+
+	step->title = xstrdup(title);
+	return step;
+}
+
+static void add_secrets(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	struct restart_step *step;
+
+	if (holders->secret_count == 0)
+		return;
+	step = add_step(steps, "update the Secrets of applications");
+	for (size_t i = 0; i < holders->secret_count; i++)
+		strv_take(&step->commands,
+		          client_secret_command(cluster_state_target(holders->state), holders->secrets[i]));
+}
+
+static void add_copies(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	struct restart_step *step;
+
+	if (holders->copy_count == 0)
+		return;
+	step = add_step(steps, "update your own copies of the CA");
+	for (size_t i = 0; i < holders->copy_count; i++) {
+		char *command = ca_steps_copy_command(holders->state, holders->copies[i]);
+
+		if (command)
+			strv_take(&step->commands, command);
+		else
+			strv_take(&step->notes, ca_steps_copy_text(holders->copies[i]));
+	}
+}
+
+static void add_literals(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct inventory *inventory = &holders->state->inventory;
+	struct restart_step *step = NULL;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (!ca_holder_of(holders, workload)->has_old_spec || !ca_holder_has_literal(workload))
+			continue;
+		if (!step)
+			step = add_step(steps, "replace the CA in the variable CONSUL_CACERT_PEM of these workloads");
+		strv_take(&step->notes, inventory_workload_text(workload, NULL));
+	}
+}
+
+static void add_own_agents(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct inventory *inventory = &holders->state->inventory;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		if (!workload->is_ours || !ca_holder_of(holders, workload)->old_certificate)
+			continue;
+		strv_take(&add_step(steps, "issue a new certificate for the client agents")->commands,
+		          ca_steps_agents_command(holders->state));
+		return;
+	}
+}
+
+static char *agent_text(const struct inventory_workload *workload, const char *home)
+{
+	_cleanup_free_ char *text = inventory_workload_text(workload, home);
+
+	if (workload->pod_count == 1 && workload->pods[0].member_name)
+		return xasprintf("%s (%s)", workload->pods[0].member_name, text);
+	return TAKE(text);
+}
+
+static void add_other_agents(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct cluster_state *state = holders->state;
+	_cleanup_strv_ struct strv names = STRV_INIT, machines = STRV_INIT;
+	struct restart_step *step;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		const struct ca_holder *holder = ca_holder_of(holders, workload);
+
+		if (!workload->is_ours &&
+		    (holder->old_certificate || (holder->has_unknown_certificate && holder->has_old_process)))
+			strv_take(&names, agent_text(workload, state->namespace_name));
+	}
+	if (holders->has_new_key || holders->goal == CA_GOAL_FUTURE)
+		ca_holders_machines(state, &machines);
+	if (names.count + machines.count == 0)
+		return;
+	step = add_step(steps, "the plugin cannot renew these client agents; give them the new CA and, unless they use "
+	                       "auto_encrypt, a certificate signed by it");
+	strv_add_all(&step->notes, &names);
+	for (size_t i = 0; i < machines.count && i < NAMED_AGENTS_MAX; i++)
+		strv_addf(&step->notes, "%s (no pod found; restart or reload this agent yourself)", machines.items[i]);
+	if (machines.count <= NAMED_AGENTS_MAX)
+		return;
+	strv_addf(&step->notes, "and %zu more without a pod; to list all members:", machines.count - NAMED_AGENTS_MAX);
+	strv_take(&step->notes, printed_command(cluster_state_target(state), "exec -- members"));
+}
+
+static bool needs_restart(const struct inventory_workload *workload, const void *context)
+{
+	const struct ca_holder *holder = ca_holder_of(context, workload);
+
+	if (workload->is_ours || ca_holder_has_literal(workload))
+		return false;
+	return holder->has_old_source || holder->has_old_spec || holder->has_old_process || holder->old_certificate;
+}
+
+static void add_restarts(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct cluster_state *state = holders->state;
+	struct restart_steps restarts =
+	    restart_steps_of(&state->inventory, needs_restart, holders, cluster_state_target(state));
+
+	ARRAY_FOR_EACH (step, restarts.items, restarts.count) {
+		replace_string(
+		    &step->title,
+		    xasprintf("restart the %s%s", step->title,
+		              step->component == COMPONENT_APPLICATION ? ", unless they reload the CA" : ""));
+		*ARRAY_PUSH(steps->items, steps->count) = *step;
+	}
+	free(restarts.items);
+}
+
+void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, struct strv *lines)
+{
+	_cleanup_restart_steps_ struct restart_steps steps = { 0 };
+
+	if (!updates_secrets)
+		add_secrets(holders, &steps);
+	add_copies(holders, &steps);
+	add_own_agents(holders, &steps);
+	add_other_agents(holders, &steps);
+	add_restarts(holders, &steps);
+	add_literals(holders, &steps);
+	restart_steps_lines(&steps, lines);
+}

@@ -1,0 +1,150 @@
+#include "ca_copies.h"
+
+#include "consul/model/inventory/collect.h"
+#include "consul/model/labels.h"
+#include "consul/model/tls/encryption.h"
+#include "util/json.h"
+
+static char *path_of(const char *namespace_name, const char *kind, const char *name)
+{
+	return kube_object_path(str_equal(kind, "secret") ? KUBE_SECRETS : KUBE_CONFIGMAPS, namespace_name, name);
+}
+
+static void request(struct kube_batch *batch, const char *namespace_name, const char *kind, const char *name)
+{
+	_cleanup_free_ char *path = path_of(namespace_name, kind, name);
+
+	if (!kube_batch_find(batch, path))
+		kube_batch_get(batch, TAKE(path));
+}
+
+static void request_agent_secrets(struct kube_batch *batch, const char *namespace_name, const cJSON *pod)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	ca_copies_agent_secrets(pod, &names);
+	ARRAY_FOR_EACH (name, names.items, names.count)
+		request(batch, namespace_name, "secret", *name);
+}
+
+static bool uses_tls(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->agent.cert_file || server->view.self.cert_files[CERT_USE_RPC])
+			return true;
+	return encryption_has_our_certificates(&state->set);
+}
+
+void ca_copies_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *pods)
+{
+	const struct known_sources none = { 0 };
+	_cleanup_strv_ struct strv owners = STRV_INIT;
+
+	if (!uses_tls(state))
+		return;
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
+		const char *owner = json_string_at(pod, "metadata.generateName");
+		_cleanup_(credentials_release) struct held_credentials held = { 0 };
+		enum component component;
+
+		if ((owner && strv_contains(&owners, owner)) || !collect_classify(pod, &component))
+			continue;
+		if (owner)
+			strv_add(&owners, owner);
+		held = credentials_read(json_get(pod, "spec"), state->namespace_name, &none);
+		if (held.ca.kind == CREDENTIAL_OBJECT)
+			request(batch, state->namespace_name, held.ca.source.kind, held.ca.source.name);
+		if (component == COMPONENT_AGENT)
+			request_agent_secrets(batch, state->namespace_name, pod);
+	}
+}
+
+/* Returns NULL if the object was not requested or could not be read. Other checks report a missing object. */
+static const cJSON *result_of(const struct kube_batch *batch, struct inventory *inventory, const char *namespace_name,
+                              const char *kind, const char *name)
+{
+	_cleanup_free_ char *path = path_of(namespace_name, kind, name);
+	const struct kube_call *call = kube_batch_find(batch, path);
+
+	if (!call || call->err.kind == ERR_NOT_FOUND)
+		return NULL;
+	inventory_add_gap(inventory, "the CAs and certificates of clients", &call->err);
+	return err_is_set(&call->err) ? NULL : call->json;
+}
+
+static bool has_certificate(const struct ca_copies *copies, const struct inventory_workload *workload)
+{
+	ARRAY_FOR_EACH (agent, copies->agents, copies->agent_count)
+		if (str_equal(agent->workload, workload->name) &&
+		    str_equal(agent->namespace_name, workload->namespace_name))
+			return true;
+	return false;
+}
+
+static bool lacks_copy(const struct ca_copies *copies, const struct inventory_workload *workload)
+{
+	return workload->credentials.ca.kind == CREDENTIAL_OBJECT &&
+	       !ca_copies_find(copies, workload->namespace_name, &workload->credentials.ca.source);
+}
+
+static void take_workload(const struct kube_batch *batch, struct inventory *inventory,
+                          const struct inventory_workload *workload)
+{
+	const char *namespace_name = workload->namespace_name;
+	const struct kube_source *source = &workload->credentials.ca.source;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	if (lacks_copy(&inventory->ca, workload))
+		ca_copies_add(&inventory->ca, namespace_name, source,
+		              result_of(batch, inventory, namespace_name, source->kind, source->name));
+	if (workload->component != COMPONENT_AGENT || has_certificate(&inventory->ca, workload))
+		return;
+	ca_copies_agent_secrets(workload->template, &names);
+	ARRAY_FOR_EACH (name, names.items, names.count)
+		ca_copies_add_agent(&inventory->ca, namespace_name, workload->name, workload->template,
+		                    result_of(batch, inventory, namespace_name, "secret", *name));
+}
+
+void ca_copies_take(const struct kube_batch *batch, struct cluster_state *state)
+{
+	struct inventory *inventory = &state->inventory;
+
+	if (inventory->ca.certificates.count == 0)
+		return;
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		take_workload(batch, inventory, workload);
+}
+
+static void add_client_secrets(struct inventory *inventory)
+{
+	char key[] = MANIFEST_KEY_AUTHORITY;
+
+	JSON_FOR_EACH (secret, inventory->secrets) {
+		_cleanup_free_ char *name = xstrdup(json_string_at(secret, "metadata.name"));
+
+		ca_copies_add(&inventory->ca, json_string_at(secret, "metadata.namespace"),
+		              &(struct kube_source){ .kind = "secret", .name = name, .key = key }, secret);
+	}
+}
+
+int ca_copies_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+{
+	struct inventory *inventory = &state->inventory;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+
+	if (inventory->ca.certificates.count == 0)
+		return 0;
+	add_client_secrets(inventory);
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
+		const struct kube_source *source = &workload->credentials.ca.source;
+
+		if (lacks_copy(&inventory->ca, workload))
+			request(&batch, workload->namespace_name, source->kind, source->name);
+		if (workload->component == COMPONENT_AGENT && !has_certificate(&inventory->ca, workload))
+			request_agent_secrets(&batch, workload->namespace_name, workload->template);
+	}
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	ca_copies_take(&batch, state);
+	return 0;
+}

@@ -1,0 +1,421 @@
+/* The holders of an old CA: what `health` reports, and the steps that `rotate ca` and `deploy` print. */
+#include <criterion/criterion.h>
+
+#include "consul/model/inventory/ca_steps.h"
+#include "consul/model/labels.h"
+#include "consul/model/owners/owner_advice.h"
+#include "consul/model/tls/certificate_pem.h"
+#include "support/pki.h"
+#include "unit/consul/sample.h"
+#include "util/base64.h"
+#include "util/clock.h"
+#include "util/json.h"
+
+#define HOUR_S 3600L
+#define YEAR_S (HOUR_S * 24 * 365)
+
+/* The new CA was issued an hour ago. These are the ages of pods. */
+#define BEFORE (2 * HOUR_S)
+#define AFTER  60L
+
+static struct cluster_state state;
+static struct pki_pair old_ca, new_ca;
+
+static struct pki_pair make_ca(long age_s)
+{
+	return pki_issue(NULL, &(struct pki_request){ .common_name = "CA", .from_s = -age_s, .until_s = YEAR_S });
+}
+
+static char *issue(const struct pki_pair *ca, const char *name)
+{
+	_cleanup_(pki_pair_release) struct pki_pair pair = pki_issue(
+	    ca, &(struct pki_request){ .common_name = name, .usage = "serverAuth,clientAuth", .until_s = YEAR_S });
+
+	return xstrdup(pair.certificate);
+}
+
+/* Returns the CA with the same key and name, valid from an hour ago. */
+static char *renew(const struct pki_pair *ca)
+{
+	_cleanup_x509s_ STACK_OF(X509) *list = NULL;
+	_cleanup_pkey_ EVP_PKEY *key = NULL;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct buf pem = BUF_TEXT;
+
+	cr_assert(certificate_load(ca->certificate, &list, &err) == 0 &&
+	          certificate_load_key(ca->key, &key, &err) == 0);
+	cr_assert(X509_gmtime_adj(X509_getm_notBefore(sk_X509_value(list, 0)), -HOUR_S));
+	cr_assert(X509_sign(sk_X509_value(list, 0), key, EVP_sha256()) > 0);
+	certificate_add_pem(&pem, sk_X509_value(list, 0));
+	return buf_detach(&pem);
+}
+
+static void serve(const struct pki_pair *signer, const char *authorities)
+{
+	strv_release(&state.inventory.ca.certificates);
+	strv_take(&state.inventory.ca.certificates, issue(signer, "server.dc1.consul"));
+	replace_string(&state.inventory.ca.authorities, xstrdup(authorities));
+}
+
+static void begin(void)
+{
+	old_ca = make_ca(YEAR_S);
+	new_ca = make_ca(HOUR_S);
+	sample_init(&state, 3);
+	state.taken_at = clock_wall_s();
+	state.servers[0].view.self.verifies_incoming = 1;
+	state.inventory.has_holders = true;
+	state.inventory.ca.source =
+	    (struct kube_source){ .kind = "secret", .name = xstrdup("consul-tls"), .key = xstrdup("ca.crt") };
+	serve(&new_ca, new_ca.certificate);
+}
+
+static void end(void)
+{
+	cluster_state_release(&state);
+	pki_pair_release(&old_ca);
+	pki_pair_release(&new_ca);
+}
+
+TestSuite(ca_holders, .init = begin, .fini = end);
+
+static void record_change(long age_s)
+{
+	_cleanup_free_ char *text = ca_change_text(state.taken_at - age_s, new_ca.certificate);
+	_cleanup_json_ cJSON *config_map = json_object(
+	    "metadata", json_object("annotations", json_object(CA_CHANGE_ANNOTATION, json_string(text), NULL), NULL),
+	    NULL);
+
+	ca_copies_read_change(&state.inventory.ca, config_map);
+}
+
+static void add_pod(struct inventory_workload *workload, long age_s, const char *ca_pem)
+{
+	*ARRAY_PUSH(workload->pods, workload->pod_count) = (struct inventory_pod){
+		.name = xstrdup("pod"),
+		.created_at = state.taken_at - age_s,
+		.started_at = state.taken_at - age_s,
+		.ca_pem = ca_pem,
+		.ready = true,
+	};
+}
+
+/* Workloads must be added in the order of the inventory. */
+static struct inventory_workload *add(enum component component, const char *namespace_name, const char *name,
+                                      long age_s, const char *ca_pem)
+{
+	struct inventory_workload *workload = ARRAY_PUSH(state.inventory.workloads, state.inventory.count);
+
+	*workload =
+	    (struct inventory_workload){ .component = component,
+		                         .namespace_name = xstrdup(namespace_name),
+		                         .name = xstrdup(name),
+		                         .servers = ADDRESS_HERE,
+		                         .pods_known = true,
+		                         .credentials.ca.kind = ca_pem ? CREDENTIAL_COPIED : CREDENTIAL_UNKNOWN };
+	add_pod(workload, age_s, ca_pem);
+	return workload;
+}
+
+static cJSON *secret_with(const char *name, const char *key, const char *text)
+{
+	_cleanup_free_ char *encoded = base64_encode(text, strlen(text));
+
+	return json_object("metadata", json_object("name", json_string(name), NULL), "data",
+	                   json_object(key, json_string(encoded), NULL), NULL);
+}
+
+static struct inventory_workload *mounts(struct inventory_workload *workload, const char *name, const char *pem)
+{
+	_cleanup_json_ cJSON *secret = secret_with(name, "ca.crt", pem);
+
+	workload->credentials.ca =
+	    (struct credential){ .kind = CREDENTIAL_OBJECT,
+		                 .source = { .kind = "secret", .name = xstrdup(name), .key = xstrdup("ca.crt") } };
+	ca_copies_add(&state.inventory.ca, workload->namespace_name, &workload->credentials.ca.source, secret);
+	return workload;
+}
+
+static void add_agents(bool is_ours, const struct pki_pair *signer, const char *common_name)
+{
+	_cleanup_free_ char *certificate = issue(signer, common_name);
+	_cleanup_json_ cJSON *secret = secret_with("agent", "tls.crt", certificate);
+	struct inventory_workload *agents = add(COMPONENT_AGENT, "ns", "daemonset/agent", BEFORE, NULL);
+
+	agents->is_ours = is_ours;
+	agents->template =
+	    cJSON_Parse("{\"spec\":{\"containers\":[{\"image\":\"consul\",\"command\":[\"consul\",\"agent\","
+	                "\"-retry-join=m-consul-server-0.m-consul-server\"],\"volumeMounts\":[{\"name\":\"tls\"}]}],"
+	                "\"volumes\":[{\"name\":\"tls\",\"secret\":{\"secretName\":\"agent\"}}]}}");
+	ca_copies_add_agent(&state.inventory.ca, "ns", agents->name, agents->template, secret);
+}
+
+/* Returns the findings CON640 to CON644, one on each line, as "CODE MESSAGE -> COMMAND". */
+static char *findings(void)
+{
+	struct assessment assessment;
+	struct buf text = BUF_TEXT;
+
+	assess(&state, &assessment);
+	ARRAY_FOR_EACH (finding, assessment.findings.items, assessment.findings.count)
+		if (str_starts_with(finding->kind->code, "CON64"))
+			buf_addf(&text, "%s %s -> %s\n", finding->kind->code, finding->message, finding->command);
+	assessment_release(&assessment);
+	return buf_detach(&text);
+}
+
+static void expect_findings(const char *expected)
+{
+	_cleanup_free_ char *text = findings();
+
+	cr_expect_str_eq(text, expected);
+}
+
+static char *steps(enum ca_goal goal)
+{
+	_cleanup_ca_holders_ struct ca_holders holders = ca_holders_find(&state, goal);
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	ca_steps_lines(&holders, false, &lines);
+	return strv_join(&lines, "\n", "\n");
+}
+
+static void expect_steps(enum ca_goal goal, const char *expected)
+{
+	_cleanup_free_ char *text = steps(goal);
+
+	cr_expect_str_eq(text, expected);
+}
+
+/* ---------------------------------------------------------------------------------------------- health */
+
+Test(ca_holders, reports_own_agents_with_a_certificate_of_the_old_ca)
+{
+	add_agents(true, &old_ca, "client.dc1.consul");
+	state.diagnostics.certs.renewer = "cert-manager";
+	expect_findings(
+	    "CON640 the servers do not trust the certificate of the client agents of daemonset/agent -> kubectl "
+	    "consul deploy --secrets=only -n ns --tls-ca-cert CA-FILE --tls-ca-key CA-KEY-FILE\n");
+}
+
+Test(ca_holders, own_agents_need_no_restart_after_a_rotation)
+{
+	add_agents(true, &new_ca, "client.dc1.consul");
+	record_change(HOUR_S);
+	expect_findings("");
+	expect_steps(CA_GOAL_FUTURE, "");
+}
+
+Test(ca_holders, ignores_a_certificate_for_another_purpose)
+{
+	add_agents(true, &old_ca, "shop.example.com");
+	expect_findings("");
+}
+
+Test(ca_holders, restarts_the_injector_before_the_mesh_pods)
+{
+	mounts(add(COMPONENT_INJECTOR, "ns", "deployment/injector", 10 * AFTER, NULL), "consul-tls",
+	       new_ca.certificate);
+	add(COMPONENT_MESH, "shop", "deployment/fixed", AFTER, new_ca.certificate);
+	add(COMPONENT_MESH, "shop", "deployment/web", AFTER, old_ca.certificate);
+	expect_findings(
+	    "CON642 the CA in the pods of deployment/web in namespace shop does not verify the servers' certificate"
+	    " -> kubectl rollout restart deployment/injector -n ns && kubectl rollout status deployment/injector"
+	    " -n ns && kubectl rollout restart deployment/web -n shop\n"
+	    "CON643 the pods of deployment/injector started before the servers' CA was replaced -> kubectl rollout "
+	    "restart deployment/injector -n ns && kubectl rollout status deployment/injector -n ns\n");
+}
+
+Test(ca_holders, suspects_only_processes_older_than_the_recorded_change)
+{
+	mounts(add(COMPONENT_APPLICATION, "shop", "deployment/new", AFTER, NULL), "ca", new_ca.certificate);
+	mounts(add(COMPONENT_APPLICATION, "shop", "deployment/old", 10 * AFTER, NULL), "ca", new_ca.certificate);
+	expect_findings("");
+	record_change(5 * AFTER);
+	expect_findings(
+	    "CON643 the pods of deployment/old in namespace shop started before the servers' CA was replaced -> "
+	    "kubectl rollout restart deployment/old -n shop\n");
+	/* The Secret already had its present content when the pod started. */
+	state.inventory.ca.items[0].written_at = state.taken_at - 20 * AFTER;
+	expect_findings("");
+}
+
+Test(ca_holders, asks_for_no_restart_while_the_secret_is_outdated)
+{
+	_cleanup_free_ char *text = NULL;
+
+	mounts(add(COMPONENT_SYNC, "ns", "deployment/sync", BEFORE, NULL), "copy", old_ca.certificate);
+	record_change(HOUR_S);
+	text = findings();
+	cr_expect(str_starts_with(text, "CON641 the CA in secret/copy in namespace ns does not verify"), "%s", text);
+	cr_expect(strstr(text, "kubectl patch secret copy -n ns") && !strstr(text, "CON643"), "%s", text);
+}
+
+Test(ca_holders, a_renewal_with_the_same_key_is_no_finding)
+{
+	_cleanup_free_ char *renewed = renew(&old_ca);
+
+	serve(&old_ca, renewed);
+	add_agents(true, &old_ca, "client.dc1.consul");
+	mounts(add(COMPONENT_INJECTOR, "ns", "deployment/injector", BEFORE, NULL), "consul-tls", renewed);
+	mounts(add(COMPONENT_SYNC, "ns", "deployment/sync", BEFORE, NULL), "copy", old_ca.certificate);
+	add(COMPONENT_MESH, "shop", "deployment/web", BEFORE, old_ca.certificate);
+	replace_string(&state.set.managed_by, xstrdup(MANIFEST_MANAGED_BY));
+	expect_findings("");
+	replace_string(&state.set.managed_by, xstrdup("Helm"));
+	expect_findings("CON644 not checked whether the CA has kept its key since the pods of deployment/injector and "
+	                "deployment/sync started -> kubectl consul explain ca-holders-unchecked\n");
+}
+
+Test(ca_holders, a_paused_or_abandoned_rotation_is_no_finding)
+{
+	_cleanup_free_ char *both = xasprintf("%s%s", old_ca.certificate, new_ca.certificate);
+
+	serve(&old_ca, both);
+	record_change(HOUR_S);
+	mounts(add(COMPONENT_INJECTOR, "ns", "deployment/injector", BEFORE, NULL), "consul-tls", both);
+	add(COMPONENT_MESH, "shop", "deployment/web", BEFORE, old_ca.certificate);
+	expect_findings("");
+}
+
+Test(ca_holders, does_not_judge_the_ca_of_a_client_that_connects_elsewhere)
+{
+	mounts(add(COMPONENT_APPLICATION, "shop", "deployment/web", BEFORE, NULL), "proxy", old_ca.certificate)
+	    ->servers = ADDRESS_ELSEWHERE;
+	record_change(HOUR_S);
+	expect_findings("");
+}
+
+Test(ca_holders, names_machines_as_not_checked_after_a_change)
+{
+	sample_add_member(&state, "vm1", "192.0.2.1", MEMBER_ALIVE, false);
+	expect_findings("");
+	record_change(HOUR_S);
+	expect_findings(
+	    "CON644 not checked whether the client agents without a pod have the current CA: vm1 -> kubectl "
+	    "consul explain ca-holders-unchecked\n");
+}
+
+/* ----------------------------------------------------------------------------------------------- steps */
+
+Test(ca_holders, a_rotation_names_everything_in_order)
+{
+	sample_add_member(&state, "vm1", "192.0.2.1", MEMBER_ALIVE, false);
+	add_agents(false, &new_ca, "client.dc1.consul");
+	mounts(add(COMPONENT_INJECTOR, "ns", "deployment/injector", AFTER, NULL), "consul-tls", new_ca.certificate);
+	add(COMPONENT_CONTROLLER, "ns", "deployment/without-ca", AFTER, NULL);
+	add(COMPONENT_GATEWAY, "ns", "deployment/gateway", AFTER, NULL);
+	add(COMPONENT_MESH, "bank", "statefulset/db", AFTER, new_ca.certificate);
+	add(COMPONENT_MESH, "shop", "deployment/a", AFTER, new_ca.certificate);
+	add(COMPONENT_MESH, "shop", "deployment/b", AFTER, new_ca.certificate);
+	add(COMPONENT_MESH, "shop", "pod/c", AFTER, new_ca.certificate);
+	mounts(add(COMPONENT_APPLICATION, "ns", "deployment/app", AFTER, NULL), "consul-tls", new_ca.certificate);
+	expect_steps(CA_GOAL_FUTURE,
+	             "1. the plugin cannot renew these client agents; give them the new CA and, unless they use "
+	             "auto_encrypt, a certificate signed by it:\n"
+	             "   daemonset/agent\n"
+	             "   vm1 (no pod found; restart or reload this agent yourself)\n"
+	             "2. restart the client agents (daemonset/agent):\n"
+	             "   kubectl consul restart --agents -n ns\n"
+	             "3. restart the connect injector (deployment/injector):\n"
+	             "   kubectl rollout restart deployment/injector -n ns\n"
+	             "   kubectl rollout status deployment/injector -n ns\n"
+	             "4. restart the gateways (deployment/gateway):\n"
+	             "   kubectl rollout restart deployment/gateway -n ns\n"
+	             "5. restart the mesh pods (4 pods in 2 namespaces):\n"
+	             "   kubectl rollout restart statefulset/db -n bank\n"
+	             "   kubectl rollout restart deployment/a deployment/b -n shop\n"
+	             "   recreate pod/c in namespace shop yourself\n"
+	             "6. restart the applications (deployment/app), unless they reload the CA:\n"
+	             "   kubectl rollout restart deployment/app -n ns");
+}
+
+Test(ca_holders, a_paused_rotation_names_only_what_is_left)
+{
+	_cleanup_free_ char *both = xasprintf("%s%s", old_ca.certificate, new_ca.certificate), *all = NULL;
+
+	serve(&old_ca, both);
+	mounts(add(COMPONENT_INJECTOR, "ns", "deployment/injector", AFTER, NULL), "consul-tls", both);
+	add(COMPONENT_MESH, "shop", "deployment/done", AFTER, both);
+	add(COMPONENT_MESH, "shop", "deployment/left", BEFORE, old_ca.certificate);
+	/* An earlier release paused without a record. */
+	all = steps(CA_GOAL_NEXT);
+	cr_expect(strstr(all, "deployment/injector") && strstr(all, "deployment/done"), "%s", all);
+	record_change(HOUR_S);
+	expect_steps(CA_GOAL_NEXT, "1. restart the mesh pods (deployment/left):\n"
+	                           "   kubectl rollout restart deployment/left -n shop");
+}
+
+Test(ca_holders, the_steps_for_5000_mesh_pods_are_short_and_complete)
+{
+	_cleanup_free_ char *text = NULL, *reported = NULL;
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	for (int i = 0; i < 500; i++) {
+		_cleanup_free_ char *namespace_name = xasprintf("team-%02d", i / 10);
+		_cleanup_free_ char *name = xasprintf("deployment/app-%03d", i);
+		struct inventory_workload *workload =
+		    add(COMPONENT_MESH, namespace_name, name, BEFORE, old_ca.certificate);
+
+		while (workload->pod_count < 10)
+			add_pod(workload, BEFORE, old_ca.certificate);
+	}
+	text = steps(CA_GOAL_CURRENT);
+	strv_split(&lines, text, '\n');
+	cr_expect_str_eq(lines.items[0], "1. restart the mesh pods (5000 pods in 50 namespaces):");
+	cr_expect_eq(lines.count, 51);
+	ARRAY_FOR_EACH (workload, state.inventory.workloads, state.inventory.count)
+		cr_assert(strstr(text, workload->name), "%s", workload->name);
+	reported = findings();
+	cr_expect(str_starts_with(reported, "CON642") && strlen(reported) < 2000, "%s", reported);
+}
+
+/* ------------------------------------------------------------------------------------------------ Helm */
+
+static void own_by_helm(void)
+{
+	state.owner = (struct owner){ .kind = OWNER_HELM, .is_chart = true, .replicas_known = true, .replicas = 3 };
+	state.owner.title = xstrdup("Helm release m");
+	state.owner.release = xstrdup("m");
+	state.owner.chart_version = xstrdup("1.4.0");
+	add_agents(false, &new_ca, "other");
+	state.inventory.workloads[0].release = xstrdup("m");
+}
+
+Test(ca_holders, the_steps_for_helm_restart_the_clients_before_the_servers_change_their_certificate)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+	const char *at;
+
+	own_by_helm();
+	add(COMPONENT_MESH, "shop", "deployment/web", AFTER, new_ca.certificate);
+	owner_advice_rotate(&state, OWNER_AUTHORITY, &lines);
+	at = text = strv_join(&lines, "\n", "\n");
+	for (const char *const *part =
+	         (const char *const[]){ "append the new CA", "restart --agents", "deployment/web -n shop",
+	                                "helm upgrade m", "restart --agents", "remove the old CA", NULL };
+	     *part; part++) {
+		at = strstr(at, *part);
+		cr_assert(at, "\"%s\" is missing or too early in:\n%s", *part, text);
+	}
+	cr_expect(!strstr(text, "cannot renew"), "%s", text);
+}
+
+Test(ca_holders, scale_warns_only_of_agents_that_join_each_server)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+	cJSON *container;
+
+	own_by_helm();
+	owner_advice_scale(&state, 5, &lines);
+	text = strv_join(&lines, "\n", "\n");
+	cr_expect(strstr(text, "replaces all client agents of daemonset/agent") &&
+	              strstr(text, "register their services"),
+	          "%s", text);
+	container =
+	    cJSON_GetObjectItem(json_member(state.inventory.workloads[0].template, "spec"), "containers")->child;
+	json_set(container, "command", cJSON_Parse("[\"consul\",\"agent\",\"-retry-join=m-consul-server\"]"));
+	cr_expect_null(owner_agents_warning(&state));
+}
