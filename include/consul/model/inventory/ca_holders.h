@@ -50,7 +50,7 @@ const struct ca_holder *ca_holder_of(const struct ca_holders *holders, const str
 /* Returns whether the CA is a literal value in the workload's own template, so that a restart does not replace it. */
 bool ca_holder_has_literal(const struct inventory_workload *workload);
 
-/* Adds the names of the alive client members that run in no known pod. The plugin cannot see their CA or certificate. */
+/* Adds the names of the alive client members that are neither known pods nor recorded machines. */
 void ca_holders_machines(const struct cluster_state *state, struct strv *names);
 
 void ca_holders_release(struct ca_holders *holders);

@@ -114,6 +114,23 @@ static void add_own_agents(const struct ca_holders *holders, struct restart_step
 	}
 }
 
+static void add_machines(const struct ca_holders *holders, struct restart_steps *steps)
+{
+	const struct inventory *inventory = &holders->state->inventory;
+	const char *needed = holders->goal == CA_GOAL_NEXT ? inventory->ca.new_ca : inventory->ca.authorities;
+	struct restart_step *step = NULL;
+
+	ARRAY_FOR_EACH (machine, inventory->machines.items, inventory->machines.count) {
+		if (holders->goal != CA_GOAL_FUTURE && (!needed || machine_trusts(machine, needed)))
+			continue;
+		if (!step)
+			step =
+			    add_step(steps, "write each machine's directory again, copy the files to the machine, and "
+			                    "send SIGHUP to its agent");
+		strv_take(&step->commands, machine_renew_command(machine, cluster_state_target(holders->state)));
+	}
+}
+
 static char *agent_text(const struct inventory_workload *workload, const char *home)
 {
 	_cleanup_free_ char *text = inventory_workload_text(workload, home);
@@ -184,6 +201,7 @@ void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, stru
 		add_secrets(holders, &steps);
 	add_copies(holders, &steps);
 	add_own_agents(holders, &steps);
+	add_machines(holders, &steps);
 	add_other_agents(holders, &steps);
 	add_restarts(holders, &steps);
 	add_literals(holders, &steps);

@@ -346,6 +346,21 @@ Test(ca_holders, a_paused_rotation_names_only_what_is_left)
 	                           "   kubectl rollout restart deployment/left -n shop");
 }
 
+Test(ca_holders, names_a_recorded_machine_until_its_directory_has_the_ca)
+{
+	struct machine *machine = ARRAY_PUSH(state.inventory.machines.items, state.inventory.machines.count);
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	machine->name = xstrdup("vm1");
+	cr_assert(machine_set_certificates(machine, old_ca.certificate, NULL, &err) == 0);
+	text = steps(CA_GOAL_CURRENT);
+	cr_expect(strstr(text, "kubectl consul client machine vm1 --overwrite"), "%s", text);
+	strv_release(&machine->trusted_cas);
+	cr_assert(machine_set_certificates(machine, new_ca.certificate, NULL, &err) == 0);
+	expect_steps(CA_GOAL_CURRENT, "");
+}
+
 Test(ca_holders, the_steps_for_5000_mesh_pods_are_short_and_complete)
 {
 	_cleanup_free_ char *text = NULL, *reported = NULL;
