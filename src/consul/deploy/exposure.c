@@ -233,6 +233,7 @@ void exposure_describe(const struct manifest_settings *settings, const struct ex
 	_cleanup_free_ char *unchecked = NULL;
 
 	strv_add(&description.unchecked, "whether routes, firewalls and NetworkPolicies allow the connection");
+	warn_of_policies(settings, notes);
 	describe_ingress(&description, observed->ingress, observed->lacks_ingress_secret);
 	describe_service(&description, observed->ui_service);
 	describe_service(&description, observed->client_service);

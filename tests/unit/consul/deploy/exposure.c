@@ -108,3 +108,14 @@ Test(exposure, describes_the_address_of_the_api_for_each_type_of_service)
 		cr_expect(strstr(text, row->note), "%s", text);
 	}
 }
+
+Test(exposure, repeats_after_the_addresses_that_the_policy_blocks_them)
+{
+	_cleanup_json_ cJSON *values = parse(PORT "networkPolicy: {}");
+	_cleanup_strv_ struct strv addresses = STRV_INIT, notes = STRV_INIT;
+
+	exposure_describe(&(struct manifest_settings){ .values = values }, &(struct exposure_observed){ 0 }, &addresses,
+	                  &notes);
+	cr_assert_eq(notes.count, 1);
+	cr_expect(str_starts_with(notes.items[0], "networkPolicy has no rule"));
+}
