@@ -204,6 +204,7 @@ static void judge_agent(const struct judge *judge)
 {
 	const struct app *app = judge->app;
 	const char *pod = json_string_at(app->route.pod, "metadata.name");
+	const char *text = app->settings.address.text;
 	const bool uses_tls = app->settings.uses_tls;
 
 	if (app->route.kind != ROUTE_OWN_POD && listening_of(app) == LISTENS_ON_LOOPBACK) {
@@ -218,7 +219,7 @@ static void judge_agent(const struct judge *judge)
 		step_set(judge, APP_FAILED, "port %" PRId64 " of %s %s TLS", app->route.target_port, pod,
 		         uses_tls ? "does not use" : "requires");
 		step_cause(judge, "The application connects %s TLS.", uses_tls ? "with" : "without");
-		if (app->settings.uses_grpc || (uses_tls && !str_starts_with(app->settings.address.text, "https://")))
+		if (app->settings.uses_grpc || !text || (uses_tls && !str_starts_with(text, "https://")))
 			next_edit(judge, &app->settings.address);
 		else
 			next_address(judge, !uses_tls, app->route.host, app->route.port);

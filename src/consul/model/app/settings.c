@@ -27,6 +27,7 @@ enum field {
 /* The names under which one kind of client takes its settings: a list for each field, in the order of precedence. */
 struct library {
 	const char *names[FIELDS]; /* separated by spaces */
+	const char *markers;       /* if not NULL, one of these names must be set, because the others are not unique */
 	int default_port;          /* 0: that of the scheme, as in any URL */
 	bool uses_grpc;
 	bool uses_go_client; /* it also takes the variables of the Consul CLI */
@@ -62,6 +63,7 @@ static const struct library libraries[] = {
 			[SERVICE] = "PATRONI_SCOPE",
 			[REGISTERS] = "PATRONI_CONSUL_REGISTER_SERVICE consul.register_service",
 		},
+		.markers = "PATRONI_CONSUL_URL PATRONI_CONSUL_HOST PATRONI_NAME PATRONI_SCOPE restapi.listen",
 		.default_port = PORT_HTTP,
 	},
 	{ /* Spring Cloud Consul */
@@ -138,9 +140,10 @@ static const struct library libraries[] = {
 	},
 	{ /* names that many applications choose */
 		.names = {
-			[ADDRESS] = "CONSUL_ADDR CONSUL_ADDRESS CONSUL_URL CONSUL_HOST",
-			[PORT] = "CONSUL_PORT",
-			[SCHEME] = "CONSUL_SCHEME",
+			[ADDRESS] = "CONSUL_ADDR CONSUL_ADDRESS CONSUL_URL CONSUL_HOST consul.url consul.host",
+			[PORT] = "CONSUL_PORT consul.port",
+			[SCHEME] = "CONSUL_SCHEME consul.scheme",
+			[TOKEN] = "consul.token",
 		},
 		.default_port = PORT_HTTP,
 		.uses_go_client = true,
@@ -196,7 +199,10 @@ static bool command_has(const cJSON *container, const char *const *words)
 static bool has_address(const struct app_container *scope, const struct library *library)
 {
 	_cleanup_value_ struct app_value address = first_of(scope, library->names[ADDRESS]);
+	_cleanup_value_ struct app_value marker = first_of(scope, library->markers);
 
+	if (library->markers && marker.state == VALUE_UNSET)
+		return false;
 	/* Other programs have a flag -http-addr for their own listener. */
 	if (library == &libraries[LIBRARY_CLI_FLAGS] &&
 	    !command_has(scope->container, (const char *const[]){ "consul", NULL }))
@@ -260,6 +266,9 @@ static void read_address(const struct app_container *scope, const struct library
 		settings->port = default_port(scope, library, settings->uses_tls);
 	if (settings->port < 0 || settings->port > UINT16_MAX)
 		settings->port = 0;
+	/* An address such as ":8500" means the local host. */
+	if (!*settings->host && settings->port > 0)
+		replace_string(&settings->host, xstrdup("127.0.0.1"));
 	/* Vault's chart replaces this word in the configuration file when the container starts. */
 	if (str_equal(settings->host, "HOST_IP") && !settings->address.is_variable)
 		replace_string(&settings->host, xstrdup_null(json_string_at(scope->pod, "status.hostIP")));

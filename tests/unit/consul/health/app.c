@@ -207,6 +207,28 @@ Test(app, takes_the_address_from_variables_flags_and_files)
 	}
 }
 
+/* Patroni ignores CONSUL_HTTP_TOKEN, but other programs have the same settings in their files. */
+Test(app, recognizes_patroni_by_more_than_its_consul_settings)
+{
+	for (int is_patroni = 0; is_patroni <= 1; is_patroni++) {
+		SCENE(.spec = WITH_CONFIG(SECRET_TOKEN), .secret = "{data: {token: dA==}}",
+		      .config_map = is_patroni ? "{a.yml: '{consul: {host: a}, restapi: {listen: b}}'}"
+		                               : "{a.yml: 'consul: {host: a}'}");
+
+		cr_expect_str_eq(scene->app.settings.host, "a");
+		cr_expect_eq(scene->app.settings.token.state, is_patroni ? VALUE_UNSET : VALUE_KNOWN);
+	}
+}
+
+Test(app, advises_an_edit_if_tls_is_enabled_for_the_default_address)
+{
+	SCENE(.spec = "containers: [{name: app, env: [{name: CONSUL_HTTP_SSL, value: 'true'}]}, {name: a, image: "
+	              "consul, args: [agent]}]");
+
+	scene->app.probe.has_other_scheme = true;
+	expect_step(scene, APP_ADDRESS, APP_FAILED, "kubectl edit deployment/shop -n shop");
+}
+
 Test(app, reads_no_secret_that_consuls_settings_do_not_use)
 {
 	SCENE(.spec =
