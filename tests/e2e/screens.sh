@@ -107,9 +107,49 @@ lost_quorum() {
 	screen recover 'recover -n consul --save backup --yes'
 }
 
+start_application() {
+	kubectl -n "$shop" create -f - <<END && kubectl -n "$shop" rollout status statefulset/web --timeout=5m
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: web}
+spec:
+  serviceName: web
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers:
+      - name: app
+        image: $E2E_IMAGE
+        command: [sh, -c, 'while :; do consul catalog services >/dev/null; sleep 3; done']
+        envFrom: [{secretRef: {name: consul-app-web}}]
+        volumeMounts: [{name: ca, mountPath: /etc/consul-ca}]
+      volumes: [{name: ca, secret: {secretName: consul-app-web, items: [{key: ca.crt, path: ca.crt}]}}]
+END
+}
+
+delete_application_token() {
+	local secret accessor
+	secret=$(kubectl -n "$shop" get secret consul-app-web -o 'jsonpath={.data.CONSUL_HTTP_TOKEN}' | base64 -d) &&
+		accessor=$(token=$secret consul_in consul-0 acl token read -self -format json | jq -er .AccessorID) &&
+		consul_in consul-0 acl token delete -id "$accessor"
+}
+
+has_logged_unknown_token() { [[ $(kubectl -n "$shop" logs web-0) == *'ACL not found'* ]]; }
+
+lost_token() {
+	healthy_again
+	check 'an application starts' start_application
+	check 'its token is deleted' until_true 120 delete_application_token
+	check 'it logs the failure' until_true 120 has_logged_unknown_token
+	screen troubleshooting 'health -n consul --from statefulset/web' 3
+}
+
 first_deployment
 damaged_volume
 snapshots
 backups
 changes
 lost_quorum
+lost_token
