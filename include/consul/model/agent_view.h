@@ -210,6 +210,9 @@ const struct member *agent_view_member_by_address(const struct agent_view *view,
 const struct member *agent_view_member_by_name(const struct agent_view *view, const char *name);
 const struct peer *agent_view_peer_by_ip(const struct agent_view *view, const char *ip);
 
+/* Returns the server at this address, preferring one that is alive, or NULL. A client agent may share its node's address. */
+const struct member *agent_view_server_by_address(const struct agent_view *view, const char *ip);
+
 /* It lists a client agent as alive. */
 bool agent_view_has_client(const struct agent_view *view);
 

@@ -171,7 +171,7 @@ bool server_is_running(const struct server *server);
  * These four are the way to find it in Consul's lists.
  */
 
-/* What it advertises, without a port; the pod's address if it does not tell. NULL: it has none. */
+/* What it advertises, without a port; the address that its pod is configured with if it does not tell. NULL: it has none. */
 const char *server_address(const struct server *server);
 
 /* Whether address, with or without a port, is that one; if the server does not tell: that of its pod or node. */

@@ -32,6 +32,23 @@ enum server_addresses node_addresses_of_cluster(const struct cluster_state *stat
 /* Returns whether the agent in this container, which may be NULL, advertises the address of its node. */
 bool node_addresses_advertised_by(const struct kube_container *container);
 
+/* Returns whether the agent in this container, which may be NULL, is known to advertise the address of its pod. */
+bool node_addresses_not_used_by(const struct kube_container *container);
+
+/* Returns the IP that the pod is expected to advertise, or NULL if it has none yet. container may be NULL. */
+const char *node_addresses_expected(const struct kube_pod *pod, const struct kube_container *container);
+
+/*
+ * Returns the argument of `consul join` for an IP and a gossip port, as a new string. The port is omitted if it is the joining
+ * server's own gossip port, which Consul uses by default.
+ */
+char *node_addresses_join_argument(const struct server *joining, const char *ip, int port)
+    __attribute__((warn_unused_result));
+
+/* The same for the pod of another server, which must have an IP. */
+char *node_addresses_join_server(const struct server *joining, const struct server *target)
+    __attribute__((warn_unused_result));
+
 /* Returns the ports that the container, which may be NULL, declares. Undeclared ports have Consul's defaults. */
 struct server_ports node_addresses_ports_of(const struct kube_container *container);
 

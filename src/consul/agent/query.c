@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "consul/agent/query_transport.h"
+#include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "decode.h"
 #include "query_cache.h"
@@ -379,6 +380,7 @@ static size_t count_answers(const struct round *round)
 static bool is_failed_for_most(const struct query_run *run)
 {
 	const struct round *round = run->round;
+	const char *address = node_addresses_expected(run->target->pod, run->target->container);
 	size_t saying = 0;
 
 	ARRAY_FOR_EACH (other, round->askings, round->count) {
@@ -386,7 +388,7 @@ static bool is_failed_for_most(const struct query_run *run)
 
 		if (other->state != IS_DONE || !other->target->view->members_known)
 			continue;
-		member = agent_view_member_by_address(other->target->view, run->target->pod->ip);
+		member = agent_view_server_by_address(other->target->view, address);
 		if (!member || (member->status != MEMBER_FAILED && member->status != MEMBER_LEFT))
 			return false;
 		saying++;

@@ -45,7 +45,7 @@ static const char *address_of(const struct server_status *status)
 	const char *name = view->self.name ? view->self.name : status->member_entry ? status->member_entry->name : NULL;
 	const struct member *own = name ? agent_view_member_by_name(view, name) : NULL;
 
-	return own ? own->address : status->server->pod.ip;
+	return own ? own->address : server_address(status->server);
 }
 
 static bool is_alive_for_all(const struct cluster_state *state, const struct server_status *status)
@@ -54,9 +54,9 @@ static bool is_alive_for_all(const struct cluster_state *state, const struct ser
 
 	for (size_t i = 0; address && i < state->server_count; i++) {
 		const struct agent_view *view = &state->servers[i].view;
-		const struct member *member = agent_view_member_by_address(view, address);
+		const struct member *member = agent_view_server_by_address(view, address);
 
-		if (!view->members_known || !member || !member->is_server || member->status != MEMBER_ALIVE)
+		if (!view->members_known || !member || member->status != MEMBER_ALIVE)
 			return false;
 	}
 	return address != NULL;

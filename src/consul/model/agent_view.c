@@ -277,6 +277,17 @@ const struct member *agent_view_member_by_address(const struct agent_view *view,
 	return NULL;
 }
 
+const struct member *agent_view_server_by_address(const struct agent_view *view, const char *ip)
+{
+	const struct member *found = NULL;
+
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (ip && member->is_server && str_equal(member->address, ip) &&
+		    (!found || member->status == MEMBER_ALIVE))
+			found = member;
+	return found;
+}
+
 const struct member *agent_view_member_by_name(const struct agent_view *view, const char *name)
 {
 	for (size_t i = 0; name && i < view->member_count; i++)

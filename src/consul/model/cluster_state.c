@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "util/str.h"
 
@@ -158,7 +159,7 @@ const char *server_address(const struct server *server)
 {
 	const struct member *own = own_entry(server);
 
-	return own ? own->address : server->pod.ip;
+	return own ? own->address : node_addresses_expected(&server->pod, server->container);
 }
 
 bool server_has_address(const struct server *server, const char *address)
@@ -167,13 +168,20 @@ bool server_has_address(const struct server *server, const char *address)
 
 	if (own)
 		return parse_address_is(address, own->address);
-	return parse_address_is(address, server->pod.ip) || parse_address_is(address, server->pod.host_ip);
+	if (parse_address_is(address, server->pod.ip))
+		return true;
+	/* During a changeover, the node's address may belong to another server on the same node. */
+	return parse_address_is(address, server->pod.host_ip) && !node_addresses_not_used_by(server->container);
 }
 
 const struct member *server_member_in(const struct agent_view *view, const struct server *server)
 {
 	const char *id = node_id_of(server);
+	const struct member *named = id ? NULL : agent_view_member_by_name(view, server->name);
 
+	/* A server that has moved to another node leaves an entry with the same address behind. */
+	if (named && named->is_server && server_has_address(server, named->address))
+		return named;
 	ARRAY_FOR_EACH (member, view->members, view->member_count)
 		if (member->is_server && (!id || !member->id || str_equal(member->id, id)) &&
 		    server_has_address(server, member->address))

@@ -13,14 +13,41 @@ static bool has_advertise_flag(const struct kube_container *container, const cha
 	return strv_contains(&command.flags, flag);
 }
 
-bool node_addresses_advertised_by(const struct kube_container *container)
+static bool advertises_field(const struct kube_container *container, const char *field)
 {
 	if (!container)
 		return false;
 	ARRAY_FOR_EACH (env, container->env, container->env_count)
-		if (str_equal(env->field, "status.hostIP") && has_advertise_flag(container, env->name))
+		if (str_equal(env->field, field) && has_advertise_flag(container, env->name))
 			return true;
 	return false;
+}
+
+bool node_addresses_advertised_by(const struct kube_container *container)
+{
+	return advertises_field(container, "status.hostIP");
+}
+
+bool node_addresses_not_used_by(const struct kube_container *container)
+{
+	return advertises_field(container, "status.podIP");
+}
+
+const char *node_addresses_expected(const struct kube_pod *pod, const struct kube_container *container)
+{
+	return pod->ip && pod->host_ip && node_addresses_advertised_by(container) ? pod->host_ip : pod->ip;
+}
+
+char *node_addresses_join_argument(const struct server *joining, const char *ip, int port)
+{
+	if (port == node_addresses_ports_of(joining->container).gossip)
+		return xstrdup(ip);
+	return strchr(ip, ':') ? xasprintf("[%s]:%d", ip, port) : xasprintf("%s:%d", ip, port);
+}
+
+char *node_addresses_join_server(const struct server *joining, const struct server *target)
+{
+	return node_addresses_join_argument(joining, target->pod.ip, node_addresses_ports_of(target->container).gossip);
 }
 
 struct server_ports node_addresses_ports_of(const struct kube_container *container)

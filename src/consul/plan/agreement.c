@@ -6,6 +6,7 @@
 #include "consul/model/access.h"
 #include "consul/model/labels.h"
 #include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "consul/model/errors/permission_error.h"
 #include "consul/plan/planner.h"
@@ -470,7 +471,7 @@ static bool joins_again(struct planner *planner, const struct server_info *info)
 	step = plan_step(planner, STEP_JOIN, info->server->name, "%s joins again: %s lists it as left",
 	                 info->server->name, believer->name);
 	step->through = xstrdup(info->server->name);
-	step->object = xstrdup(to->pod.ip);
+	step->object = node_addresses_join_server(info->server, to);
 	return true;
 }
 

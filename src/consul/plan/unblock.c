@@ -2,6 +2,7 @@
 #include "consul/plan/unblock.h"
 
 #include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/node_addresses.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
@@ -172,7 +173,8 @@ bool plan_unblock(struct planner *planner)
 		step = plan_step(planner, STEP_JOIN, unjoined.items[0], "join %s to %s: they have not found each other",
 		                 unjoined.items[0], target->name);
 		step->through = xstrdup(unjoined.items[0]);
-		step->object = xstrdup(target->pod.ip);
+		step->object =
+		    node_addresses_join_server(cluster_state_server_by_name(planner->state, unjoined.items[0]), target);
 	} else {
 		return false;
 	}

@@ -2,9 +2,11 @@
 #include <inttypes.h>
 
 #include "consul/model/claim_age.h"
+#include "consul/model/labels.h"
 #include "consul/model/logs/data_too_new.h"
 #include "consul/model/logs/log_patterns.h"
 #include "consul/model/errors/not_ready_reason.h"
+#include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "planner.h"
 #include "util/clock.h"
@@ -328,15 +330,20 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 	return role;
 }
 
-/* "10.0.0.7:8300", "[fd00::7]:8300": its address, with the port from raft. New string; NULL: it has none. */
-static char *address_of(const struct server *server, const struct peer *peer)
+/*
+ * Returns the server's address as a new string, such as "10.0.0.7:8300" or "[fd00::7]:8300", or NULL if it has none.
+ * Pods of deploy declare their port, which may be newer than the port in raft.
+ */
+static char *address_of(const struct cluster_state *state, const struct server *server, const struct peer *peer)
 {
 	const char *ip = server_address(server);
 	int64_t port = 0;
 
 	if (!ip)
 		return peer ? xstrdup_null(peer->address) : NULL;
-	if (peer && peer->address)
+	if (server->container && !server->other && str_equal(state->set.managed_by, MANIFEST_MANAGED_BY))
+		port = node_addresses_ports_of(server->container).rpc;
+	else if (peer && peer->address)
 		free(parse_split_address(peer->address, &port));
 	return xasprintf(strchr(ip, ':') ? "[%s]:%" PRId64 : "%s:%" PRId64, ip, port > 0 ? port : 8300);
 }
@@ -358,7 +365,7 @@ static void classify_server(struct recovery_planner *planner, const struct serve
 	row->why = buf_detach(&why);
 	row->peer = peer != NULL;
 	row->voter = peer && peer->voter;
-	row->address = address_of(server, peer);
+	row->address = address_of(planner->state, server, peer);
 	if (!reports_itself(server) || !server->view.self_known)
 		return;
 	row->last_index = server->view.self.last_log_index;

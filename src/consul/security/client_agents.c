@@ -1,6 +1,8 @@
 #include "consul/security/client_agents.h"
 
 #include "consul/agent/operation.h"
+#include "consul/model/node_addresses.h"
+#include "consul/model/ports.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
@@ -48,15 +50,41 @@ static void advise_restart(struct command_target target, const struct progress *
  * The agent tells that the servers have left, at a later time of gossip's clock than their new start. Each server
  * corrects that for itself by a join, with the clock that it has learned from the join before.
  */
-static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state,
-                    const struct operation *order, struct err *err)
+static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state, const char *ip, int port,
+                    struct err *err)
 {
-	for (int pass = 0; pass < 2; pass++)
-		ARRAY_FOR_EACH (server, state->servers, state->server_count)
-			if (server->view.self_known && operation_send(cluster->client, server, order, &cluster->access,
+	for (int pass = 0; pass < 2; pass++) {
+		ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+			_cleanup_free_ char *address = node_addresses_join_argument(server, ip, port);
+			const struct operation order = { OPERATION_JOIN, address };
+
+			if (server->view.self_known && operation_send(cluster->client, server, &order, &cluster->access,
 			                                              cluster_deadline(cluster, REQUEST_MS), err) < 0)
 				return -1;
+		}
+	}
 	return 0;
+}
+
+/* Returns the agent's gossip port on its node, or 0 if the agent advertises the address of its pod. */
+static int gossip_host_port(const cJSON *pod)
+{
+	const cJSON *ports = json_get(json_named(json_at(pod, "spec.containers"), "consul"), "ports");
+	const int64_t port = json_int_at(json_named(ports, "serf-lan-tcp"), "hostPort", 0);
+
+	return port > 0 && port <= UINT16_MAX ? (int)port : 0;
+}
+
+/* A server may have the same node address as the agent. An agent that has left may have had it, too. */
+static bool lists_agent(const struct agent_view *view, const cJSON *pod)
+{
+	if (gossip_host_port(pod) == 0)
+		return agent_view_member_by_address(view, json_string_at(pod, "status.podIP")) != NULL;
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (!member->is_server && member->status == MEMBER_ALIVE &&
+		    str_equal(member->address, json_string_at(pod, "status.hostIP")))
+			return true;
+	return false;
 }
 
 /* The agents still know each other, so one of them is enough. */
@@ -72,13 +100,12 @@ static int join(struct consul_cluster *cluster, const struct progress *progress,
 		return -1;
 	leader = cluster_state_claimed_leader(&state);
 	JSON_FOR_EACH (pod, json_get(pods, "items")) {
-		const struct operation order = { OPERATION_JOIN, json_string_at(pod, "status.podIP") };
+		const int port = gossip_host_port(pod) ? gossip_host_port(pod) : PORT_SERF_LAN;
 
-		if (!leader || !is_running(pod) || agent_view_member_by_address(&leader->view, order.argument) ||
-		    tries++ >= JOIN_TRIES)
+		if (!leader || !is_running(pod) || lists_agent(&leader->view, pod) || tries++ >= JOIN_TRIES)
 			continue;
 		err_release(err);
-		if (join_all(cluster, &state, &order, err) == 0) {
+		if (join_all(cluster, &state, json_string_at(pod, "status.podIP"), port, err) == 0) {
 			progress_notify(progress,
 			                "the servers have joined the client agent %s, which they did not list",
 			                json_string_at(pod, "metadata.name"));

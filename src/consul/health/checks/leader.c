@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 
+#include "consul/model/node_addresses.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -271,8 +272,8 @@ static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding 
 	else if (expect == 0)
 		finding_guess(finding, "never bootstrapped: the servers have no bootstrap_expect");
 	else
-		finding_guess_network(finding,
-		                      "not bootstrapped yet, or the servers do not reach each other's port 8300");
+		finding_guess_network(finding, "not bootstrapped yet, or the servers do not reach each other's port %d",
+		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 	if (other == 0 && expect > cluster_state_size(diagnosis->state) && diagnosis->state->other_count == 0)
 		remedy_edit_set(diagnosis, "bootstrap_expect to the number of servers", finding);
 	return true;
@@ -310,7 +311,8 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	remedy_errors(finding);
 	if (!explain_bootstrap(diagnosis, finding))
 		finding_guess_network(finding,
-		                      "an election is in progress, or the servers do not reach each other's port 8300");
+		                      "an election is in progress, or the servers do not reach each other's port %d",
+		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 }
 
 /* The address of the leader that a server follows; NULL: it reports none. */

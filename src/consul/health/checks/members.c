@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "consul/health/remedies/remedy.h"
+#include "consul/model/node_addresses.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -53,14 +54,16 @@ static bool is_trying(const struct server_info *info)
 /* False: that is not the cause. */
 static bool explain_stuck(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	const char *address = diagnosis->members_of->pod.ip;
+	_cleanup_free_ char *address = NULL;
 
-	if (!address || diagnosis->members_of == info->server || !is_stuck(diagnosis, info) || is_trying(info))
+	if (!diagnosis->members_of->pod.ip || diagnosis->members_of == info->server || !is_stuck(diagnosis, info) ||
+	    is_trying(info))
 		return false;
 	finding_guess(finding, "it sees only itself, and does not try again: retry_join stops after its first "
 	                       "success, even at its own address");
 	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0)
 		finding_set_cause(finding, "it has no retry_join, and so does not look for the other servers");
+	address = node_addresses_join_server(info->server, diagnosis->members_of);
 	remedy_join(diagnosis, info, address, finding);
 	return true;
 }
@@ -82,8 +85,9 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 		set_former_cause(finding, info);
 	else
 		finding_guess_network(
-		    finding, "%sthe network blocks gossip (port 8301, TCP and UDP) between its node and the others",
-		    server_has_settled(diagnosis, info) ? "" : "it has just restarted; or ");
+		    finding, "%sthe network blocks gossip (port %d, TCP and UDP) between its node and the others",
+		    server_has_settled(diagnosis, info) ? "" : "it has just restarted; or ",
+		    node_addresses_ports_of(info->server->container).gossip);
 	remedy_health(is_former ? "--wait" : "--members", finding);
 	return true;
 }
@@ -391,8 +395,9 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		list = list_names(&comparison.differences);
 		finding = diagnosis_add(diagnosis, FINDING_VIEWS_DISAGREE, NULL, "%s", list);
 		finding_guess_network(finding,
-		                      "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
-		                      "UDP) between some pods");
+		                      "a change a few seconds ago; or the network blocks gossip (port %d, TCP and "
+		                      "UDP) between some pods",
+		                      node_addresses_ports_of(diagnosis->state->agent.container).gossip);
 		remedy_health("--members", finding);
 		FOR_EACH_SERVER (info, diagnosis)
 			if (info->wanted && explain_left(diagnosis, info, finding))

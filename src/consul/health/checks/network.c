@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "consul/health/remedies/remedy.h"
+#include "consul/model/node_addresses.h"
 #include "consul/model/parse.h"
 #include "consul/model/traffic.h"
 #include "kube/objects/selector.h"
@@ -175,8 +176,12 @@ static void add_advertised(const struct server_info *info, struct finding *findi
 {
 	const struct agent_network *network = &info->server->view.self.network;
 
-	if (network->gossip_address && info->server->pod.ip &&
-	    !parse_address_is(network->gossip_address, info->server->pod.ip))
+	if (node_addresses_advertised_by(info->server->container) &&
+	    parse_address_is(network->gossip_address, info->server->pod.host_ip))
+		finding_add_evidence(finding, EVIDENCE_STATE, "%s advertises %s, a host port on its node",
+		                     server_name(info), network->gossip_address);
+	else if (network->gossip_address && info->server->pod.ip &&
+	         !parse_address_is(network->gossip_address, info->server->pod.ip))
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s advertises %s, but its pod has the address %s",
 		                     server_name(info), network->gossip_address, info->server->pod.ip);
 }

@@ -7,6 +7,7 @@
 #include "consul/health/evidence/acl_denial.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/errors/permission_error.h"
+#include "consul/model/node_addresses.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -66,7 +67,8 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 	if (info->server->view.peer_count == 0)
 		finding_guess(finding, "it lost its data directory, or the leader's entries do not reach it");
 	else
-		finding_guess_network(finding, "it lags, or the leader does not reach its port 8300");
+		finding_guess_network(finding, "it lags, or the leader does not reach its port %d",
+		                      node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
 	info->explained = true;
 }
@@ -238,9 +240,9 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_inf
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_NO_LEADER_KNOWN, info, "%s knows no leader (%s)", server_name(info),
 	                        raft_role_name(view->self.role));
-	finding_guess_network(finding, "%sit and %s do not reach each other's port 8300 (network)",
+	finding_guess_network(finding, "%sit and %s do not reach each other's port %d (network)",
 	                      running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
-	                      diagnosis->assessment->leader_name);
+	                      diagnosis->assessment->leader_name, node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
 	return true;
 }

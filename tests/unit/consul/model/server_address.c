@@ -1,6 +1,7 @@
 /* Servers that advertise the address of their node, as with server.exposeGossipAndRPCPorts of HashiCorp's chart. */
 #include <criterion/criterion.h>
 
+#include "consul/model/node_addresses.h"
 #include "consul/observe/diagnostics.h"
 #include "unit/consul/sample.h"
 
@@ -54,4 +55,64 @@ Test(server_address, a_silent_server_may_have_the_address_of_its_node)
 	sample_silence(&state, 1, ERR_TIMEOUT, "no answer");
 	cr_expect(server_sees_alive(&state.servers[0], &state.servers[1]));
 	cr_expect_not(server_has_address(&state.servers[1], state.servers[2].pod.host_ip));
+}
+
+/* Gives a server the command line of deploy. field is the pod's field that the server advertises. */
+static void advertise(size_t index, const char *field)
+{
+	struct kube_container *container = &state.servers[index].pod.containers[0];
+
+	cr_assert_eq(state.servers[index].container, container);
+	strv_release(&container->command);
+	strv_release(&container->args);
+	strv_split(&container->command, "consul agent -server -advertise=$(ADDRESS)", ' ');
+	*ARRAY_PUSH(container->env, container->env_count) =
+	    (struct kube_env){ .name = xstrdup("ADDRESS"), .field = xstrdup(field) };
+}
+
+Test(server_address, the_pod_specification_gives_the_address_of_a_silent_server)
+{
+	const struct server *at_node = &state.servers[1], *at_pod = &state.servers[2];
+
+	advertise(1, "status.hostIP");
+	advertise(2, "status.podIP");
+	sample_silence(&state, 1, ERR_TIMEOUT, "no answer");
+	sample_silence(&state, 2, ERR_TIMEOUT, "no answer");
+	cr_expect_str_eq(server_address(at_node), at_node->pod.host_ip);
+	cr_expect_str_eq(server_address(at_pod), at_pod->pod.ip);
+	cr_expect_not(server_has_address(at_pod, at_pod->pod.host_ip));
+}
+
+Test(server_address, the_alive_server_is_found_among_other_members_at_its_address)
+{
+	const struct agent_view *view = &state.servers[0].view;
+
+	sample_add_member(&state, "agent", "198.51.100.1", MEMBER_ALIVE, false);
+	cr_expect_null(agent_view_server_by_address(view, "198.51.100.1"));
+	sample_add_member(&state, "moved-away", "198.51.100.1", MEMBER_FAILED, true);
+	sample_add_member(&state, "moved-here", "198.51.100.1", MEMBER_ALIVE, true);
+	cr_expect_str_eq(agent_view_server_by_address(view, "198.51.100.1")->name, "moved-here");
+}
+
+Test(server_address, a_cluster_is_at_node_addresses_when_its_template_and_all_pods_are)
+{
+	struct server_ports ports;
+
+	cr_expect_eq(node_addresses_of_cluster(&state, &ports), SERVERS_AT_POD_ADDRESSES);
+	advertise(0, "status.hostIP");
+	state.agent.container = state.servers[0].container;
+	cr_expect_eq(node_addresses_of_cluster(&state, &ports), SERVERS_CHANGING_ADDRESSES);
+	advertise(1, "status.hostIP");
+	advertise(2, "status.hostIP");
+	cr_expect_eq(node_addresses_of_cluster(&state, &ports), SERVERS_AT_NODE_ADDRESSES);
+	cr_expect_eq(ports.gossip, 8301);
+}
+
+Test(server_address, a_join_names_the_port_only_if_it_differs)
+{
+	_cleanup_free_ char *same = node_addresses_join_argument(&state.servers[0], "fd00::7", 8301);
+	_cleanup_free_ char *other = node_addresses_join_argument(&state.servers[0], "fd00::7", 8311);
+
+	cr_expect_str_eq(same, "fd00::7");
+	cr_expect_str_eq(other, "[fd00::7]:8311");
 }
