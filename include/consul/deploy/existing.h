@@ -48,6 +48,8 @@ struct deploy_existing {
 	cJSON *extra;
 	cJSON *shared; /* the configuration in the ConfigMap */
 	cJSON *values;
+	cJSON *former_ports; /* consul/manifest/host_ports.h */
+	cJSON *pods;         /* the list of the cluster's pods; read only if host ports are involved */
 	cJSON *record;      /* consul/deploy/record_configmap.h */
 	bool record_known;  /* the user may read the record */
 	struct apply_list objects; /* all objects that a stage may apply or delete, located and with their live versions */

@@ -35,6 +35,7 @@ enum deploy_stage_kind {
 	 * Applies the objects, and replaces the servers one at a time if their template changes. Servers can work together only
 	 * if their TLS modes, ACL modes and versions are neighbors, so this stage repeats. Each repetition advances all three
 	 * by one step, which needs fewer restarts than a separate rollout for each. The first one applies all other settings.
+	 * If it changes the servers' ports, a later one removes the former ports from the objects, if necessary without a restart.
 	 */
 	STAGE_OBJECTS,
 	/* New servers start with the final settings, and never restart. */

@@ -55,6 +55,14 @@ struct deploy_step {
 	const char *image; /* borrowed */
 };
 
+/* A change of the values nodeAddresses and hostPorts. The former ports are described in consul/manifest/host_ports.h. */
+struct deploy_changeover {
+	cJSON *ports_during;     /* the former ports while the servers are replaced; NULL: none */
+	cJSON *ports_after;      /* the former ports in the final objects; NULL: none */
+	bool needs_cleanup;      /* the two differ, so the objects are applied again after the rollout */
+	bool agents_must_follow; /* client agents have a manifest for other values */
+};
+
 /* Starts as zeros. Borrows from the request, from the existing objects and from itself, so it must not be moved. */
 struct deploy_wanted {
 	struct deploy_request request;      /* completed by what an earlier cluster has left */
@@ -62,6 +70,7 @@ struct deploy_wanted {
 	struct manifest_settings settings;
 	struct deploy_objects objects;
 	struct deploy_renewal renewal;
+	struct deploy_changeover changeover;
 	char *tls_secret;   /* contains the servers' certificate */
 	bool awaits_issuer; /* cert-manager has yet to write that Secret */
 	bool publishes;     /* with TLS, deploy writes the ConfigMap NAME-ca */
@@ -92,9 +101,9 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 		struct err *err) __attribute__((warn_unused_result));
 void deploy_wanted_release(struct deploy_wanted *wanted);
 
-/* Renders the wanted objects with the settings of an earlier step. */
+/* Renders the wanted objects with the settings of an earlier step. The first step also gets all former ports. */
 void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
-			const struct deploy_step *step, struct deploy_objects *ret);
+			const struct deploy_step *step, bool is_first, struct deploy_objects *ret);
 
 /* Returns whether an apply creates or changes the object, according to the API server's test or else to a prediction. */
 bool deploy_object_changes(const struct apply_object *object);

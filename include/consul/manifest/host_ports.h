@@ -34,6 +34,9 @@ extern const struct values_field values_host_ports[];
 /* Returns the ports that the values, which may be NULL, select. */
 struct host_ports host_ports_of(const cJSON *values);
 
+/* Adds the host ports of servers and agents to the list, in the form "8301/UDP". Adds nothing if they are disabled. */
+void host_ports_list(const struct host_ports *ports, struct strv *list);
+
 /* Adds a message for each port in the values that is invalid or is used twice. */
 void host_ports_check(const cJSON *values, struct strv *problems);
 
@@ -47,5 +50,27 @@ cJSON *host_ports_advertise_flag(const struct host_ports *ports) __attribute__((
 /* These functions adapt a client agent's configuration and pod template. They do nothing without nodeAddresses. */
 void host_ports_configure_agent(const cJSON *values, cJSON *config);
 void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template);
+
+/* ------------------------------------------------------------------------------------------- former ports
+ * Ports that running pods still use, although the values no longer select them. They affect the ConfigMap and the
+ * NetworkPolicies, but not the pod template, so removing them restarts no server. The StatefulSet stores them in an
+ * annotation, so that the next deploy does not mistake the additional rules for edits by a user.
+ */
+
+#define HOST_PORTS_ANNOTATION_FORMER "kubectl-consul/former-ports"
+
+/* Starts as zeros. */
+struct former_ports {
+	struct strv join; /* gossip ports of servers, at which a new server must also try to join: "8301" */
+	struct strv open; /* host ports that the NetworkPolicies must still allow: "8301/UDP" */
+};
+
+/* Returns the ports as a new JSON object with sorted lists, or NULL if there are none. */
+cJSON *former_ports_json(struct former_ports *former) __attribute__((warn_unused_result));
+
+/* Adds the ports of such an object, which may be NULL. Skips entries that are not valid ports. */
+void former_ports_read(const cJSON *json, struct former_ports *former);
+
+void former_ports_release(struct former_ports *former);
 
 #endif

@@ -29,7 +29,7 @@
  *  - Secrets are not in the template: certificates and keys are renewed without a restart.
  *  - With TLS the plain HTTP API is on the pod's loopback only, for the readiness probe and for pods/exec.
  *  - Every planned stop is a clean leave, and ready means: the pod's own address is a raft voter.
- *  - The pods fit Pod Security "restricted".
+ *  - The pods fit Pod Security "restricted", unless they have host ports (consul/manifest/host_ports.h).
  *
  * Sources: Consul agent configuration reference (1.8 to 1.21), Kubernetes API reference v1.20.
  */
@@ -137,6 +137,7 @@ struct manifest_settings {
 	bool spreads; /* the pods have topologySpreadConstraints: those of clusters made by earlier versions do not */
 	bool platform_ids; /* the platform gives the pods their user and groups, as OpenShift does */
 	const cJSON *values; /* of consul/manifest/values.h; NULL: none. Without effect on extra */
+	const cJSON *former_ports; /* see consul/manifest/host_ports.h; NULL: none */
 	int64_t replicas;
 	int64_t bootstrap_expect; /* servers that must have joined before the first election */
 };

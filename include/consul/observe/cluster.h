@@ -36,6 +36,7 @@ struct consul_cluster {
 	int64_t deadline_ms;        /* of what the run does now, monotonic: nothing here waits longer; 0: none */
 	int64_t idle_ms;            /* a transfer of data goes on until it has stood still that long; 0: until its deadline */
 	bool is_changing;           /* the run has begun to stop or add servers */
+	bool adds_servers;          /* the run's goal is a number of servers, which may be higher than the present one */
 	bool has_failing_store;     /* in the run's last observation a voter stored nothing */
 	cJSON *registrations;       /* secret; the copies of consul/run/registration_files.h; NULL: none */
 };

@@ -31,7 +31,7 @@ enum preflight_outcome {
 /* One check. Owns its strings, which contain names from the cluster as they are. */
 struct preflight_check {
 	/* "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security", "nodes", "network", "image";
-	 * with cert-manager also "issuer" */
+	 * with cert-manager also "issuer", and with new host ports also "host ports" */
 	const char *name;
 	enum preflight_outcome outcome;
 	bool is_warning; /* a note that a real deploy prints, too */

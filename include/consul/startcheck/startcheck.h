@@ -8,6 +8,7 @@
  *
  * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas,
  * networkpolicies and nodes.
+ * For servers that need host ports on further nodes, also list on the pods of all namespaces.
  */
 #ifndef CONSUL_STARTCHECK_STARTCHECK_H
 #define CONSUL_STARTCHECK_STARTCHECK_H
@@ -32,10 +33,11 @@ struct startcheck_plan {
 };
 
 /*
- * Replaces state->blockers. plan: NULL for the template that the StatefulSet has. Blocks for three round trips, until
- * deadline_ms at most; fails if the API server does not answer, and the blockers are then those that were found.
+ * Replaces state->blockers. plan: NULL for the template that the StatefulSet has. adds_servers: host ports must also be free
+ * on further nodes. Blocks for three round trips, until deadline_ms at most; fails if the API server does not answer, and the
+ * blockers are then those that were found.
  */
-int startcheck(struct kube_client *client, const struct startcheck_plan *plan, int64_t deadline_ms,
+int startcheck(struct kube_client *client, const struct startcheck_plan *plan, bool adds_servers, int64_t deadline_ms,
 	       struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------------ the lists
@@ -48,7 +50,19 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 /* Nodes are large objects. With more of them, one will hardly be missing. */
 #define START_NODES_MAX 500
 
-enum start_fact { START_PODS, START_CLAIMS, START_QUOTAS, START_NODES, START_CLASSES, START_VOLUMES, START_FACTS };
+/* The pods of all namespaces are listed only to find conflicts of host ports. */
+#define START_ALL_PODS_MAX 2000
+
+enum start_fact {
+	START_PODS,
+	START_CLAIMS,
+	START_QUOTAS,
+	START_NODES,
+	START_CLASSES,
+	START_VOLUMES,
+	START_ALL_PODS,
+	START_FACTS,
+};
 
 /* The caller sets the first two members, and zeros; it waits for the batch, and releases it. */
 struct start_facts {

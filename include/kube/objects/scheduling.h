@@ -15,6 +15,7 @@
 #include "util/str.h"
 
 #define KUBE_HOSTNAME_KEY "kubernetes.io/hostname"
+#define KUBE_RULE_HOST_PORTS "host ports"
 
 /* Why the node takes no pod with this spec, to follow its name: "is cordoned". Static; NULL: it takes one. */
 const char *kube_node_refuses(const cJSON *node, const cJSON *spec);
@@ -22,7 +23,7 @@ const char *kube_node_refuses(const cJSON *node, const cJSON *spec);
 /* Whether pods on the node can mount the PersistentVolume. */
 bool kube_node_reaches(const cJSON *node, const cJSON *volume);
 
-/* Whether a required podAntiAffinity of the template forbids a pod on node while another one is on other. */
+/* Returns whether host ports or a required podAntiAffinity forbid a pod on node while another pod is on other. */
 bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *template);
 
 /* Whether the nodes are machines of a provider, to which an autoscaler can add more: it needs their spec.providerID. */
@@ -31,7 +32,7 @@ bool kube_nodes_may_grow(const cJSON *nodes);
 /* How many pods of one template the nodes can run. The strings are static, or borrowed from the template. */
 struct kube_capacity {
 	int64_t nodes;     /* that can be used */
-	bool apart;        /* a required podAntiAffinity separates the pods */
+	bool apart;        /* host ports or a required podAntiAffinity separate the pods */
 	int64_t pods;      /* by the strictest rule; INT64_MAX: no rule limits them */
 	const char *rule;  /* that rule: "required podAntiAffinity" */
 	const char *place; /* what it counts: "node", or the topology key */

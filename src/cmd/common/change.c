@@ -677,6 +677,7 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 
 	if (change_begin(&run, err) < 0)
 		return -1;
+	run.cluster->adds_servers = change->goal.kind == GOAL_SCALE;
 	do {
 		if (observe_and_decide(&run, err) < 0)
 			return -1;

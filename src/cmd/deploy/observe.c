@@ -98,6 +98,7 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 	/* The result of the API server's test also has the fields of other managers. */
 	const struct startcheck_plan planned = { json_at(set->result ? set->result : set->json, "spec.template"),
 		                                 &objects, &wanted->objects.applied, &wanted->objects.removed };
+	const bool adds_servers = wanted->definition.replicas > round->observed.servers.set.replicas;
 
 	ARRAY_FOR_EACH (object, wanted->objects.applied.items, wanted->objects.applied.count)
 		strv_add(&objects, object->resource);
@@ -105,7 +106,7 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 		strv_addf(&objects, "secret/%s", wanted->tls_secret);
 	if (wanted->settings.acls)
 		strv_addf(&objects, "secret/%s-acl", run->request.name);
-	if (startcheck(run->cluster->client, &planned, clock_monotonic_ms() + CLUSTER_OBSERVE_MS,
+	if (startcheck(run->cluster->client, &planned, adds_servers, clock_monotonic_ms() + CLUSTER_OBSERVE_MS,
 	               &round->observed.servers, err) < 0)
 		return -1;
 	return startcheck_gossip_key(run->cluster, &round->observed.servers, err);

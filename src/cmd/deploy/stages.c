@@ -11,6 +11,7 @@
 #include "consul/security/acl.h"
 #include "consul/security/client_agents.h"
 #include "kube/objects/delete.h"
+#include "util/json.h"
 #include "modes.h"
 #include "new_ca.h"
 #include "observe.h"
@@ -212,6 +213,21 @@ static int perform(void *context, struct deploy_round *round, const struct deplo
 
 /* ---------------------------------------------------------------------------------------------------- the run */
 
+static void advise_agents(const struct deploy_run *run, const struct deploy_changeover *changeover)
+{
+	_cleanup_free_ char *command = printed_text(cluster_target(run->cluster),
+	                                            "kubectl consul client agent {set} | kubectl apply -f - {context}");
+
+	if (!changeover->agents_must_follow)
+		return;
+	cmd_notify(run->context,
+	           "Warning: the client agents still have their former addresses or ports. To update them, "
+	           "which restarts them:");
+	cmd_notify(run->context, "  %s", command);
+	if (json_get(changeover->ports_after, "open"))
+		cmd_notify(run->context, "Then run deploy again, to close the former ports in the NetworkPolicies.");
+}
+
 static void print_result(struct deploy_run *run, const struct deploy_round *round)
 {
 	if (run->options->wait) {
@@ -221,6 +237,7 @@ static void print_result(struct deploy_run *run, const struct deploy_round *roun
 			cmd_notify(run->context, "Warning: with --wait=false the agents' certificate is not renewed");
 		deploy_print_wait_commands(run);
 	}
+	advise_agents(run, &round->wanted.changeover);
 	deploy_warn_access(run, round->wanted.settings.acls);
 	if (run->options->wait && round->observed.existing.set)
 		schedule_warn_if_off(run->context, run->cluster);

@@ -88,6 +88,7 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.metrics = definition.metrics == TRISTATE_YES,
 		.extra = request->extra ? request->extra : existing->extra,
 		.values = existing->values,
+		.former_ports = existing->former_ports,
 		.bundle = existing->unpublished ? NULL : existing->bundle,
 		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
 		.replicas = replicas,

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "consul/deploy/record_configmap.h"
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/pod.h"
 #include "consul/manifest/ui_service.h"
@@ -55,6 +56,8 @@ void deploy_existing_release(struct deploy_existing *existing)
 	cJSON_Delete(existing->extra);
 	cJSON_Delete(existing->shared);
 	cJSON_Delete(existing->values);
+	cJSON_Delete(existing->former_ports);
+	cJSON_Delete(existing->pods);
 	cJSON_Delete(existing->record);
 	apply_list_release(&existing->objects);
 	free(existing->earlier.name);
@@ -145,7 +148,10 @@ static int no_namespace(const struct deploy_request *request, struct err *err)
 int deploy_take_set(const struct deploy_request *request, struct deploy_existing *existing, struct err *err)
 {
 	const cJSON *annotations = json_at(existing->set, "metadata.annotations");
+	const char *former_ports = cJSON_GetStringValue(json_get(annotations, HOST_PORTS_ANNOTATION_FORMER));
 
+	if (former_ports)
+		existing->former_ports = cJSON_Parse(former_ports);
 	if (!existing->cluster_domain)
 		existing->cluster_domain =
 		    xstrdup_null(cJSON_GetStringValue(json_get(annotations, DEPLOY_ANNOTATION_DOMAIN)));
@@ -439,7 +445,7 @@ int deploy_read_cluster(const struct deploy_source *source, const struct deploy_
 	if (ret->set && !manifest_is_ours(ret->set))
 		return 0;
 	if ((request->rollback && deploy_read_earlier(source, ret, err) < 0) ||
-	    locate_objects(source, request, ret, err) < 0)
+	    deploy_read_members(source, request, ret, err) < 0 || locate_objects(source, request, ret, err) < 0)
 		return -1;
 	return read_objects(source, ret, err);
 }

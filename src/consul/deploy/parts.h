@@ -76,6 +76,18 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
 		   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses, struct strv *kept);
 
+/* ----------------------------------------------------------------------------------------- changeover.c */
+
+/* Sets existing->pods if the cluster has host ports, gets them, or still has former ports. */
+int deploy_read_members(const struct deploy_source *source, const struct deploy_request *request,
+			struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
+
+/* Sets wanted->changeover, and the former ports in wanted->settings. The values must be set already. */
+void deploy_want_addresses(const struct deploy_existing *existing, struct deploy_wanted *wanted);
+
+/* Returns whether the servers get another kind of address, or other ports. */
+bool deploy_changes_addresses(const struct deploy_existing *existing, const struct deploy_wanted *wanted);
+
 /* ------------------------------------------------------------------------------------------ immutable.c */
 
 /* Checks that the request changes nothing that a deploy never changes. */

@@ -3,6 +3,7 @@
 
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/diff.h"
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/merge.h"
 #include "consul/model/parse.h"
@@ -184,6 +185,33 @@ static int check_acl_version(const struct stage_planner *planner, struct err *er
 	                            "upgrade");
 }
 
+/* The first rollout changes the addresses, together with all other settings. */
+static bool changes_addresses(const struct stage_planner *planner)
+{
+	return !deploy_find_stage(planner->plan, STAGE_OBJECTS) &&
+	       deploy_changes_addresses(planner->existing, planner->wanted);
+}
+
+static const char *purpose_of_addresses(const struct stage_planner *planner)
+{
+	if (!host_ports_of(planner->wanted->settings.values).enabled)
+		return "advertise their pod IPs";
+	if (!host_ports_of(planner->existing->values).enabled)
+		return "advertise their nodes' addresses";
+	return "use other host ports";
+}
+
+static void add_address_losses(const struct stage_planner *planner, struct deploy_stage *stage)
+{
+	if (!host_ports_of(planner->wanted->settings.values).enabled)
+		strv_add(&stage->losses, "machines that cannot route to pod IPs lose their connection to the servers");
+	else if (host_ports_of(planner->existing->values).enabled)
+		strv_add(&stage->losses, "machines need the new ports in their configuration before they restart");
+	if (planner->wanted->changeover.agents_must_follow)
+		strv_add(&stage->losses,
+		         "the client agents keep their addresses until you apply the output of `client agent` again");
+}
+
 /* Returns what a rollout from one step to the next is for, as a new string. */
 static char *purpose_of(const struct stage_planner *planner, const struct deploy_step *from,
                         const struct deploy_step *to)
@@ -197,6 +225,8 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 
 	if (planner->request->rollback)
 		return xstrdup("restore the previous pod template");
+	if (changes_addresses(planner))
+		strv_add(&purposes, purpose_of_addresses(planner));
 	if (to->tls != from->tls)
 		strv_addf(&purposes, "%s", to->tls > from->tls ? enabling[to->tls] : disabling[to->tls]);
 	if (to->acls != from->acls)
@@ -254,6 +284,7 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 {
 	const struct deploy_step from = planner->step;
 	const bool is_first = !deploy_find_stage(planner->plan, STAGE_OBJECTS);
+	const bool has_new_addresses = changes_addresses(planner);
 	_cleanup_free_ char *purpose = replaces_pods ? purpose_of(planner, &from, &next) : NULL;
 	struct deploy_stage *stage;
 
@@ -269,11 +300,13 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 	if (is_final)
 		copy_final_objects(planner->wanted, &stage->objects);
 	else
-		deploy_render_step(planner->wanted, planner->existing, &next, &stage->objects);
+		deploy_render_step(planner->wanted, planner->existing, &next, is_first, &stage->objects);
 	list_writes(planner, stage);
 	stage->is_routine = stage->writes.count == 0;
 	if (!replaces_pods)
 		return;
+	if (has_new_addresses)
+		add_address_losses(planner, stage);
 	if (next.tls == MANIFEST_TLS_ON && from.tls != next.tls)
 		strv_add(&stage->losses,
 		         "plain HTTP is refused: clients need HTTPS on port 8501 and the CA certificate");
@@ -317,6 +350,11 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		keeps_modes = false;
 		next.image = planner->request->via_versions && i + 1 < images->count ? images->items[i] : last.image;
 		is_final = next.tls == last.tls && next.acls == last.acls && next.image == last.image;
+		if (is_final && i == 0 && planner->wanted->changeover.needs_cleanup) {
+			plan_step(planner, next, false, true);
+			plan_step(planner, last, true, false);
+			return 0;
+		}
 		plan_step(planner, next, is_final, true);
 		if (is_final)
 			return 0;

@@ -62,6 +62,7 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 	if (check_modes(&wanted->request, existing, settings, err) < 0 ||
 	    user_config_check_backend(existing->extra, settings->extra, err) < 0)
 		return -1;
+	deploy_want_addresses(existing, wanted);
 	wanted->tls_secret = values_tls_secret(settings->values, settings->name);
 	deploy_render(&wanted->request, existing, *settings, &wanted->objects, &losses, &wanted->kept);
 	set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL);

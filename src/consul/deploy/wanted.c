@@ -35,6 +35,8 @@ void deploy_wanted_release(struct deploy_wanted *wanted)
 	cJSON_Delete(wanted->values);
 	cJSON_Delete(wanted->extra);
 	cJSON_Delete(wanted->config);
+	cJSON_Delete(wanted->changeover.ports_during);
+	cJSON_Delete(wanted->changeover.ports_after);
 	*wanted = (struct deploy_wanted){ 0 };
 }
 
@@ -138,7 +140,7 @@ static void add_removed(const struct deploy_wanted *wanted, const struct deploy_
 }
 
 void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
-                        const struct deploy_step *step, struct deploy_objects *ret)
+                        const struct deploy_step *step, bool is_first, struct deploy_objects *ret)
 {
 	_cleanup_strv_ struct strv ignored = STRV_INIT;
 	struct manifest_settings settings = wanted->settings;
@@ -146,6 +148,8 @@ void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_
 	settings.tls = step->tls;
 	settings.acls = step->acls;
 	settings.image = step->image;
+	if (is_first && wanted->changeover.needs_cleanup)
+		settings.former_ports = wanted->changeover.ports_during;
 	deploy_render(&wanted->request, existing, settings, ret, &ignored, NULL);
 	add_removed(wanted, existing, ret);
 }
@@ -253,6 +257,7 @@ static int want_objects(const struct deploy_existing *existing, struct deploy_wa
 	struct manifest_settings *settings = &wanted->settings;
 
 	deploy_take_values(existing, wanted);
+	deploy_want_addresses(existing, wanted);
 	warn_of_tls(existing, wanted);
 	exposure_warn(settings, existing, &wanted->warnings);
 	warn_strategy(existing->set, &wanted->warnings);

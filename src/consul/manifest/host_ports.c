@@ -53,6 +53,19 @@ struct host_ports host_ports_of(const cJSON *values)
 		                    port_in(values, AGENT_GOSSIP) };
 }
 
+void host_ports_list(const struct host_ports *ports, struct strv *list)
+{
+	const int gossip[] = { ports->gossip, ports->wan_gossip, ports->agent_gossip };
+
+	if (!ports->enabled)
+		return;
+	strv_addf(list, "%d/TCP", ports->rpc);
+	for (size_t i = 0; i < ARRAY_SIZE(gossip); i++) {
+		strv_addf(list, "%d/TCP", gossip[i]);
+		strv_addf(list, "%d/UDP", gossip[i]);
+	}
+}
+
 void host_ports_check(const cJSON *values, struct strv *problems)
 {
 	for (size_t i = 0; i < PORT_COUNT; i++) {
@@ -109,11 +122,29 @@ void host_ports_configure_agent(const cJSON *values, cJSON *config)
 	json_set(json_member(config, "ports"), "server", json_int(ports.rpc));
 }
 
+/*
+ * Returns an idle container that only declares the UDP host port, which then applies to the whole pod. Client-side
+ * `kubectl apply` merges a container's ports by number alone. If one container had both protocols, updating an existing
+ * DaemonSet would silently drop the UDP port.
+ */
+static cJSON *udp_port_container(const struct host_ports *ports, const cJSON *agent)
+{
+	static const char idle[] = "trap 'exit 0' TERM; while true; do sleep 3600 & wait; done";
+	cJSON *command = json_array(json_string("/bin/sh"), json_string("-c"), json_string(idle));
+	cJSON *port = host_ports_container_port(ports, "serf-lan-udp", ports->agent_gossip, "UDP");
+	cJSON *requests = json_object("cpu", json_string("1m"), "memory", json_string("8Mi"), NULL);
+
+	return json_object("name", json_string("udp-host-port"), "image", json_string(json_string_at(agent, "image")),
+	                   "command", command, "ports", json_array(port), "resources",
+	                   json_object("requests", requests, NULL), NULL);
+}
+
 /* The gossip port is a flag, so that it always matches the pod's host port, even after the ConfigMap has changed. */
 void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template)
 {
 	const struct host_ports ports = host_ports_of(values);
-	cJSON *container = json_member(json_member(pod_template, "spec"), "containers")->child;
+	cJSON *containers = json_member(json_member(pod_template, "spec"), "containers"),
+	      *container = containers->child;
 	cJSON *args = json_member(container, "args"), *open = json_member(container, "ports"), *flag = args->child;
 	cJSON *source;
 
@@ -127,5 +158,47 @@ void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template)
 	cJSON_AddItemToArray(json_member(container, "env"),
 	                     json_object("name", json_string(HOST_PORTS_ADDRESS_VARIABLE), "valueFrom", source, NULL));
 	cJSON_AddItemToArray(open, host_ports_container_port(&ports, "serf-lan-tcp", ports.agent_gossip, "TCP"));
-	cJSON_AddItemToArray(open, host_ports_container_port(&ports, "serf-lan-udp", ports.agent_gossip, "UDP"));
+	cJSON_AddItemToArray(containers, udp_port_container(&ports, container));
+}
+
+/* ------------------------------------------------------------------------------------------- former ports */
+
+static cJSON *sorted_array(struct strv *list)
+{
+	if (list->count == 0)
+		return NULL;
+	strv_sort(list);
+	return cJSON_CreateStringArray((const char *const *)list->items, (int)list->count);
+}
+
+cJSON *former_ports_json(struct former_ports *former)
+{
+	if (former->join.count == 0 && former->open.count == 0)
+		return NULL;
+	return json_object("join", sorted_array(&former->join), "open", sorted_array(&former->open), NULL);
+}
+
+static void add_valid(const cJSON *items, const char *const *suffixes, struct strv *list)
+{
+	JSON_FOR_EACH (item, items) {
+		const char *text = cJSON_GetStringValue(item);
+		const size_t digits = text ? strspn(text, "0123456789") : 0;
+
+		if (digits > 0 && digits <= strlen("65535") && str_is_one_of(text + digits, suffixes))
+			strv_add_once(list, text);
+	}
+}
+
+void former_ports_read(const cJSON *json, struct former_ports *former)
+{
+	static const char *const nothing[] = { "", NULL }, *const protocols[] = { "/TCP", "/UDP", NULL };
+
+	add_valid(json_get(json, "join"), nothing, &former->join);
+	add_valid(json_get(json, "open"), protocols, &former->open);
+}
+
+void former_ports_release(struct former_ports *former)
+{
+	strv_release(&former->join);
+	strv_release(&former->open);
 }

@@ -1,5 +1,6 @@
 #include "consul/manifest/manifest.h"
 
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/network_policy.h"
 #include "consul/manifest/ui_service.h"
 #include "consul/manifest/values.h"
@@ -171,6 +172,19 @@ static cJSON *bootstrap_secret(const struct manifest_settings *settings)
 		NULL));
 }
 
+/* Consul appends this list to retry_join of the pod template. */
+static void add_former_joins(const struct manifest_settings *settings, cJSON *config)
+{
+	_cleanup_(former_ports_release) struct former_ports former = { 0 };
+
+	former_ports_read(settings->former_ports, &former);
+	if (former.join.count > 0 && !json_get(config, "retry_join"))
+		json_set(config, "retry_join", cJSON_CreateArray());
+	for (size_t i = 0; i < former.join.count; i++)
+		cJSON_AddItemToArray(json_member(config, "retry_join"),
+				     json_stringf("%s.%s.svc:%s", settings->name, settings->namespace_name, former.join.items[i]));
+}
+
 /* scale changes bootstrap_expect here (consul/model/settings/bootstrap_expect.h). */
 static cJSON *config_map(const struct manifest_settings *settings)
 {
@@ -179,6 +193,7 @@ static cJSON *config_map(const struct manifest_settings *settings)
 	_cleanup_free_ char *text = NULL;
 
 	json_set(config, "bootstrap_expect", json_int(settings->bootstrap_expect));
+	add_former_joins(settings, config);
 	text = json_text_pretty(config);
 	return json_object("apiVersion", json_string("v1"),
 			   "kind", json_string("ConfigMap"),

@@ -1,5 +1,8 @@
 #include "consul/manifest/network_policy.h"
 
+#include <stdlib.h>
+
+#include "consul/manifest/host_ports.h"
 #include "consul/manifest/snapshot_pod.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
@@ -67,6 +70,37 @@ static cJSON *to_anywhere(unsigned int traffic)
 	return json_object("ports", ports_of(traffic), NULL);
 }
 
+/*
+ * Returns a rule for the host ports with any peer, or NULL if there are no host ports. Selectors cannot match this
+ * traffic, because it goes to a node's address, and may arrive with the address of a node or of a machine. Outgoing
+ * gossip must also reach the machines, which use Consul's default port.
+ */
+static cJSON *through_host_ports(const struct manifest_settings *settings, bool is_egress)
+{
+	const struct host_ports host_ports = host_ports_of(settings->values);
+	_cleanup_(former_ports_release) struct former_ports former = { 0 };
+	_cleanup_strv_ struct strv open = STRV_INIT;
+	cJSON *list;
+
+	host_ports_list(&host_ports, &open);
+	former_ports_read(settings->former_ports, &former);
+	strv_add_except(&open, &former.open, &open);
+	if (open.count == 0)
+		return NULL;
+	if (is_egress) {
+		strv_add_once(&open, "8301/TCP");
+		strv_add_once(&open, "8301/UDP");
+	}
+	list = cJSON_CreateArray();
+	for (size_t i = 0; i < open.count; i++) {
+		char *slash;
+		const long number = strtol(open.items[i], &slash, 10);
+
+		cJSON_AddItemToArray(list, port_of((int)number, slash + 1));
+	}
+	return json_object("ports", list, NULL);
+}
+
 /* Returns rules. */
 static cJSON *add_rules(cJSON *rules, const cJSON *more)
 {
@@ -97,6 +131,10 @@ void network_policies_warn(const cJSON *values, struct strv *warnings)
 	_cleanup_strv_ struct strv ranges = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
+	if (value && host_ports_of(values).enabled)
+		strv_add(warnings,
+		         "with " VALUES_NODE_ADDRESSES ", the NetworkPolicies allow RPC and gossip on the host ports "
+		         "from and to any address. To restrict these ports, use the nodes' firewall.");
 	JSON_FOR_EACH (client, json_get(value, "clients"))
 		if (json_string_at(client, "ipBlock.cidr"))
 			strv_add_once(&ranges, json_string_at(client, "ipBlock.cidr"));
@@ -149,15 +187,19 @@ void network_policies_add(const struct manifest_settings *settings, cJSON *objec
 		add_rules(json_array(with_pods("from", servers, RPC | GOSSIP | WAN),
 				     with_pods("from", agents, RPC | GOSSIP),
 				     with_pods("from", jobs, API),
+				     through_host_ports(settings, false),
 				     from_clients(clients)), ingress),
 		add_rules(json_array(with_pods("to", servers, RPC | GOSSIP | WAN),
-				     with_pods("to", agents, GOSSIP)), egress)));
+				     with_pods("to", agents, GOSSIP),
+				     through_host_ports(settings, true)), egress)));
 	cJSON_AddItemToArray(objects, policy(settings, "-agents", agents,
 		add_rules(json_array(with_pods("from", servers, GOSSIP),
 				     with_pods("from", agents, GOSSIP),
+				     through_host_ports(settings, false),
 				     from_clients(clients)), ingress),
 		add_rules(json_array(with_pods("to", servers, RPC | GOSSIP),
-				     with_pods("to", agents, GOSSIP)), egress)));
+				     with_pods("to", agents, GOSSIP),
+				     through_host_ports(settings, true)), egress)));
 	cJSON_AddItemToArray(objects, policy(settings, "-snapshot", jobs, NULL,
 		add_rules(json_array(with_pods("to", servers, API),
 				     to_anywhere(KUBE_DNS),

@@ -109,6 +109,9 @@ static cJSON *new_config(const struct manifest_settings *settings)
 				     NULL),
 		NULL);
 
+	/* Machines join only when they start. A single server must therefore contact them after its own restart. */
+	if (ports.enabled)
+		json_set(config, "rejoin_after_leave", json_bool(true));
 	add_tls(config, settings);
 	if (settings->acls)
 		json_set(config, "acl", acls(settings->acls));

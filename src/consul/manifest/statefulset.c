@@ -311,10 +311,12 @@ cJSON *manifest_statefulset(const struct manifest_settings *settings)
 {
 	cJSON *metadata = manifest_metadata(settings, "");
 	cJSON *claim_metadata = json_object("name", json_string("data"), "labels", manifest_selector_of(settings->name), NULL);
+	_cleanup_free_ char *former_ports = settings->former_ports ? json_text(settings->former_ports) : NULL;
 
 	json_set(metadata, "annotations", json_object(
 		MANIFEST_ANNOTATION_TLS, json_string(manifest_tls_name(settings->tls_wanted)),
 		MANIFEST_ANNOTATION_BACK, json_string(settings->going_back_to),
+		HOST_PORTS_ANNOTATION_FORMER, json_string(former_ports),
 		NULL));
 	return json_object(
 		"apiVersion", json_string("apps/v1"),

@@ -54,6 +54,9 @@ char *preflight_claim_name(const struct apply_object *set, const cJSON *template
 /* Returns the Certificate that deploy renders for certificateIssuer, or NULL. */
 const struct apply_object *preflight_certificate(const struct preflight_request *request);
 
+/* Returns the servers' StatefulSet if its values add or change host ports, or else NULL. */
+const struct apply_object *preflight_new_host_ports(const struct preflight_request *request);
+
 /* The servers that a StatefulSet makes, from which ordinal on: bounded by OBSERVE_SERVERS_MAX. */
 struct ordinals {
 	int64_t start;
@@ -82,6 +85,6 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 typedef void check_facts(const struct preflight_input *input, struct preflight_check *check);
 
 check_facts check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,
-    check_nodes, check_network, check_image, check_issuer;
+    check_nodes, check_host_ports, check_network, check_image, check_issuer;
 
 #endif

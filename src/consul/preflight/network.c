@@ -1,5 +1,6 @@
 /* Whether the namespace's NetworkPolicies, with those of the plan, let the pods make their connections. */
-#include "consul/model/ports.h"
+#include "consul/manifest/host_ports.h"
+#include "consul/manifest/values.h"
 #include "consul/model/traffic.h"
 #include "consul/startcheck/network.h"
 #include "input.h"
@@ -38,13 +39,15 @@ static void find_denied(const struct preflight_input *input, const cJSON *polici
 {
 	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", input->request->name);
 	const struct apply_object *schedule = find(input->request->objects, "CronJob", schedule_name);
+	_cleanup_json_ cJSON *values = values_of(set->json);
+	const struct host_ports ports = host_ports_of(values);
 	const struct traffic_party servers = {
 		.template = preflight_template(set),
 		.policies = policies,
 		.namespace_name = input->request->namespace_name,
 		.namespace_labels = json_at(input->namespace_call->json, "metadata.labels"),
-		.rpc_port = PORT_SERVER,
-		.gossip_port = PORT_SERF_LAN,
+		.rpc_port = ports.rpc,
+		.gossip_port = ports.gossip,
 	};
 	struct traffic_party jobs = servers;
 	int job_port;

@@ -25,6 +25,7 @@ static const struct {
 	{ "owner", check_owner },
 	{ "pod security", check_pod_security },
 	{ "nodes", check_nodes },
+	{ "host ports", check_host_ports },
 	{ "network", check_network },
 	{ "image", check_image },
 	{ "issuer", check_issuer },
@@ -66,6 +67,8 @@ static int read_input(struct kube_batch *batch, struct preflight_input *input, s
 	start_facts_request(&input->facts, START_CLAIMS, NAMESPACE_ITEMS_MAX);
 	start_facts_request(&input->facts, START_PODS, NAMESPACE_ITEMS_MAX);
 	start_facts_request(&input->facts, START_NODES, START_NODES_MAX);
+	if (preflight_new_host_ports(request))
+		start_facts_request(&input->facts, START_ALL_PODS, START_ALL_PODS_MAX);
 	rights_request(input);
 	if (kube_batch_wait(batch, err) < 0)
 		return -1;

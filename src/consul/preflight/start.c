@@ -10,13 +10,15 @@
 #include "consul/startcheck/storage.h"
 #include "input.h"
 #include "kube/objects/dry_run_pod.h"
+#include "kube/objects/host_ports.h"
 #include "kube/objects/scheduling.h"
 #include "kube/objects/storage.h"
 #include "kube/objects/template.h"
 #include "util/format.h"
 #include "util/json.h"
 
-#define REFUSES_PODS "the namespace refuses the pods of %s: %s"
+#define REFUSES_PODS       "the namespace refuses the pods of %s: %s"
+#define POD_SECURITY_LABEL "pod-security.kubernetes.io/enforce"
 
 /* The check depends on a list that is unread or cut. */
 static void say_unread(const struct preflight_input *input, enum start_fact fact, const char *what,
@@ -315,6 +317,27 @@ static bool hint_webhook(const struct trial *trial, struct preflight_check *chec
 	return true;
 }
 
+static void hint_host_ports(const struct preflight_input *input, struct preflight_check *check)
+{
+	_cleanup_free_ char *command = printed_text(
+	    check->target, "kubectl label namespace %s " POD_SECURITY_LABEL "=privileged --overwrite {context}",
+	    input->request->namespace_name);
+
+	check_hint(check, PREFLIGHT_PROBLEM,
+	           "host ports need the Pod Security level privileged; to allow it for all pods in the namespace:");
+	check_paste(check, PREFLIGHT_PROBLEM, command);
+}
+
+/* Returns the Pod Security level that the namespace's label enforces, if that level forbids the pod's host ports. */
+static const char *level_against_host_ports(const struct preflight_input *input, const struct trial *trial)
+{
+	static const char *const forbidding[] = { "baseline", "restricted", NULL };
+	const char *level = json_string_at(input->namespace_call->json, "metadata.labels|" POD_SECURITY_LABEL);
+
+	return str_is_one_of(level, forbidding) && kube_has_host_ports(preflight_template(trial->object)) ? level
+	                                                                                                  : NULL;
+}
+
 /* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
@@ -343,7 +366,7 @@ static bool may_be_unfit(const struct apply_object *object)
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 	_cleanup_json_ cJSON *values = NULL;
 
-	return object->source ||
+	return object->source || kube_has_host_ports(preflight_template(object)) ||
 	       values_stored(json_at(object->json, "metadata.annotations"), &values, &unreadable) < 0 ||
 	       json_get(values, "securityContext") || json_get(values, "containerSecurityContext") ||
 	       json_get(values, "volumes");
@@ -356,6 +379,7 @@ void check_pod_security(const struct preflight_input *input, struct preflight_ch
 
 	ARRAY_FOR_EACH (trial, input->trials.items, input->trials.count) {
 		const struct err *err = &trial->test.call->err;
+		const char *level = level_against_host_ports(input, trial);
 
 		all_answered &= !err_is_set(err);
 		if (trial->test.admission == KUBE_ADMISSION_UNKNOWN) {
@@ -364,8 +388,17 @@ void check_pod_security(const struct preflight_input *input, struct preflight_ch
 		}
 		if (is_refused(trial)) {
 			check_say(check, PREFLIGHT_PROBLEM, REFUSES_PODS, trial->object->resource, trial->test.reason);
-			if (!hint_webhook(trial, check))
+			if (strstr(trial->test.reason, "violates PodSecurity") &&
+			    strstr(trial->test.reason, "hostPort"))
+				hint_host_ports(input, check);
+			else if (!hint_webhook(trial, check))
 				hint_refused(trial, check);
+		} else if (err_is_set(err) && level && !trial->object->source) {
+			check_say(
+			    check, PREFLIGHT_PROBLEM,
+			    "the namespace enforces the Pod Security level %s, which forbids the host ports of %s",
+			    level, trial->object->resource);
+			hint_host_ports(input, check);
 		} else if (err_is_set(err) && may_be_unfit(trial->object)) {
 			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
 			          trial->object->resource, err->message);
@@ -386,9 +419,13 @@ static void say_too_few(const struct kube_capacity *capacity, int64_t pods, stru
 	check_say(check, PREFLIGHT_PROBLEM,
 	          "%s: %" PRId64 " servers need one %s each, and only %" PRId64 " can be used", capacity->rule, pods,
 	          capacity->place, capacity->places);
-	check_hint(check, PREFLIGHT_PROBLEM,
-	           "use fewer servers, add nodes (an autoscaler may do that), or make the rule a preference; cordoned "
-	           "nodes and nodes with taints that the pods do not tolerate cannot be used");
+	check_hint(
+	    check, PREFLIGHT_PROBLEM,
+	    "use fewer servers, %s; cordoned nodes and nodes with taints that the pods do not tolerate cannot be "
+	    "used",
+	    str_equal(capacity->rule, KUBE_RULE_HOST_PORTS)
+	        ? "or add nodes (an autoscaler may do that)"
+	        : "add nodes (an autoscaler may do that), or make the rule a preference");
 }
 
 /* Without a rule that separates the servers: how many share a node? */

@@ -51,7 +51,8 @@ static int ops_check_start(void *context, struct cluster_state *seen, struct err
 {
 	const struct consul_cluster *cluster = context;
 
-	if (startcheck(cluster->client, NULL, cluster_deadline(cluster, 2 * OBSERVE_MS), seen, err) < 0)
+	if (startcheck(cluster->client, NULL, cluster->adds_servers, cluster_deadline(cluster, 2 * OBSERVE_MS), seen,
+	               err) < 0)
 		return -1;
 	return startcheck_gossip_key(cluster, seen, err);
 }

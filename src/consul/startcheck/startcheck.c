@@ -11,6 +11,7 @@
 #include "consul/startcheck/network.h"
 #include "consul/startcheck/storage.h"
 #include "kube/objects/dry_run_pod.h"
+#include "kube/objects/host_ports.h"
 #include "kube/objects/quota.h"
 #include "kube/objects/scheduling.h"
 #include "util/format.h"
@@ -27,6 +28,7 @@ struct start_input {
 	struct kube_pod_test test; /* of such a pod */
 	const cJSON *pods;         /* of the set */
 	const cJSON *nodes;
+	const cJSON *conflicts; /* of the template's host ports with other pods; NULL: not checked */
 };
 
 /* --------------------------------------------------------------------------------------------- nodes */
@@ -84,11 +86,38 @@ static bool is_local(const struct start_input *input, struct cluster_state *stat
 	return !reaches_data(input, state, server, twin);
 }
 
+/* Returns another server on the same node, if the next pods have host ports. */
+static const struct server *find_rival(const struct start_input *input, const struct cluster_state *state,
+                                       const struct server *server)
+{
+	if (!kube_has_host_ports(input->template))
+		return NULL;
+	ARRAY_FOR_EACH (other, state->servers, state->server_count)
+		if (other != server && node_of(other) && str_equal(node_of(other), node_of(server)))
+			return other;
+	return NULL;
+}
+
+/* Returns why the server's own node does not take its next pod, as a new string, or NULL if it does. */
+static char *refusal_of_own_node(const struct start_input *input, const struct cluster_state *state,
+                                 const struct server *server, const cJSON *node)
+{
+	const char *why = kube_node_refuses(node, json_get(input->template, "spec"));
+	const char *conflict = kube_host_port_conflict_on(input->conflicts, node);
+	const struct server *rival = find_rival(input, state, server);
+
+	if (why)
+		return xstrdup(why);
+	if (conflict)
+		return xasprintf("has a port conflict (%s)", conflict);
+	return rival ? xasprintf("also runs %s, which needs the same host ports", rival->name) : NULL;
+}
+
 /* Its node takes no new pod: is there another one? */
 static void check_server(const struct start_input *input, const struct server *server, struct cluster_state *state)
 {
 	const cJSON *spec = json_get(input->template, "spec"), *own = kube_find_named(input->nodes, node_of(server));
-	const char *why = own ? kube_node_refuses(own, spec) : NULL;
+	_cleanup_free_ char *why = own ? refusal_of_own_node(input, state, server, own) : NULL;
 	_cleanup_free_ char *word = NULL;
 	struct start_blocker *blocker;
 	bool local, has_other = false;
@@ -98,7 +127,8 @@ static void check_server(const struct start_input *input, const struct server *s
 	if (!state->claims_known && server->pod.claims.count > 0 && err_is_set(&state->claims_err))
 		pod_references_note_unchecked(&state->blockers, "list persistentvolumeclaims", &state->claims_err);
 	JSON_FOR_EACH (node, input->nodes) {
-		if (kube_node_refuses(node, spec) || is_taken(input, state, server, node))
+		if (kube_node_refuses(node, spec) || kube_host_port_conflict_on(input->conflicts, node) ||
+		    is_taken(input, state, server, node))
 			continue;
 		if (reaches_data(input, state, server, node))
 			return;
@@ -112,6 +142,13 @@ static void check_server(const struct start_input *input, const struct server *s
 	blocker->server = xstrdup(server->name);
 	blocker->is_of_volume = has_other;
 	blocker->is_transient = !local && kube_nodes_may_grow(input->nodes);
+	if (has_other && !kube_node_refuses(own, spec) && find_rival(input, state, server)) {
+		blocker->hint = printed_text(cluster_state_target(state),
+		                             "give it a new volume first, so that it can move to another node: "
+		                             "kubectl consul replace %s {set}",
+		                             server->name);
+		return;
+	}
 	blocker->hint = printed_text(
 	    cluster_state_target(state),
 	    "change the node or the pod template first; details: kubectl describe node %s {context}", word);
@@ -119,6 +156,7 @@ static void check_server(const struct start_input *input, const struct server *s
 
 static void check_growth(const struct start_input *input, struct cluster_state *state)
 {
+	_cleanup_json_ cJSON *nodes = kube_nodes_without_conflicts(input->nodes, input->conflicts);
 	_cleanup_strv_ struct strv held = STRV_INIT;
 	struct start_blocker *blocker;
 	struct kube_capacity capacity;
@@ -126,8 +164,8 @@ static void check_growth(const struct start_input *input, struct cluster_state *
 	for (size_t i = 0; i < state->server_count; i++)
 		if (node_of(&state->servers[i]))
 			strv_add(&held, node_of(&state->servers[i]));
-	capacity = kube_capacity_for(input->nodes, input->template, &held);
-	if (kube_capacity_for(input->nodes, input->template, NULL).nodes == 0) {
+	capacity = kube_capacity_for(nodes, input->template, &held);
+	if (kube_capacity_for(nodes, input->template, NULL).nodes == 0) {
 		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH, "no node takes a new pod");
 		blocker->room = state->set.replicas;
 	} else if (capacity.rule) {
@@ -295,6 +333,31 @@ static void request_lists(struct start_facts *facts, const struct cluster_state 
 			kube_batch_get(facts->batch, kube_object_path(KUBE_VOLUMES, NULL, state->claims[i].volume));
 }
 
+/* Running servers hold their host ports, so the pods of all namespaces are not listed for a mere restart. */
+static bool needs_free_ports(const struct start_input *input, bool adds_servers)
+{
+	_cleanup_strv_ struct strv next = STRV_INIT, present = STRV_INIT, added = STRV_INIT;
+
+	kube_host_ports_of(input->template, &next);
+	if (!adds_servers)
+		kube_host_ports_of(json_at(input->set, "spec.template"), &present);
+	strv_add_except(&added, &next, &present);
+	return added.count > 0 && manifest_is_ours(input->set);
+}
+
+static cJSON *find_conflicts(const struct start_facts *facts, const struct start_input *input,
+                             struct cluster_state *state)
+{
+	_cleanup_strv_ struct strv ports = STRV_INIT;
+
+	if (!facts->calls[START_ALL_PODS])
+		return NULL;
+	start_facts_require(facts, START_ALL_PODS, &state->blockers);
+	kube_host_ports_of(input->template, &ports);
+	return kube_host_port_conflicts(start_facts_list(facts, START_ALL_PODS).items, &ports, state->namespace_name,
+	                                json_at(input->set, "spec.selector"));
+}
+
 static void judge(const struct start_facts *facts, struct start_input *input, struct cluster_state *state)
 {
 	const cJSON *quotas;
@@ -354,7 +417,7 @@ static int check_answered(const struct start_facts *facts, const struct kube_cal
 	return err_wrap(err, CANNOT_CHECK);
 }
 
-int startcheck(struct kube_client *client, const struct startcheck_plan *plan, int64_t deadline_ms,
+int startcheck(struct kube_client *client, const struct startcheck_plan *plan, bool adds_servers, int64_t deadline_ms,
                struct cluster_state *state, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
@@ -365,7 +428,7 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 		                                                          .provided = plan ? plan->objects : NULL };
 	struct start_facts facts = { .batch = &batch, .namespace_name = state->namespace_name };
 	struct start_input input = { .batch = &batch, .is_planned = plan != NULL };
-	_cleanup_json_ cJSON *next_set = NULL;
+	_cleanup_json_ cJSON *next_set = NULL, *conflicts = NULL;
 	const struct kube_call *policies;
 
 	start_blockers_release(&state->blockers);
@@ -378,12 +441,15 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 	pod_references_start(&needs, state->namespace_name, input.template, deadline_ms);
 	request_lists(&facts, state);
 	policies = kube_batch_get(&batch, kube_list_path(KUBE_NETWORK_POLICIES, state->namespace_name, NULL));
+	if (needs_free_ports(&input, adds_servers))
+		start_facts_request(&facts, START_ALL_PODS, START_ALL_PODS_MAX);
 	next_set = json_object("spec", json_object("template", cJSON_Duplicate(input.template, true), NULL), NULL);
 	certificates_request(&batch, state, next_set);
 	if (test_pod(&batch, &input, state, err) < 0 || kube_batch_wait(&batch, err) < 0 ||
 	    pod_references_finish(&needs, state, err) < 0)
 		return -1;
 	check_tls(&batch, next_set, state);
+	input.conflicts = conflicts = find_conflicts(&facts, &input, state);
 	judge(&facts, &input, state);
 	check_policies(policies, &input, plan, state);
 	return check_answered(&facts, policies, &input.test, &needs, err);
@@ -392,16 +458,17 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 /* ------------------------------------------------------------------------------------------------ the lists */
 
 static const enum kube_resource resources[START_FACTS] = {
-	[START_PODS] = KUBE_PODS,   [START_CLAIMS] = KUBE_CLAIMS,           [START_QUOTAS] = KUBE_QUOTAS,
-	[START_NODES] = KUBE_NODES, [START_CLASSES] = KUBE_STORAGE_CLASSES, [START_VOLUMES] = KUBE_VOLUMES,
+	[START_PODS] = KUBE_PODS,     [START_CLAIMS] = KUBE_CLAIMS,           [START_QUOTAS] = KUBE_QUOTAS,
+	[START_NODES] = KUBE_NODES,   [START_CLASSES] = KUBE_STORAGE_CLASSES, [START_VOLUMES] = KUBE_VOLUMES,
+	[START_ALL_PODS] = KUBE_PODS,
 };
 
 void start_facts_request(struct start_facts *facts, enum start_fact fact, int limit)
 {
 	_cleanup_free_ char *query = limit > 0 ? xasprintf("limit=%d", limit) : NULL;
+	const char *namespace_name = fact == START_ALL_PODS ? NULL : facts->namespace_name;
 
-	facts->calls[fact] =
-	    kube_batch_get(facts->batch, kube_list_path(resources[fact], facts->namespace_name, query));
+	facts->calls[fact] = kube_batch_get(facts->batch, kube_list_path(resources[fact], namespace_name, query));
 }
 
 struct start_list start_facts_list(const struct start_facts *facts, enum start_fact fact)
@@ -421,7 +488,7 @@ const cJSON *start_facts_require(const struct start_facts *facts, enum start_fac
 {
 	struct start_list list = start_facts_list(facts, fact);
 	const char *plural = kube_resource_type(resources[fact])->plural;
-	_cleanup_free_ char *right = xasprintf("list %s", plural);
+	_cleanup_free_ char *right = xasprintf("list %s%s", plural, fact == START_ALL_PODS ? " in all namespaces" : "");
 
 	if (list.err)
 		pod_references_note_unchecked(blockers, right, list.err);

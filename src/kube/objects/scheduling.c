@@ -1,5 +1,6 @@
 #include "kube/objects/scheduling.h"
 
+#include "kube/objects/host_ports.h"
 #include "kube/objects/quota.h"
 #include "kube/objects/selector.h"
 #include "util/json.h"
@@ -125,6 +126,8 @@ static const cJSON *anti_affinity(const cJSON *template)
 
 bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *template)
 {
+	if (node == other && kube_has_host_ports(template))
+		return true;
 	JSON_FOR_EACH (term, anti_affinity(template)) {
 		const char *key = own_key(term, template), *place = key ? place_of(node, key) : NULL;
 
@@ -170,6 +173,10 @@ struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template
 		capacity.apart |= key != NULL;
 		if (key)
 			limit(&capacity, places, "required podAntiAffinity", key, places);
+	}
+	if (kube_has_host_ports(template)) {
+		capacity.apart = true;
+		limit(&capacity, capacity.nodes, KUBE_RULE_HOST_PORTS, KUBE_HOSTNAME_KEY, capacity.nodes);
 	}
 	/* A constraint only keeps the places even. But while there are fewer than minDomains, each has maxSkew at most.
 	 */

@@ -31,6 +31,13 @@ Test(values, wrong_files_name_the_key_and_the_right_one)
 		const char *message;
 	} rows[] = {
 		{ "nodeSelektor: {a: b}", "unknown key \"nodeSelektor\": did you mean \"nodeSelector\"?" },
+		{ "nodeAddresses: 1", "\"nodeAddresses\" must be true or false" },
+		{ "hostPorts: {rpc: 443}", "hostPorts.rpc: must be a whole number from 1024 to 65535" },
+		{ "hostPorts: {gossip: 65536}", "hostPorts.gossip: must be a whole number" },
+		{ "hostPorts: {gossip: 9000.5}", "hostPorts.gossip: must be a whole number" },
+		{ "hostPorts: {agentGossip: 8301}", "gossip and agentGossip both use port 8301" },
+		{ "hostPorts: {rpc: 8500}", "Consul uses port 8500 for its API or DNS" },
+		{ "nodeAddresses: true\nenv: [{name: ADVERTISE_IP}]", "\"ADVERTISE_IP\" is set by deploy" },
 		{ "nodeselector: {a: b}", "unknown key \"nodeselector\": did you mean \"nodeSelector\"?" },
 		{ "extraVolumes: []", "unknown key \"extraVolumes\": did you mean \"volumes\"?" },
 		{ "resources: {request: {cpu: 1}}", "unknown key \"resources.request\": did you mean \"requests\"?" },

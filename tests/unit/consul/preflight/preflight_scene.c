@@ -210,7 +210,9 @@ static void change_object(const struct preflight_case *how, struct apply_object 
 static void make_objects(struct preflight_scene *scene)
 {
 	const struct preflight_case *how = scene->how;
+	_cleanup_json_ cJSON *values = how->values ? cJSON_Parse(how->values) : NULL;
 	struct manifest_settings settings = {
+		.values = values,
 		.namespace_name = "ns",
 		.name = "consul",
 		.image = or_else(how->image, "hashicorp/consul:1.21.0"),

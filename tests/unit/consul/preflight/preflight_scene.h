@@ -26,6 +26,7 @@ struct preflight_case {
 	const char *trial;      /* "403": the user may not create pods; otherwise why the namespace refuses them */
 	const char *storage_class;
 	const char *image;
+	const char *values;     /* ordinary JSON, with double quotes */
 	const char *live_set;   /* merged into the rendered StatefulSet, as one that exists; "{}": as rendered */
 	const char *template;   /* merged into the pod template that would be applied */
 	const char *set;        /* merged into the StatefulSet */
