@@ -1,5 +1,6 @@
 #include "consul/startcheck/network.h"
 
+#include "consul/model/labels.h"
 #include "consul/model/traffic.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -44,9 +45,29 @@ static const struct server *find_witness(const struct network_check *check, cons
 	return now.has_tcp ? witness : NULL;
 }
 
+static int declared_port(const cJSON *template, const char *name, int otherwise)
+{
+	const cJSON *ports = json_get(json_named(json_at(template, "spec.containers"), "consul"), "ports");
+	const int64_t port = json_int_at(json_named(ports, name), "containerPort", 0);
+
+	return port > 0 && port <= UINT16_MAX ? (int)port : otherwise;
+}
+
+/* After a change of hostPorts, the next pods of deploy have other ports than the running servers. */
+static struct traffic_party next_servers(const struct network_check *check, const struct cluster_state *state)
+{
+	struct traffic_party servers = traffic_servers(state, check->template, check->policies);
+
+	if (manifest_is_ours(check->set)) {
+		servers.rpc_port = declared_port(check->template, "server", servers.rpc_port);
+		servers.gossip_port = declared_port(check->template, "serf-lan-tcp", servers.gossip_port);
+	}
+	return servers;
+}
+
 void startcheck_network(const struct network_check *check, struct cluster_state *state)
 {
-	const struct traffic_party servers = traffic_servers(state, check->template, check->policies);
+	const struct traffic_party servers = next_servers(check, state);
 	const bool lacks_own =
 	    traffic_has_own_policies(check->set) && traffic_lacks_own_policy(state, check->policies, "servers");
 	_cleanup_denied_traffic_ struct denied_traffic denied = { 0 };
