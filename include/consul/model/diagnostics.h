@@ -14,6 +14,7 @@
 #include "consul/model/tls/certificate.h"
 #include "consul/model/tls/early_expiry.h"
 #include "consul/model/logs/container_log.h"
+#include "consul/model/inventory/login_tokens.h"
 #include "consul/model/investigation.h"
 #include "consul/model/logs/log_groups.h"
 #include "util/err.h"
@@ -147,6 +148,21 @@ struct network_policies {
 	struct err err, foreign_err;
 };
 
+/* A Secret of `client` whose token Consul does not know. */
+struct lost_secret {
+	char *place;   /* "secret/consul-app-web in namespace shop" */
+	char *command; /* that reissues the token */
+};
+
+/* Whether Consul knows the tokens that clients hold. */
+struct token_holders {
+	bool are_logins_known;
+	struct login_tokens logins; /* sorted */
+	struct lost_secret *lost_secrets;
+	size_t lost_secret_count;
+	struct err err; /* why some tokens were not checked */
+};
+
 struct diagnostics {
 	struct network_policies policies; /* only with OBSERVE_NEEDS */
 	struct stall stall;
@@ -154,6 +170,7 @@ struct diagnostics {
 	struct federation federation;
 	struct client_access clients;
 	struct instance_counts instances; /* only with OBSERVE_CLIENTS and OBSERVE_DEEP */
+	struct token_holders tokens;      /* only with OBSERVE_HOLDERS and OBSERVE_DEEP */
 	struct investigation investigation;
 	bool is_deep; /* it was read with OBSERVE_DEEP */
 };

@@ -116,6 +116,17 @@ static void client_access_release(struct client_access *clients)
 	err_release(&clients->unhealthy_err);
 }
 
+static void token_holders_release(struct token_holders *holders)
+{
+	login_tokens_release(&holders->logins);
+	ARRAY_FOR_EACH (secret, holders->lost_secrets, holders->lost_secret_count) {
+		free(secret->place);
+		free(secret->command);
+	}
+	free(holders->lost_secrets);
+	err_release(&holders->err);
+}
+
 void diagnostics_release(struct diagnostics *diagnostics)
 {
 	cJSON_Delete(diagnostics->policies.items);
@@ -123,6 +134,7 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	cJSON_Delete(diagnostics->policies.servers);
 	err_release(&diagnostics->policies.err);
 	err_release(&diagnostics->policies.foreign_err);
+	token_holders_release(&diagnostics->tokens);
 	client_access_release(&diagnostics->clients);
 	instance_counts_release(&diagnostics->instances);
 	investigation_release(&diagnostics->investigation);

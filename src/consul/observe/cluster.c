@@ -11,6 +11,7 @@
 #include "consul/observe/inventory.h"
 #include "consul/observe/investigation.h"
 #include "consul/observe/join_failure.h"
+#include "consul/observe/token_holders.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -147,6 +148,9 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 		return 0;
 	if ((wants & OBSERVE_CLIENTS) && cluster->access.via != VIA_EXEC &&
 	    client_access_ask_dns(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+		return -1;
+	if ((wants & OBSERVE_HOLDERS) && token_holders_read(cluster->client, &cluster->access, state,
+	                                                    cluster_deadline(cluster, DIAGNOSTICS_MS), err) < 0)
 		return -1;
 	if (read_usage(cluster, state, err) < 0)
 		return -1;

@@ -21,6 +21,9 @@
  */
 char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 
+/* Returns the `helm upgrade` that changes no value, but runs the chart's jobs again, or NULL. This one needs no owner. */
+char *owner_advice_reapply(const struct cluster_state *state) __attribute__((warn_unused_result));
+
 /*
  * "set server.replicas=3 in the values of Helm release m". With another chart, or values NULL, it names field: "set replicas: 3
  * in the source of Argo CD application shop".

@@ -470,6 +470,7 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	add_unread(list, diagnostics->instances.known ? "some service instances" : "service instances",
 	           &diagnostics->instances.err, NULL);
 	add_unread(list, "whether services have healthy instances", &diagnostics->clients.unhealthy_err, NULL);
+	add_unread(list, "the ACL tokens of some clients", &diagnostics->tokens.err, NULL);
 	add_unread(list, "events", &diagnostics->investigation.events_err, "you may not list them");
 	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
 	           "you may not list controllerrevisions");

@@ -4,6 +4,7 @@
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_lines.h"
+#include "consul/model/logs/log_patterns.h"
 #include "consul/model/parse.h"
 #include "util/format.h"
 
@@ -79,6 +80,8 @@ static bool stops_work(const struct diagnosis *diagnosis, const struct log_quote
 	const enum request_failure failure = quote->latest->request.failure;
 
 	if (!quote->goes_on || failure == REQUEST_NONE || failure == REQUEST_ABSENT || is_of_scanners(quotes, quote))
+		return false;
+	if (log_pattern_stops_clients(quote->latest->sign))
 		return false;
 	if (failure == REQUEST_MAY_NOT_WRITE)
 		return quote->senders.count != 1 || !parse_address_is_loopback(quote->senders.items[0]);

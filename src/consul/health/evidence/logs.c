@@ -155,7 +155,8 @@ void evidence_of_logs(struct diagnosis *diagnosis)
 		bool is_own = !finding && quote->goes_on && !is_reported(diagnosis, group) &&
 		              !(is_broken && group->meaning == LOG_CONSEQUENCE);
 
-		if (group->meaning == LOG_OF_CLIENT || (!stands_alone && names_absent_server(diagnosis, group->words)))
+		if (group->meaning == LOG_OF_CLIENT || log_pattern_stops_clients(group->sign) ||
+		    (!stands_alone && names_absent_server(diagnosis, group->words)))
 			continue;
 		finding = is_own ? own_finding(diagnosis, group) : finding;
 		if (!finding || log_quotes_repeat(&quotes, quote, finding))

@@ -65,6 +65,8 @@ static enum log_meaning meaning_of(const char *words, const struct log_pattern *
 {
 	if (sign && (sign->meaning == LOG_ROUTINE || (sign->meaning == LOG_CONSEQUENCE && is_about_client(words))))
 		return LOG_ROUTINE;
+	if (log_pattern_stops_clients(sign))
+		return LOG_FAULT;
 	if (is_about_client(words) ||
 	    ((!sign || sign->may_be_of_stranger) && is_about_stranger(words, context->agents)))
 		return LOG_OF_CLIENT;

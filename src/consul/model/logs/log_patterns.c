@@ -20,6 +20,7 @@
 
 #define UNKNOWN_TOKEN "Consul does not know the agent's own ACL token"
 #define WEAK_TOKEN    "the agent has no ACL token that may write its own node"
+#define VOID_REVIEWER "Kubernetes rejects the auth method's own ServiceAccountJWT, so Consul cannot verify any login"
 #define NO_SEGMENT    "its write-ahead log could not create its next file, as happens on a full volume"
 #define HALF_WRITTEN  "its write-ahead log has not recovered from a write that failed, as on a full volume"
 
@@ -95,6 +96,7 @@ static const struct log_pattern signs[] = {
 	           "a server has no gossip key, and another agent has one"),
 	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
 
+	ROUTINE(LOG_TEST_LOGIN_PATH, ""),
 	ROUTINE("ACL system must be bootstrapped", ""),
 	ROUTINE("cert-manager", "No cluster leader"),
 	ROUTINE("verification checksum skipped", ""),
@@ -115,13 +117,21 @@ static const struct log_pattern signs[] = {
 	OF_CLIENT("no terminating-gateway or ingress-gateway associated with this gateway"),
 
 	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update error", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy",
-	           .is_of_any_agent = true),
+	           .credential_fault = LOG_FAULT_OWN_TOKEN, .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy",
-	           .is_of_any_agent = true),
+	           .credential_fault = LOG_FAULT_OWN_TOKEN, .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
 	           .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
 	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "failed to validate login", "Unauthorized", VOID_REVIEWER,
+	           .credential_fault = LOG_FAULT_REVIEWER),
+	LOGS_ERROR(LOG_ERROR_NONE, "/v1/acl/login", "Unauthorized", VOID_REVIEWER,
+	           .credential_fault = LOG_FAULT_REVIEWER),
+	LOGS_ERROR(LOG_ERROR_NONE, "SPIFFE ID in CSR from a different trust domain", "",
+	           "an agent has cached another trust domain than the mesh CA has, which happens when the snapshot of "
+	           "another installation is restored",
+	           .credential_fault = LOG_FAULT_TRUST_DOMAIN),
 	LOGS_ERROR(LOG_ERROR_NONE, "Envoy", "is too old and is not supported by Consul",
 	           "the servers refuse proxies of the service mesh, which get no configuration until they restart with "
 	           "a newer Envoy or dataplane"),
@@ -147,6 +157,12 @@ const struct log_pattern *log_pattern_of(const char *line)
 		if (strstr(line, signs[i].words[0]) && strstr(line, signs[i].words[1]))
 			return &signs[i];
 	return NULL;
+}
+
+bool log_pattern_stops_clients(const struct log_pattern *sign)
+{
+	return sign &&
+	       (sign->credential_fault == LOG_FAULT_REVIEWER || sign->credential_fault == LOG_FAULT_TRUST_DOMAIN);
 }
 
 static const struct {

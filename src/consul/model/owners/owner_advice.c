@@ -47,6 +47,11 @@ char *owner_advice_command(const struct cluster_state *state, const char *values
 	return values ? helm_upgrade(state, values) : NULL;
 }
 
+char *owner_advice_reapply(const struct cluster_state *state)
+{
+	return helm_upgrade(state, NULL);
+}
+
 char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
 {
 	const struct owner *owner = &state->owner;

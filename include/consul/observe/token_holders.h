@@ -1,0 +1,28 @@
+/*
+ * consul/observe/token_holders.h - asks Consul whether it knows the ACL tokens that the clients in the inventory hold.
+ *
+ * The functions block. RBAC: as consul/agent/http.h, and get on the Secrets NAME-agent and NAME-dataplane. ACLs: acl:read.
+ */
+#ifndef CONSUL_OBSERVE_TOKEN_HOLDERS_H
+#define CONSUL_OBSERVE_TOKEN_HOLDERS_H
+
+#include "consul/agent/access.h"
+#include "consul/model/cluster_state.h"
+#include "kube/rest/client.h"
+
+/* Returns the token in a Secret that `client` or `snapshot schedule` wrote, or NULL. The caller frees it with free_secret. */
+char *token_holders_secret_token(const cJSON *secret) __attribute__((warn_unused_result));
+
+/* Adds Consul's login tokens, without sorting them. The list is streamed, so that thousands of tokens need little memory. */
+int token_holders_list_logins(struct kube_client *client, const struct access *access, const struct server *server,
+			      int64_t deadline_ms, struct login_tokens *logins, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Fills state->diagnostics.tokens, after inventory_read_holders. Sends no request if ACLs are disabled or no client holds a
+ * token. Fails only when it is interrupted.
+ */
+int token_holders_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
+		       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
+#endif

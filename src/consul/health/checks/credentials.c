@@ -1,0 +1,202 @@
+/* Findings 645 to 648: clients that have lost their ACL token, or that cannot get a token or a mesh certificate. */
+#include "consul/health/evidence/log_quotes.h"
+
+#include "consul/health/remedies/clients.h"
+#include "consul/health/remedies/remedy.h"
+#include "consul/model/inventory/restarts.h"
+#include "consul/model/logs/log_patterns.h"
+#include "consul/model/owners/owner_advice.h"
+#include "util/format.h"
+
+/* Further Secrets are named in the last finding. */
+#define SECRET_FINDINGS_MAX ((size_t)4)
+
+/* ----------------------------------------------------------------------------------------- lost tokens */
+
+static bool logs_unknown_token(const struct client_pod *pod, int64_t now_s)
+{
+	ARRAY_FOR_EACH (group, pod->log.groups, pod->log.group_count)
+		if (group->sign && group->sign->credential_fault == LOG_FAULT_OWN_TOKEN &&
+		    log_group_goes_on(group, now_s))
+			return true;
+	return false;
+}
+
+/* Only some agents are inspected, so the result can be too low. */
+static size_t count_agents_with_unknown_token(const struct cluster_state *state,
+                                              const struct inventory_workload *workload)
+{
+	size_t count = 0;
+
+	if (workload->component != COMPONENT_AGENT)
+		return 0;
+	ARRAY_FOR_EACH (pod, state->inventory.inspected.items, state->inventory.inspected.count)
+		if (str_equal(pod->pod.namespace_name, workload->namespace_name) &&
+		    str_equal(pod->workload, workload->name) && logs_unknown_token(pod, state->taken_at))
+			count++;
+	return count;
+}
+
+/* A controller whose log shows the rejection already has a finding with the same command. */
+static size_t count_pods_without_login(const struct diagnosis *diagnosis, const struct inventory_workload *workload)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct token_holders *holders = &state->diagnostics.tokens;
+	size_t count = 0;
+
+	if (workload->credentials.token.kind != CREDENTIAL_LOGIN ||
+	    finding_of_workload(diagnosis, FINDING_CONTROLLER_REJECTED, workload->namespace_name, workload->name))
+		return 0;
+	if (holders->are_logins_known)
+		count = login_tokens_count_lacking(&holders->logins, workload, state->taken_at);
+	return count > 0 ? count : count_agents_with_unknown_token(state, workload);
+}
+
+static bool has_lost_login(const struct inventory_workload *workload, const void *diagnosis)
+{
+	return count_pods_without_login(diagnosis, workload) > 0;
+}
+
+static void report_lost_logins(struct diagnosis *diagnosis, const struct restart_step *step)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+	size_t pods = 0;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		const size_t count =
+		    workload->component == step->component ? count_pods_without_login(diagnosis, workload) : 0;
+
+		if (count > 0)
+			strv_take(&names, inventory_workload_text(workload, state->namespace_name));
+		pods += count;
+	}
+	list = list_names(&names);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_LOGIN_TOKEN_LOST, NULL,
+	                  "Consul does not know the login token of at least %zu pod%s of %s", pods, PLURAL(pods), list);
+	finding_guess(finding, "a snapshot restore removed the token, or the token was deleted or has expired; a pod "
+	                       "logs in only when it starts");
+	if (step->commands.count > 0)
+		replace_string(&finding->command, xstrdup(step->commands.items[0]));
+	else
+		remedy_explain(finding);
+}
+
+static void check_login_tokens(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_restart_steps_ struct restart_steps steps = { 0 };
+
+	if (!diagnosis_works(diagnosis))
+		return;
+	steps = restart_steps_of(&state->inventory, has_lost_login, diagnosis, cluster_state_target(state));
+	ARRAY_FOR_EACH (step, steps.items, steps.count)
+		report_lost_logins(diagnosis, step);
+}
+
+static struct finding *add_lost_secret(struct diagnosis *diagnosis, const char *place, const char *command)
+{
+	struct finding *finding = diagnosis_add(diagnosis, FINDING_SECRET_TOKEN_LOST, NULL,
+	                                        "Consul does not know the ACL token in %s", place);
+
+	finding_guess(finding,
+	              "a snapshot restore removed the token, or the token was deleted; unless it was revoked on "
+	              "purpose, run the next command with the options that you used before");
+	replace_string(&finding->command, xstrdup(command));
+	return finding;
+}
+
+static void check_secret_tokens(struct diagnosis *diagnosis)
+{
+	const struct token_holders *holders = &diagnosis->state->diagnostics.tokens;
+	_cleanup_strv_ struct strv further = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *last = NULL;
+
+	for (size_t i = 0; i < holders->lost_secret_count; i++) {
+		const struct lost_secret *secret = &holders->lost_secrets[i];
+
+		if (i < SECRET_FINDINGS_MAX)
+			last = add_lost_secret(diagnosis, secret->place, secret->command);
+		else
+			strv_add(&further, secret->place);
+	}
+	if (!last || further.count == 0)
+		return;
+	list = list_names(&further);
+	finding_add_evidence(last, EVIDENCE_STATE, "the tokens in these Secrets are unknown too: %s", list);
+}
+
+/* Plain `health` does not read the Secret, but the agents log that their token is unknown. */
+static void check_agent_secret(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+
+	if (state->inventory.has_holders || !diagnosis_works(diagnosis))
+		return;
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		const char *name = workload->credentials.token.source.name;
+		_cleanup_free_ char *place = NULL, *command = NULL;
+
+		if (!workload->is_ours || !name || count_agents_with_unknown_token(state, workload) == 0)
+			continue;
+		place = xasprintf("secret/%s in namespace %s", name, workload->namespace_name);
+		command = printed_command(cluster_state_target(state), "client agent");
+		add_lost_secret(diagnosis, place, command);
+		return;
+	}
+}
+
+/* --------------------------------------------------------------------------------- the servers' log lines */
+
+/* Returns the new finding, or NULL if the servers do not keep logging this fault. */
+static struct finding *report_log_lines(struct diagnosis *diagnosis, enum log_credential_fault fault,
+                                        enum finding_id id, const char *message)
+{
+	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
+	struct finding *finding = NULL;
+
+	log_quotes_add_servers(&quotes, diagnosis);
+	ARRAY_FOR_EACH (quote, quotes.items, quotes.count) {
+		const struct log_pattern *sign = quote->latest->sign;
+
+		if (!sign || sign->credential_fault != fault || !quote->goes_on)
+			continue;
+		if (!finding) {
+			finding = diagnosis_add(diagnosis, id, NULL, "%s", message);
+			finding_set_cause(finding, "%s", sign->cause);
+		}
+		if (!log_quotes_repeat(&quotes, quote, finding))
+			finding_add_quote(finding, diagnosis, quote);
+	}
+	return finding;
+}
+
+static void check_logins(struct diagnosis *diagnosis)
+{
+	struct finding *finding = report_log_lines(diagnosis, LOG_FAULT_REVIEWER, FINDING_LOGINS_FAIL,
+	                                           "pods cannot log in through an auth method");
+	char *command = finding ? owner_advice_reapply(diagnosis->state) : NULL;
+
+	if (command)
+		replace_string(&finding->command, command);
+	else if (finding)
+		remedy_explain(finding);
+}
+
+static void check_trust_domain(struct diagnosis *diagnosis)
+{
+	struct finding *finding = report_log_lines(diagnosis, LOG_FAULT_TRUST_DOMAIN, FINDING_TRUST_DOMAIN_STALE,
+	                                           "the servers reject requests for mesh certificates");
+
+	if (finding)
+		remedy_plugin(diagnosis, "restart", finding);
+}
+
+const struct diagnosis_check credential_checks[] = {
+	{ .cluster = check_trust_domain }, { .cluster = check_logins },       { .cluster = check_secret_tokens },
+	{ .cluster = check_agent_secret }, { .cluster = check_login_tokens }, { 0 },
+};

@@ -1,0 +1,222 @@
+#include "consul/model/inventory/login_tokens.h"
+
+#include <stdlib.h>
+
+#include "util/clock.h"
+#include "util/json.h"
+
+#define LOGIN_DESCRIPTION "token created via login"
+
+/* The clocks of Consul's leader and of the API server can differ. */
+#define CLOCK_SKEW_S ((int64_t)120)
+/* A pod without a readiness probe is ready before it has logged in. */
+#define LOGIN_S ((int64_t)30)
+
+/* ---------------------------------------------------------------------------------------------- reading */
+
+/* A variable that was not expanded, such as $(POD_NAME), is not a name. */
+static bool is_name(const char *text, size_t length)
+{
+	return length > 0 && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-.") == length;
+}
+
+static char *owner_of(const char *pod)
+{
+	const char *slash = pod ? strchr(pod, '/') : NULL;
+
+	if (!slash || !is_name(pod, (size_t)(slash - pod)))
+		return xstrdup("/");
+	if (!is_name(slash + 1, strlen(slash + 1)))
+		return xstrndup(pod, (size_t)(slash + 1 - pod));
+	return xstrdup(pod);
+}
+
+struct login_token *login_tokens_add(struct login_tokens *tokens, const char *accessor, const char *description)
+{
+	_cleanup_json_ cJSON *meta = NULL;
+	struct login_token *token;
+	const char *brace;
+
+	if (str_is_empty(accessor) || !description || !str_starts_with(description, LOGIN_DESCRIPTION))
+		return NULL;
+	brace = strchr(description, '{');
+	if (brace)
+		meta = json_parse_or_null(brace, strlen(brace));
+	token = ARRAY_PUSH(tokens->items, tokens->count);
+	token->accessor = xstrdup(accessor);
+	token->owner = owner_of(json_string_at(meta, "pod"));
+	token->component = xstrdup_null(json_string_at(meta, "component"));
+	return token;
+}
+
+/* AuthMethod is not required, because a restore into a reinstalled release recreates tokens without it. */
+void login_tokens_take(struct login_tokens *tokens, const cJSON *json)
+{
+	struct login_token *token =
+	    login_tokens_add(tokens, json_string_at(json, "AccessorID"), json_string_at(json, "Description"));
+	const char *method = json_string_at(json, "AuthMethod");
+
+	if (!token)
+		return;
+	if (clock_parse_rfc3339(json_string_at(json, "CreateTime"), &token->created_at) < 0)
+		token->created_at = 0;
+	if (!str_is_empty(method))
+		strv_add_once(&tokens->methods, method);
+	JSON_FOR_EACH (role, json_get(json, "Roles"))
+		if (json_string_at(role, "Name"))
+			strv_add_once(&tokens->roles, json_string_at(role, "Name"));
+}
+
+static int compare_tokens(const void *a, const void *b)
+{
+	const struct login_token *left = a, *right = b;
+
+	return strcmp(left->owner, right->owner);
+}
+
+void login_tokens_sort(struct login_tokens *tokens)
+{
+	if (tokens->count > 1)
+		qsort(tokens->items, tokens->count, sizeof(*tokens->items), compare_tokens);
+}
+
+void login_tokens_release(struct login_tokens *tokens)
+{
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count) {
+		free(token->accessor);
+		free(token->owner);
+		free(token->component);
+	}
+	free(tokens->items);
+	strv_release(&tokens->methods);
+	strv_release(&tokens->roles);
+	*tokens = (struct login_tokens){ 0 };
+}
+
+/* --------------------------------------------------------------------------------------------- matching */
+
+static bool names_pod(const struct login_token *token)
+{
+	return !str_ends_with(token->owner, "/");
+}
+
+/* Returns the index of the first token whose owner is not before this one, or that is after it if is_end is set. */
+static size_t find_bound(const struct login_tokens *tokens, const char *owner, bool is_end)
+{
+	size_t low = 0, high = tokens->count;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+		const int order = strcmp(tokens->items[middle].owner, owner);
+
+		if (order < 0 || (order == 0 && is_end))
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static bool fits_component(const struct login_token *token, const struct inventory_workload *workload)
+{
+	if (!token->component)
+		return true;
+	if (str_equal(token->component, "client"))
+		return workload->component == COMPONENT_AGENT;
+	if (str_equal(token->component, "connect-injector"))
+		return workload->component == COMPONENT_INJECTOR;
+	if (str_equal(token->component, "sync-catalog"))
+		return workload->component == COMPONENT_SYNC;
+	return true;
+}
+
+/* A sidecar logs in before its pod becomes ready, and logs in again only if its container restarts. */
+static bool is_after_login(const struct login_token *token, const struct inventory_workload *workload,
+                           const struct inventory_pod *pod)
+{
+	return workload->component == COMPONENT_MESH && pod->ready && pod->restarts == 0 && pod->ready_since_at > 0 &&
+	       token->created_at > pod->ready_since_at + CLOCK_SKEW_S;
+}
+
+/* The token's owner must already match the pod. */
+static bool may_own(const struct login_token *token, const struct inventory_workload *workload,
+                    const struct inventory_pod *pod)
+{
+	if (token->created_at > 0 && token->created_at < pod->created_at - CLOCK_SKEW_S)
+		return false;
+	if (token->is_lost && is_after_login(token, workload, pod) && !names_pod(token))
+		return false;
+	if (names_pod(token))
+		return true;
+	return workload->credentials.token.kind == CREDENTIAL_LOGIN && fits_component(token, workload);
+}
+
+/*
+ * Returns whether the pod may own a token with this value of is_lost. If owned is not NULL, the function also sets the
+ * element of every such token.
+ */
+static bool find_tokens(const struct login_tokens *tokens, const struct inventory_workload *workload,
+                        const struct inventory_pod *pod, bool is_lost, bool *owned)
+{
+	_cleanup_free_ char *name = xasprintf("%s/%s", workload->namespace_name, pod->name);
+	_cleanup_free_ char *only_namespace = xasprintf("%s/", workload->namespace_name);
+	const char *const owners[] = { name, only_namespace, "/" };
+	bool is_found = false;
+
+	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
+		const size_t end = find_bound(tokens, owners[i], true);
+
+		for (size_t at = find_bound(tokens, owners[i], false); at < end; at++) {
+			const struct login_token *token = &tokens->items[at];
+
+			if (token->is_lost != is_lost || (owned && owned[at]) || !may_own(token, workload, pod))
+				continue;
+			if (!owned)
+				return true;
+			owned[at] = true;
+			is_found = true;
+		}
+	}
+	return is_found;
+}
+
+static bool must_have_token(const struct inventory_pod *pod, int64_t now_s)
+{
+	return pod->ready && !pod->deleting && !pod->node_lost && now_s - pod->ready_since_at >= LOGIN_S;
+}
+
+size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
+                                  int64_t now_s)
+{
+	size_t count = 0;
+
+	if (workload->credentials.token.kind != CREDENTIAL_LOGIN || workload->servers == ADDRESS_ELSEWHERE)
+		return 0;
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (must_have_token(pod, now_s) && !find_tokens(tokens, workload, pod, false, NULL))
+			count++;
+	return count;
+}
+
+bool login_tokens_may_lose(const struct login_tokens *tokens, const struct inventory_workload *workload)
+{
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+		if (!pod->deleting && find_tokens(tokens, workload, pod, true, NULL))
+			return true;
+	return false;
+}
+
+void login_tokens_find_unowned(const struct login_tokens *tokens, const struct inventory *inventory, struct strv *names)
+{
+	_cleanup_free_ bool *owned = xcalloc(tokens->count + 1, sizeof(*owned));
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count)
+			find_tokens(tokens, workload, pod, true, owned);
+	for (size_t i = 0; i < tokens->count; i++) {
+		const struct login_token *token = &tokens->items[i];
+
+		if (token->is_lost && !owned[i])
+			strv_take(names, str_visible(names_pod(token) ? token->owner : token->accessor, 0));
+	}
+}

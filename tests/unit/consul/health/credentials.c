@@ -1,0 +1,210 @@
+/*
+ * Lost tokens, and logins or mesh certificates that fail. The descriptions of tokens and the log lines have the form
+ * that consul-k8s 1.0.9 and Consul 1.14.11 produce.
+ */
+#include <criterion/criterion.h>
+
+#include "consul/model/logs/log_groups.h"
+#include "consul/model/logs/log_patterns.h"
+#include "unit/consul/sample.h"
+#include "util/buf.h"
+#include "util/clock.h"
+#include "util/mem.h"
+
+#define HOUR_AGO (SAMPLE_NOW - 3600)
+
+static struct cluster_state state;
+static struct login_tokens *const logins = &state.diagnostics.tokens.logins;
+static struct assessment assessment;
+
+static void begin(void)
+{
+	sample_init(&state, 3);
+}
+
+static void end(void)
+{
+	assessment_release(&assessment);
+	cluster_state_release(&state);
+}
+
+TestSuite(credentials, .init = begin, .fini = end);
+
+static const struct finding *find(const char *name)
+{
+	assessment_release(&assessment);
+	assess(&state, &assessment);
+	ARRAY_FOR_EACH (finding, assessment.findings.items, assessment.findings.count)
+		if (str_equal(finding->kind->name, name))
+			return finding;
+	return NULL;
+}
+
+/* Adds a workload in the namespace "shop" with one pod that logged in an hour ago. */
+static struct inventory_workload *add_workload(enum component component, const char *name, const char *pod)
+{
+	struct inventory_workload *workload = ARRAY_PUSH(state.inventory.workloads, state.inventory.count);
+
+	*workload = (struct inventory_workload){ .component = component,
+		                                 .namespace_name = xstrdup("shop"),
+		                                 .name = xstrdup(name),
+		                                 .desired = 1,
+		                                 .ready = 1,
+		                                 .pods_known = true,
+		                                 .credentials.token.kind = CREDENTIAL_LOGIN };
+	*ARRAY_PUSH(workload->pods, workload->pod_count) = (struct inventory_pod){
+		.name = xstrdup(pod), .created_at = HOUR_AGO, .ready_since_at = HOUR_AGO + 5, .ready = true
+	};
+	state.diagnostics.tokens.are_logins_known = true;
+	return workload;
+}
+
+static void add_token(const char *meta, int64_t created_at, bool is_lost)
+{
+	_cleanup_free_ char *description = xasprintf("token created via login%s%s", *meta ? ": " : "", meta);
+	struct login_token *token = login_tokens_add(logins, "accessor", description);
+
+	cr_assert_not_null(token);
+	token->created_at = created_at;
+	token->is_lost = is_lost;
+	login_tokens_sort(logins);
+}
+
+/* Logs the line every ten seconds of the last minute. */
+static void log_repeatedly(struct recent_log *log, const char *line)
+{
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	for (int64_t ago_s = 50; ago_s >= 0; ago_s -= 10) {
+		_cleanup_free_ char *time = clock_format_rfc3339(SAMPLE_NOW - ago_s);
+
+		buf_addf(&text, "%s %s\n", time, line);
+	}
+	recent_log_read(buf_text(&text), &(struct log_context){ 0 }, log);
+}
+
+Test(credentials, warns_until_the_pod_has_a_token)
+{
+	const struct finding *finding;
+
+	add_workload(COMPONENT_INJECTOR, "deployment/injector", "injector-2");
+	add_token("{\"component\":\"connect-injector\",\"pod\":\"shop/injector-1\"}", HOUR_AGO, false);
+	finding = find("login-token-lost");
+	cr_assert_not_null(finding);
+	cr_expect_str_eq(finding->command, "kubectl rollout restart deployment/injector -n shop");
+	cr_expect(finding_has_class(finding, CLASS_CLIENT_FAULT));
+	add_token("{\"component\":\"connect-injector\",\"pod\":\"shop/injector-2\"}", HOUR_AGO, false);
+	cr_expect_null(find("login-token-lost"));
+}
+
+Test(credentials, accepts_a_token_that_names_no_pod)
+{
+	static const char *const metas[] = { "", "{\"pod\":\"shop/\"}",
+		                             "{\"component\":\"sync-catalog\",\"pod\":\"$(NAMESPACE)/$(POD_NAME)\"}" };
+
+	add_workload(COMPONENT_SYNC, "deployment/sync", "sync-1");
+	for (size_t i = 0; i < ARRAY_SIZE(metas); i++) {
+		login_tokens_release(logins);
+		add_token(metas[i], HOUR_AGO, false);
+		cr_expect_null(find("login-token-lost"), "%s", metas[i]);
+	}
+}
+
+Test(credentials, ignores_tokens_that_cannot_belong_to_the_pod)
+{
+	add_workload(COMPONENT_MESH, "statefulset/db", "db-0");
+	add_token("{\"pod\":\"shop/db-0\"}", HOUR_AGO - 3600, false);
+	add_token("{\"pod\":\"shop/\"}", HOUR_AGO - 3600, false);
+	add_token("{\"pod\":\"other/\"}", HOUR_AGO, false);
+	add_token("{\"component\":\"sync-catalog\",\"pod\":\"$(NAMESPACE)/$(POD_NAME)\"}", HOUR_AGO, false);
+	cr_expect_not_null(find("login-token-lost"));
+}
+
+Test(credentials, does_not_judge_a_starting_pod_or_an_unread_list)
+{
+	struct inventory_pod *pod = add_workload(COMPONENT_MESH, "deployment/web", "web-1")->pods;
+
+	state.diagnostics.tokens.are_logins_known = false;
+	cr_expect_null(find("login-token-lost"));
+	state.diagnostics.tokens.are_logins_known = true;
+	pod->ready_since_at = SAMPLE_NOW - 2;
+	cr_expect_null(find("login-token-lost"));
+}
+
+Test(credentials, predicts_which_workloads_lose_a_token)
+{
+	_cleanup_strv_ struct strv unowned = STRV_INIT;
+	const struct inventory_workload *workloads;
+
+	add_workload(COMPONENT_MESH, "deployment/new", "new-1");
+	add_workload(COMPONENT_MESH, "deployment/old", "old-1")->pods->ready_since_at = HOUR_AGO - 3600;
+	workloads = state.inventory.workloads;
+	add_token("{\"pod\":\"shop/\"}", HOUR_AGO, true);
+	add_token("{\"pod\":\"jobs/report-1\"}", HOUR_AGO, true);
+	cr_expect(login_tokens_may_lose(logins, &workloads[0]));
+	cr_expect_not(login_tokens_may_lose(logins, &workloads[1]));
+	login_tokens_find_unowned(logins, &state.inventory, &unowned);
+	cr_assert_eq(unowned.count, 1);
+	cr_expect_str_eq(unowned.items[0], "jobs/report-1");
+}
+
+Test(credentials, finds_an_agent_without_token_from_its_log_alone)
+{
+	struct client_pods *inspected = &state.inventory.inspected;
+	struct client_pod *pod = ARRAY_PUSH(inspected->items, inspected->count);
+	const struct finding *finding;
+
+	add_workload(COMPONENT_AGENT, "daemonset/client", "client-1");
+	state.diagnostics.tokens.are_logins_known = false;
+	pod->pod.name = xstrdup("client-1");
+	pod->pod.namespace_name = xstrdup("shop");
+	pod->workload = xstrdup("daemonset/client");
+	cr_expect_null(find("login-token-lost"));
+	log_repeatedly(&pod->log, "[ERROR] agent: Coordinate update error: error=\"ACL not found\"");
+	finding = find("login-token-lost");
+	cr_assert_not_null(finding);
+	cr_expect(strstr(finding->command, "restart --agents"), "%s", finding->command);
+}
+
+Test(credentials, explains_each_known_log_line_in_one_finding)
+{
+	static const struct {
+		const char *line, *finding, *command;
+	} cases[] = {
+		{ "[ERROR] agent.grpc-api.acl.login: failed to validate login: request_id=1 error=Unauthorized",
+		  "logins-fail", "explain logins-fail" },
+		{ "[ERROR] agent.http: Request error: method=POST url=/v1/acl/login?dc=dc1 from=192.0.2.7:4000 "
+		  "error=\"rpc error making call: Unauthorized\"",
+		  "logins-fail", "explain logins-fail" },
+		{ "[ERROR] agent.server.cert-manager: failed to handle cache update event: error=\"leaf cert watch "
+		  "returned "
+		  "an error: SPIFFE ID in CSR from a different trust domain: a.consul, we are b.consul\"",
+		  "trust-domain-stale", "consul restart" },
+		{ "[ERROR] agent.http: Request error: method=GET url=/v1/agent/connect/ca/leaf/web from=192.0.2.7:4000 "
+		  "error=\"SPIFFE ID in CSR from a different trust domain: a.consul, we are b.consul\"",
+		  "trust-domain-stale", "consul restart" },
+	};
+	struct recent_log *log = &state.servers[0].diagnostics.log;
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		const struct finding *finding;
+
+		recent_log_release(log);
+		*log = (struct recent_log){ 0 };
+		log_repeatedly(log, cases[i].line);
+		finding = find(cases[i].finding);
+		cr_assert_not_null(finding, "%s", cases[i].line);
+		cr_expect_not_null(finding->cause);
+		cr_expect(strstr(finding->command, cases[i].command), "%s", finding->command);
+		cr_expect_eq(assessment.findings.count, 1, "%s", cases[i].line);
+	}
+}
+
+Test(credentials, ignores_the_test_logins_of_a_restore)
+{
+	log_repeatedly(&state.servers[0].diagnostics.log,
+	               "[ERROR] agent.http: Request error: method=POST url=" LOG_TEST_LOGIN_PATH
+	               " from=127.0.0.1:4000 error=Unauthorized");
+	cr_expect_null(find("logins-fail"));
+	cr_expect_eq(assessment.findings.count, 0);
+}
