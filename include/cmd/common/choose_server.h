@@ -24,6 +24,10 @@ int choose_server(const struct cmd_context *context, const char *pod, struct clu
 int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
 			   const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
+/* Like choose_server_for_user without a pod, but the state also has what wants (enum observe_wants) selects. */
+int choose_server_observing(const struct cmd_context *context, unsigned wants, struct cluster_state *ret_state,
+			    const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
+
 /* ERR_NOT_FOUND: no server is named pod; the hint names those there are. Returns -1. */
 int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err);
 

@@ -16,6 +16,7 @@ struct client_token {
 	char *command; /* that gives it a new token */
 	char *secret;
 	cJSON *json;   /* secret; as Consul had it; NULL: it is not to be written again */
+	bool needs_reissue; /* set by client_tokens_repair if the token may not work */
 };
 
 struct client_tokens {
@@ -33,7 +34,7 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
  * After it. A policy that the snapshot has keeps the snapshot's rules. Each token that does not work afterwards is a warning to
  * progress: this fails only when interrupted, or if the Lease is lost.
  */
-int client_tokens_repair(const struct acl_caller *caller, const struct client_tokens *tokens, const struct progress *progress,
+int client_tokens_repair(const struct acl_caller *caller, struct client_tokens *tokens, const struct progress *progress,
 			 struct err *err) __attribute__((warn_unused_result));
 
 void client_tokens_release(struct client_tokens *tokens);

@@ -11,7 +11,7 @@
 #ifndef CONSUL_SECURITY_OWNER_ACLS_H
 #define CONSUL_SECURITY_OWNER_ACLS_H
 
-#include "consul/security/acl_token.h"
+#include "consul/security/acl_objects.h"
 #include "util/msgpack.h"
 
 /* The tokens of a snapshot. */
@@ -35,9 +35,7 @@ int saved_tokens_revive(const struct acl_caller *caller, const struct saved_toke
 /* As Consul has them before the restore. Secret. */
 struct owner_acls {
 	bool is_reinstalled;
-	cJSON *tokens;           /* that the file lacks; the caller's own is the first */
-	cJSON *policies, *roles; /* by name */
-	cJSON *methods, *rules;  /* auth methods and their binding rules */
+	struct acl_objects kept; /* the tokens are those that the file lacks, and the caller's own is the first */
 };
 
 /* Sorts saved. */

@@ -17,6 +17,7 @@
 #include "consul/agent/access.h"
 #include "consul/agent/pod_command.h"
 #include "consul/model/cluster_state.h"
+#include "consul/snapshot/credentials.h"
 #include "kube/rest/client.h"
 #include "kube/rest/sink.h"
 #include "util/err.h"
@@ -119,8 +120,9 @@ void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
  */
 struct snapshot_check;
 struct snapshot_check *snapshot_check_new(void);
-/* Before the first piece: fills services, which is borrowed, too. */
+/* Call these before the first piece. The check borrows and fills the second argument, which may be NULL. */
 void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services);
+void snapshot_check_list_credentials(struct snapshot_check *check, struct snapshot_credentials *credentials);
 void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor);
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));

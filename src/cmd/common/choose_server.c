@@ -58,15 +58,15 @@ static int fail_silent(const struct cluster_state *state, struct err *err)
 	return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 }
 
-static int pick(const struct cmd_context *context, const char *pod, bool may_refuse, struct cluster_state *ret_state,
-                const struct server **ret_server, struct err *err)
+static int pick(const struct cmd_context *context, const char *pod, bool may_refuse, unsigned wants,
+                struct cluster_state *ret_state, const struct server **ret_server, struct err *err)
 {
 	int64_t timeout_ms = global_timeout_ms(context->global, CLUSTER_OBSERVE_MS);
 	struct consul_cluster *cluster = NULL;
 	const struct server *server;
 
 	if (connect_open(context, &cluster, err) < 0 ||
-	    cluster_observe(cluster, OBSERVE_ANY_WORKLOAD, timeout_ms, ret_state, err) < 0)
+	    cluster_observe(cluster, OBSERVE_ANY_WORKLOAD | wants, timeout_ms, ret_state, err) < 0)
 		return -1;
 	server = pod ? cluster_state_server_by_name(ret_state, pod) : find_answering(ret_state);
 	if (!server && !pod && may_refuse)
@@ -85,11 +85,17 @@ static int pick(const struct cmd_context *context, const char *pod, bool may_ref
 int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
                   const struct server **ret_server, struct err *err)
 {
-	return pick(context, pod, false, ret_state, ret_server, err);
+	return pick(context, pod, false, 0, ret_state, ret_server, err);
 }
 
 int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
                            const struct server **ret_server, struct err *err)
 {
-	return pick(context, pod, true, ret_state, ret_server, err);
+	return pick(context, pod, true, 0, ret_state, ret_server, err);
+}
+
+int choose_server_observing(const struct cmd_context *context, unsigned wants, struct cluster_state *ret_state,
+                            const struct server **ret_server, struct err *err)
+{
+	return pick(context, NULL, true, wants, ret_state, ret_server, err);
 }

@@ -103,6 +103,7 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 	ret_file->fd = reading.fd;
 	reading.check = snapshot_check_new();
 	snapshot_check_list_services(reading.check, keep ? &ret_file->services : NULL);
+	snapshot_check_list_credentials(reading.check, keep ? &ret_file->credentials : NULL);
 	snapshot_check_visit(reading.check, ret_file->visitor);
 	status = keep ? keep_it(&reading, err) : 0;
 	if (status == 0)
@@ -137,6 +138,7 @@ void snapshot_file_release(struct snapshot_file *file)
 		fclose(file->copy);
 	strv_release(&file->services.of_agents);
 	strv_release(&file->services.external);
+	snapshot_credentials_release(&file->credentials);
 	free(file->shown);
 	*file = (struct snapshot_file)SNAPSHOT_FILE_INIT;
 }

@@ -17,6 +17,7 @@ struct snapshot_file {
 	char *shown; /* its name for messages: "standard input" */
 	struct snapshot_info info;
 	struct snapshot_services services; /* only if it is kept */
+	struct snapshot_credentials credentials; /* only if it is kept */
 	int fd;      /* a regular file with all of it, for pread; only if it is kept */
 	FILE *copy;  /* what cannot be read twice: has no name, and only its user may read it */
 };

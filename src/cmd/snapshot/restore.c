@@ -12,15 +12,14 @@
 #include "cmd/schedule.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
-#include "consul/observe/inventory.h"
 #include "consul/run/poller.h"
-#include "consul/security/client_tokens.h"
 #include "consul/security/owner_acls.h"
 #include "consul/snapshot/live_counts.h"
 #include "consul/snapshot/lost_services.h"
 #include "consul/snapshot/restore.h"
 #include "file.h"
 #include "restore.h"
+#include "restore_clients.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -55,9 +54,10 @@ struct restore_run {
 	struct cluster_state state; /* before the restore */
 	const struct server *leader;
 	struct live_counts present;
-	struct client_tokens tokens;
+	struct restore_clients clients;
 	struct saved_tokens saved;
 	struct owner_acls owner_acls;
+	bool is_restored;
 	bool lacks_token; /* Consul does not know the token in the cluster's Secret */
 	int64_t deadline_ms;
 };
@@ -98,7 +98,8 @@ static int read_present(struct restore_run *run, struct err *err)
 	bool token_unknown;
 
 	cluster_state_release(&run->state);
-	if (choose_server_for_user(run->context, NULL, &run->state, &run->leader, err) < 0 ||
+	if (choose_server_observing(run->context, OBSERVE_INVENTORY | OBSERVE_HOLDERS | OBSERVE_RELEASE, &run->state,
+	                            &run->leader, err) < 0 ||
 	    (run->leader->view.self_known && check_leader(run, err) < 0))
 		return -1;
 	if (live_counts_read(run->cluster->client, run->leader, access, run->deadline_ms, &run->present, &token_unknown,
@@ -116,42 +117,47 @@ static int read_present(struct restore_run *run, struct err *err)
 	return 0;
 }
 
-static int read_tokens(struct restore_run *run, struct err *err)
+static int read_credentials(struct restore_run *run, struct err *err)
 {
 	const struct acl_caller caller = caller_of(run);
+	const bool reads_acls = run->leader->view.self.acls_enabled != 0 && !run->lacks_token;
 
-	client_tokens_release(&run->tokens);
+	restore_clients_release(&run->clients);
 	owner_acls_release(&run->owner_acls);
-	if (run->leader->view.self.acls_enabled == 0 || run->lacks_token)
-		return 0;
-	if (!access_is_secured(&run->state.set) && access_token(caller.access) &&
+	if (reads_acls && !access_is_secured(&run->state.set) && access_token(caller.access) &&
 	    (run->leader->view.self.acls_enabled > 0 || run->present.counts[SNAPSHOT_TOKENS] > 0) &&
 	    owner_acls_read(&caller, &run->saved, &run->owner_acls, err) < 0)
 		return err_wrap(err, "cannot tell whether your ACL token would work after the restore");
-	if (inventory_read_holders(caller.client, &run->state, caller.deadline_ms, err) < 0)
-		return -1;
-	return client_tokens_read(&caller, &run->state, &run->tokens, err);
+	run->clients = (struct restore_clients){ .state = &run->state,
+		                                 .saved = &run->file.credentials,
+		                                 .reads_acls = reads_acls,
+		                                 .keeps_logins = run->owner_acls.is_reinstalled };
+	return restore_clients_read(&caller, &run->clients, err);
 }
 
 static void note_tokens(const struct restore_run *run, struct strv *notes)
 {
-	_cleanup_strv_ struct strv kept = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
 	if (run->leader->view.self.acls_enabled == 0)
 		return;
-	ARRAY_FOR_EACH (token, run->tokens.items, run->tokens.count)
-		if (token->json)
-			strv_add(&kept, token->place);
-	list = list_names(&kept);
 	if (!run->owner_acls.is_reinstalled)
 		strv_add(notes,
 		         "ACL tokens that were revoked since the snapshot work again, and newer ones stop working.");
 	owner_acls_describe(&run->owner_acls, &run->saved, notes);
-	if (kept.count > 0)
-		strv_addf(notes, "The tokens of these clients are kept: %s.", list);
-	for (size_t i = 0; i < run->tokens.unchecked.count; i++)
-		strv_addf(notes, "Warning: %s", run->tokens.unchecked.items[i]);
+}
+
+/* Adds a paragraph, unless there are no lines. Commands are not wrapped. */
+static void add_lines(const struct restore_run *run, const struct strv *lines, struct buf *out)
+{
+	if (lines->count > 0)
+		buf_addc(out, '\n');
+	ARRAY_FOR_EACH (line, lines->items, lines->count) {
+		_cleanup_free_ char *shown = str_visible(*line, 0);
+
+		if (str_starts_with(shown, RESTART_COMMAND_INDENT))
+			buf_addf(out, "%s\n", shown);
+		else
+			cmd_add_line(out, &run->context->output_term, shown, "  ");
+	}
 }
 
 /* What applications will lose. */
@@ -163,17 +169,15 @@ static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
 
 	caller.deadline_ms = clock_sooner(run->deadline_ms, SERVICES_MS);
 	run->file.services.is_cut |= !run->file.info.counted;
-	if (lost_services_find(&caller, &run->file.services, &notes, err) < 0 || read_tokens(run, err) < 0)
+	if (lost_services_find(&caller, &run->file.services, &notes, err) < 0 || read_credentials(run, err) < 0)
 		return -1;
 	if (run->present.counts[SNAPSHOT_SESSIONS] > 0)
 		strv_add(&notes, "Sessions and locks that are newer than the snapshot are lost.");
 	note_tokens(run, &notes);
 	if (open)
 		strv_add(&notes, open);
-	if (notes.count > 0)
-		buf_addc(out, '\n');
-	for (size_t i = 0; i < notes.count; i++)
-		cmd_add_line(out, &run->context->output_term, notes.items[i], "  ");
+	restore_clients_describe(&run->clients, &notes);
+	add_lines(run, &notes, out);
 	return 0;
 }
 
@@ -293,7 +297,7 @@ static int send_file(struct restore_run *run, struct err *err)
 	return hint_to_go_on(run, err);
 }
 
-/* The clients' tokens also after a failure: the next run would not know their rights. */
+/* The clients are repaired even after a failure, because the next run cannot read what this restore has removed. */
 static int repair(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	const struct acl_caller caller = caller_of(run);
@@ -304,7 +308,7 @@ static int repair(struct restore_run *run, const struct progress *progress, stru
 		status = restore_repair(caller.client, &run->state, run->leader, &run->cluster->access, progress,
 		                        run->deadline_ms, err);
 	if (err->kind == ERR_INTERRUPTED ||
-	    client_tokens_repair(&caller, &run->tokens, progress, status < 0 ? &second : err) < 0)
+	    restore_clients_repair(&caller, &run->clients, progress, status < 0 ? &second : err) < 0)
 		return -1;
 	return status;
 }
@@ -331,9 +335,10 @@ static int restore(struct restore_run *run, struct err *err)
 		return -1;
 	renew_clock(run);
 	run->lacks_token = false;
-	if (read_tokens(run, err) < 0 || cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
+	if (read_credentials(run, err) < 0 || cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
 		return -1;
 	renew_clock(run);
+	run->is_restored = true;
 	fprintf(output, "snapshot restored: %s\n", run->file.shown);
 	fflush(output);
 	if (repair(run, &progress, err) == 0)
@@ -398,6 +403,16 @@ static int show_health(struct restore_run *run, int *ret_exit_code, struct err *
 	return -1;
 }
 
+static void print_remaining_steps(const struct restore_run *run)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	restore_clients_conclude(&run->clients, &lines);
+	add_lines(run, &lines, &out);
+	fputs(buf_text(&out), run->context->output);
+}
+
 /* ------------------------------------------------------------------------------------------------ running */
 
 static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *err)
@@ -421,10 +436,13 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 		return 0;
 	status = approve(run, timeout_ms, err) < 0 ? -1 : restore(run, err);
 	cluster_unlock(run->cluster);
-	if (status < 0 || show_health(run, ret_exit_code, err) < 0)
-		return -1;
-	schedule_warn_if_off(context, run->cluster);
-	return 0;
+	if (status == 0)
+		status = show_health(run, ret_exit_code, err);
+	if (status == 0)
+		schedule_warn_if_off(context, run->cluster);
+	if (run->is_restored)
+		print_remaining_steps(run);
+	return status;
 }
 
 static int run_restore(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -438,7 +456,7 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 	int status = run_steps(&run, ret_exit_code, err);
 
 	cluster_state_release(&run.state);
-	client_tokens_release(&run.tokens);
+	restore_clients_release(&run.clients);
 	owner_acls_release(&run.owner_acls);
 	saved_tokens_release(&run.saved);
 	snapshot_file_release(&run.file);

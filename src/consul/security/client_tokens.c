@@ -3,8 +3,9 @@
 #include "acl_setup.h"
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/labels.h"
-#include "consul/run/poller.h"
 #include "consul/model/inventory/client_secrets.h"
+#include "consul/observe/token_holders.h"
+#include "consul/run/poller.h"
 #include "consul/security/machine_token.h"
 #include "kube/objects/secret.h"
 #include "util/clock.h"
@@ -30,27 +31,10 @@ void client_tokens_release(struct client_tokens *tokens)
 
 /* ---------------------------------------------------------------------------------------------- before */
 
-/* Freed by free_secret. NULL: the Secret has none that can be sent. */
-static char *token_in(const cJSON *secret)
-{
-	_cleanup_err_ struct err unusable = ERR_INIT;
-	_cleanup_secret_ char *text = NULL, *token = NULL;
-
-	if (json_at(secret, "data|" MANIFEST_AGENT_FILE))
-		return secret_text(secret, MANIFEST_AGENT_FILE, &text, &unusable) == 0 && text &&
-		               acl_decode_agent(text, &token, &unusable) == 0
-		           ? TAKE(token)
-		           : NULL;
-	if (secret_text(secret, json_at(secret, "data.CONSUL_HTTP_TOKEN") ? "CONSUL_HTTP_TOKEN" : MANIFEST_KEY_TOKEN,
-	                &token, &unusable) < 0)
-		return NULL;
-	return token && access_check_token(token, &unusable) == 0 ? TAKE(token) : NULL;
-}
-
 /* Takes command. */
 static void add_token(struct client_tokens *tokens, const cJSON *secret, char *command)
 {
-	char *token = token_in(secret);
+	char *token = token_holders_secret_token(secret);
 
 	if (token)
 		*ARRAY_PUSH(tokens->items, tokens->count) =
@@ -156,7 +140,6 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 		       { "snapshot", "snapshot schedule" } };
 
 	ret_tokens->policies = cJSON_CreateObject();
-	inventory_describe_gaps(&state->inventory, &ret_tokens->unchecked);
 	for (size_t i = 0; i < ARRAY_SIZE(beside); i++) {
 		_cleanup_free_ char *name = xasprintf("%s-%s", state->set.name, beside[i].suffix);
 		_cleanup_json_secret_ cJSON *secret = NULL;
@@ -206,30 +189,28 @@ static int repair(const struct acl_caller *caller, const cJSON *policies, const 
 	return 0;
 }
 
-static int check_known(const struct acl_caller *caller, const struct client_token *token,
-                       const struct progress *progress, struct err *err)
+static int check_known(const struct acl_caller *caller, struct client_token *token, const struct progress *progress,
+                       struct err *err)
 {
 	_cleanup_free_ char *accessor = NULL;
 
 	if (acl_token_find(caller, token->secret, &accessor, err) < 0)
 		return -1;
+	token->needs_reissue = !accessor;
 	if (!accessor)
-		progress_notify(
-		    progress,
-		    "Warning: Consul does not know the token of %s. Run this with the options that it had: %s",
-		    token->place, token->command);
+		progress_notify(progress, "Warning: Consul does not know the token of %s.", token->place);
 	return 0;
 }
 
-int client_tokens_repair(const struct acl_caller *caller, const struct client_tokens *tokens,
-                         const struct progress *progress, struct err *err)
+int client_tokens_repair(const struct acl_caller *caller, struct client_tokens *tokens, const struct progress *progress,
+                         struct err *err)
 {
 	struct poller poller =
 	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
 
 	poller.lease = progress->lease;
 	for (size_t i = 0; i < tokens->count;) {
-		const struct client_token *token = &tokens->items[i];
+		struct client_token *token = &tokens->items[i];
 		_cleanup_err_ struct err failure = ERR_INIT;
 		int status;
 
@@ -244,7 +225,7 @@ int client_tokens_repair(const struct acl_caller *caller, const struct client_to
 		if (status < 0) {
 			progress_notify(progress, "Warning: the token of %s may not work as before: %s", token->place,
 			                failure.message);
-			progress_notify(progress, "To check or renew it: %s", token->command);
+			token->needs_reissue = true;
 		}
 		poller.at_once = true;
 		i++;

@@ -7,8 +7,7 @@
 #include "util/format.h"
 #include "util/json.h"
 
-#define MANAGEMENT_POLICY "00000000-0000-0000-0000-000000000001"
-#define ANONYMOUS         "00000000-0000-0000-0000-000000000002"
+#define ANONYMOUS "00000000-0000-0000-0000-000000000002"
 /* How the description begins that the job of HashiCorp's chart gives the token of a server. */
 #define OF_CHART_SERVER "Server Token for "
 
@@ -25,7 +24,7 @@ static bool is_management(struct msgpack token)
 	const struct msgpack links = msgpack_member(token, "Policies");
 
 	for (size_t i = 0; msgpack_is_set(msgpack_item(links, i)); i++)
-		if (msgpack_is_text(msgpack_member(msgpack_item(links, i), "ID"), MANAGEMENT_POLICY))
+		if (msgpack_is_text(msgpack_member(msgpack_item(links, i), "ID"), ACL_MANAGEMENT_POLICY))
 			return !msgpack_is_set(msgpack_member(token, "ExpirationTime"));
 	return false;
 }
@@ -79,42 +78,16 @@ int saved_tokens_revive(const struct acl_caller *caller, const struct saved_toke
 
 /* ---------------------------------------------------------------------------------------------- before */
 
-static char *path_of(const char *kind, const char *name)
-{
-	struct buf path = BUF_TEXT;
-
-	buf_addf(&path, "/v1/acl/%s/", kind);
-	buf_add_url(&path, name ? name : "");
-	return buf_detach(&path);
-}
-
-/* Of a token or a role. */
-static int read_policies(const struct acl_caller *caller, const cJSON *holder, struct owner_acls *acls, struct err *err)
-{
-	JSON_FOR_EACH (link, json_get(holder, "Policies")) {
-		const char *name = json_string_at(link, "Name");
-		cJSON *policy = NULL;
-
-		if (!name || json_get(acls->policies, name) || str_equal(json_string_at(link, "ID"), MANAGEMENT_POLICY))
-			continue;
-		if (acl_policy_read(caller, name, &policy, err) < 0)
-			return -1;
-		json_set(acls->policies, name, policy);
-	}
-	return 0;
-}
-
 /* Before Consul 1.10 the list has no secrets. A token may have gone since it was listed. */
 static int read_token(const struct acl_caller *caller, const cJSON *listed, struct owner_acls *acls, struct err *err)
 {
-	_cleanup_free_ char *path = path_of("token", json_string_at(listed, "AccessorID"));
 	cJSON *token = json_string_at(listed, "SecretID") ? cJSON_Duplicate(listed, true) : NULL;
 
-	if (!token && acl_get(caller, path, access_token(caller->access), &token, err) < 0)
+	if (!token && acl_object_read(caller, "token", json_string_at(listed, "AccessorID"), &token, err) < 0)
 		return -1;
 	if (token)
-		cJSON_AddItemToArray(acls->tokens, token);
-	return read_policies(caller, token, acls, err);
+		cJSON_AddItemToArray(acls->kept.tokens, token);
+	return acl_objects_add_policies(caller, token, &acls->kept, err);
 }
 
 static bool is_linked(const cJSON *tokens, const char *role)
@@ -136,10 +109,10 @@ static int read_roles(const struct acl_caller *caller, struct owner_acls *acls, 
 	JSON_FOR_EACH (role, roles) {
 		const char *name = json_string_at(role, "Name");
 
-		if (!name || (!acls->is_reinstalled && !is_linked(acls->tokens, name)))
+		if (!name || (!acls->is_reinstalled && !is_linked(acls->kept.tokens, name)))
 			continue;
-		json_set(acls->roles, name, cJSON_Duplicate(role, true));
-		if (read_policies(caller, role, acls, err) < 0)
+		json_set(acls->kept.roles, name, cJSON_Duplicate(role, true));
+		if (acl_objects_add_policies(caller, role, &acls->kept, err) < 0)
 			return -1;
 	}
 	return 0;
@@ -152,14 +125,14 @@ static int read_methods(const struct acl_caller *caller, struct owner_acls *acls
 	if (acl_get(caller, "/v1/acl/auth-methods", NULL, &listed, err) < 0)
 		return -1;
 	JSON_FOR_EACH (item, listed) {
-		_cleanup_free_ char *path = path_of("auth-method", json_string_at(item, "Name"));
 		cJSON *method = NULL;
 
-		if (acl_get(caller, path, NULL, &method, err) < 0)
+		if (acl_object_read(caller, "auth-method", json_string_at(item, "Name"), &method, err) < 0)
 			return -1;
-		cJSON_AddItemToArray(acls->methods, method);
+		cJSON_AddItemToArray(acls->kept.methods, method);
 	}
-	return acl_get(caller, "/v1/acl/binding-rules", NULL, &acls->rules, err);
+	cJSON_Delete(TAKE(acls->kept.rules));
+	return acl_get(caller, "/v1/acl/binding-rules", NULL, &acls->kept.rules, err);
 }
 
 static bool is_saved(const struct saved_tokens *saved, const cJSON *token)
@@ -182,10 +155,7 @@ int owner_acls_read(const struct acl_caller *caller, struct saved_tokens *saved,
 {
 	_cleanup_json_secret_ cJSON *own = NULL, *listed = NULL;
 
-	*ret = (struct owner_acls){ .tokens = cJSON_CreateArray(),
-		                    .policies = cJSON_CreateObject(),
-		                    .roles = cJSON_CreateObject(),
-		                    .methods = cJSON_CreateArray() };
+	acl_objects_init(&ret->kept);
 	strv_sort(&saved->accessors);
 	if (acl_token_read(caller, access_token(caller->access), &own, err) < 0 ||
 	    acl_get(caller, "/v1/acl/tokens", NULL, &listed, err) < 0 ||
@@ -202,19 +172,19 @@ int owner_acls_read(const struct acl_caller *caller, struct saved_tokens *saved,
 		    read_token(caller, token, ret, err) < 0)
 			return -1;
 	}
-	if (json_first(ret->tokens) && read_roles(caller, ret, err) < 0)
+	if (json_first(ret->kept.tokens) && read_roles(caller, ret, err) < 0)
 		return -1;
 	return ret->is_reinstalled ? read_methods(caller, ret, err) : 0;
 }
 
 void owner_acls_describe(const struct owner_acls *acls, const struct saved_tokens *saved, struct strv *notes)
 {
-	const int tokens = cJSON_GetArraySize(acls->tokens), methods = cJSON_GetArraySize(acls->methods);
+	const int tokens = cJSON_GetArraySize(acls->kept.tokens), methods = cJSON_GetArraySize(acls->kept.methods);
 	int logins = 0;
 
 	if (tokens == 0)
 		return;
-	JSON_FOR_EACH (token, acls->tokens)
+	JSON_FOR_EACH (token, acls->kept.tokens)
 		logins += !str_is_empty(json_string_at(token, "AuthMethod"));
 	if (acls->is_reinstalled)
 		strv_addf(
@@ -256,88 +226,6 @@ static int bootstrap(const struct acl_caller *caller, char **ret_secret, char **
 	return -1;
 }
 
-/* A copy for Consul to create. The id of a policy may be another one by now, so links go by name. */
-static cJSON *without_ids(const cJSON *object)
-{
-	cJSON *copy = cJSON_Duplicate(object, true), *link;
-
-	json_set(copy, "ID", NULL);
-	json_set(copy, "Hash", NULL);
-	cJSON_ArrayForEach (link, json_member(copy, "Policies"))
-		json_set(link, "ID", NULL);
-	return copy;
-}
-
-static int write_role(const struct acl_caller *caller, const cJSON *role, struct err *err)
-{
-	return acl_put(caller, "/v1/acl/role", without_ids(role), "create an ACL role", err);
-}
-
-static int write_token(const struct acl_caller *caller, const cJSON *token, struct err *err)
-{
-	bool changed;
-
-	return acl_token_extend(caller, token, &changed, err);
-}
-
-static int write_method(const struct acl_caller *caller, const cJSON *method, struct err *err)
-{
-	return acl_put(caller, "/v1/acl/auth-method", without_ids(method), "write an auth method", err);
-}
-
-static bool is_same_rule(const cJSON *rule, const cJSON *other)
-{
-	static const char *const members[] = { "AuthMethod", "BindType", "BindName", "Selector" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(members); i++)
-		if (!str_equal(json_string_at(rule, members[i]), json_string_at(other, members[i])))
-			return false;
-	return true;
-}
-
-static int write_rule(const struct acl_caller *caller, const cJSON *rule, struct err *err)
-{
-	_cleanup_json_ cJSON *present = NULL;
-
-	if (acl_get(caller, "/v1/acl/binding-rules", NULL, &present, err) < 0)
-		return -1;
-	JSON_FOR_EACH (other, present)
-		if (is_same_rule(rule, other))
-			return 0;
-	return acl_put(caller, "/v1/acl/binding-rule", without_ids(rule), "create a binding rule", err);
-}
-
-/* Adds a sentence to failures for each object that Consul refuses. */
-static int write_all(const struct acl_caller *caller, const struct owner_acls *acls, struct strv *failures,
-                     struct err *err)
-{
-	const struct {
-		const char *kind, *name;
-		const cJSON *objects;
-		int (*write)(const struct acl_caller *caller, const cJSON *object, struct err *err);
-	} steps[] = {
-		{ "ACL policy", "Name", acls->policies, acl_policy_copy },
-		{ "ACL role", "Name", acls->roles, write_role },
-		{ "ACL token", "AccessorID", acls->tokens, write_token },
-		{ "auth method", "Name", acls->methods, write_method },
-		{ "binding rule", "BindName", acls->rules, write_rule },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
-		JSON_FOR_EACH (object, steps[i].objects) {
-			const char *name = json_string_at(object, steps[i].name);
-
-			if (steps[i].write(caller, object, err) == 0)
-				continue;
-			if (err->kind != ERR_FAILED && err->kind != ERR_FORBIDDEN)
-				return -1;
-			err_wrap(err, "%s %s was not written again", steps[i].kind, name ? name : "?");
-			strv_add(failures, err->message);
-			err_release(err);
-		}
-	return 0;
-}
-
 /* What one try leaves to the next. */
 struct writing {
 	char *bootstrapped, *path; /* a token that was created only for this */
@@ -362,7 +250,8 @@ static int try_to_write(const struct acl_caller *caller, const struct owner_acls
 		return -1;
 	if (!access.given)
 		access.given = writing->bootstrapped ? writing->bootstrapped : own;
-	if (write_all(&manager, acls, &writing->failures, err) < 0 || acl_token_find(caller, own, &known, err) < 0)
+	if (acl_objects_write(&manager, &acls->kept, &writing->failures, err) < 0 ||
+	    acl_token_find(caller, own, &known, err) < 0)
 		return -1;
 	if (!known)
 		return err_set(err, ERR_UNAVAILABLE, "Consul does not know your ACL token");
@@ -374,7 +263,7 @@ int owner_acls_write(const struct acl_caller *caller, const struct owner_acls *a
 {
 	struct poller poller =
 	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
-	const int tokens = cJSON_GetArraySize(acls->tokens);
+	const int tokens = cJSON_GetArraySize(acls->kept.tokens);
 	struct writing writing = { 0 };
 	int status = -1;
 
@@ -398,10 +287,6 @@ int owner_acls_write(const struct acl_caller *caller, const struct owner_acls *a
 
 void owner_acls_release(struct owner_acls *acls)
 {
-	json_free_secret(acls->tokens);
-	json_free_secret(acls->methods);
-	cJSON_Delete(acls->policies);
-	cJSON_Delete(acls->roles);
-	cJSON_Delete(acls->rules);
+	acl_objects_release(&acls->kept);
 	*acls = (struct owner_acls){ 0 };
 }

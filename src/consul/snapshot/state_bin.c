@@ -70,9 +70,15 @@ static bool is_visited(const struct state_bin *state)
 	return state->visitor.visit && state->visitor.kind == state->kind;
 }
 
+static bool is_credential(const struct state_bin *state)
+{
+	return state->credentials && snapshot_credentials_want(state->type);
+}
+
 static void begin_record(struct state_bin *state, unsigned char type)
 {
 	buf_clear(&state->record);
+	state->type = type;
 	state->values = 1;
 	state->kind = SNAPSHOT_KINDS;
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
@@ -88,6 +94,8 @@ static int end_record(struct state_bin *state, struct err *err)
 		state->kind = read_registration(state, record);
 	if (state->kind < SNAPSHOT_KINDS)
 		state->counts[state->kind]++;
+	if (is_credential(state))
+		snapshot_credentials_take(state->credentials, state->type, record);
 	return is_visited(state) ? state->visitor.visit(state->visitor.context, record, err) : 0;
 }
 
@@ -122,7 +130,7 @@ int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t le
 		from = at;
 		while (at < length && !state->is_lost && !state_bin_is_whole(state))
 			at += take_bytes(state, data + at, length - at);
-		if (state->kind == SNAPSHOT_NODES || is_visited(state))
+		if (state->kind == SNAPSHOT_NODES || is_visited(state) || is_credential(state))
 			state->is_lost |= buf_add(&state->record, data + from, at - from) < 0;
 		if (state_bin_is_whole(state) && end_record(state, err) < 0)
 			return -1;

@@ -2,7 +2,7 @@
  * state_bin.h - reads the records of a snapshot's state.bin, while it arrives in pieces. Pure.
  *
  * state.bin is a header, then records until the end: one byte with the type, then one MessagePack value, most often a map.
- * Only registrations and the records that a visitor wants are held in memory, one at a time. The records of services and
+ * Only registrations, credentials and the records that a visitor wants are held in memory, one at a time. The records of services and
  * checks follow that of their node.
  *
  * Sources: Consul's agent/consul/fsm/snapshot_ce.go and agent/structs/structs.go (types are never renumbered).
@@ -10,6 +10,7 @@
 #ifndef CONSUL_SNAPSHOT_STATE_BIN_H
 #define CONSUL_SNAPSHOT_STATE_BIN_H
 
+#include "consul/snapshot/credentials.h"
 #include "consul/snapshot/save.h"
 
 /* Of a record that is held. A key has 512 KiB at most, unless the servers' settings allow more. */
@@ -17,12 +18,14 @@
 
 struct state_bin {
 	struct snapshot_services *services; /* borrowed; NULL: not wanted */
+	struct snapshot_credentials *credentials; /* borrowed; NULL if they are not wanted */
 	struct snapshot_visitor visitor;
 	char datacenter[SNAPSHOT_DATACENTER_BYTES];
 	uint64_t counts[SNAPSHOT_KINDS];
 
 	/* internal */
 	bool is_lost;
+	unsigned char type;      /* of the present record */
 	enum snapshot_kind kind; /* of the present record; SNAPSHOT_NODES: any registration; SNAPSHOT_KINDS: not counted */
 	uint64_t values;         /* of the record, whose heads are still to come */
 	uint64_t payload;        /* bytes of the present value, still to come */

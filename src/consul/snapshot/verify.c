@@ -159,6 +159,11 @@ void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_
 	check->state.services = services;
 }
 
+void snapshot_check_list_credentials(struct snapshot_check *check, struct snapshot_credentials *credentials)
+{
+	check->state.credentials = credentials;
+}
+
 void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor)
 {
 	check->state.visitor = visitor;

@@ -1,0 +1,315 @@
+#include "restore_clients.h"
+
+#include "consul/model/owners/owner_advice.h"
+#include "consul/observe/token_holders.h"
+#include "util/format.h"
+#include "util/json.h"
+
+void restore_clients_release(struct restore_clients *clients)
+{
+	client_tokens_release(&clients->tokens);
+	auth_methods_release(&clients->methods);
+	mesh_ca_release(&clients->mesh);
+	login_tokens_release(&clients->logins);
+	strv_release(&clients->unchecked);
+	*clients = (struct restore_clients){ 0 };
+}
+
+/* --------------------------------------------------------------------------------------------- reading */
+
+/* Marks the current login tokens that the file lacks as lost, and adds those that only the file has. */
+static void predict_logins(struct restore_clients *clients)
+{
+	const struct login_tokens *saved = &clients->saved->logins;
+	_cleanup_strv_ struct strv in_file = STRV_INIT, current = STRV_INIT;
+
+	ARRAY_FOR_EACH (token, saved->items, saved->count)
+		strv_add(&in_file, token->accessor);
+	strv_sort(&in_file);
+	ARRAY_FOR_EACH (token, clients->logins.items, clients->logins.count) {
+		token->is_lost = !clients->keeps_logins && !strv_search(&in_file, token->accessor);
+		strv_add(&current, token->accessor);
+	}
+	strv_sort(&current);
+	ARRAY_FOR_EACH (token, saved->items, saved->count)
+		if (!strv_search(&current, token->accessor))
+			*ARRAY_PUSH(clients->logins.items, clients->logins.count) = (struct login_token){
+				.accessor = xstrdup(token->accessor),
+				.owner = xstrdup(token->owner),
+				.component = xstrdup_null(token->component),
+			};
+	login_tokens_sort(&clients->logins);
+	clients->are_logins_known = true;
+}
+
+static int note_unchecked(struct restore_clients *clients, const char *subject, struct err *err)
+{
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	strv_addf(&clients->unchecked, "not checked: %s (%s)", subject, err->message);
+	err_release(err);
+	return 0;
+}
+
+static int read_acls(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
+{
+	const struct auth_methods_request request = { .saved_methods = clients->saved->methods,
+		                                      .saved_roles = &clients->saved->roles,
+		                                      .logins = &clients->logins,
+		                                      .inventory = &clients->state->inventory };
+	const char *version = caller->server->view.self.version;
+
+	if (client_tokens_read(caller, clients->state, &clients->tokens, err) < 0)
+		return -1;
+	strv_add_all(&clients->unchecked, &clients->tokens.unchecked);
+	if (version && strstr(version, "+ent"))
+		strv_add(&clients->unchecked, "not checked: logins in other Consul namespaces and partitions");
+	if (token_holders_list_logins(caller->client, caller->access, caller->server, caller->deadline_ms,
+	                              &clients->logins, err) == 0)
+		predict_logins(clients);
+	else if (note_unchecked(clients, "which pods lose their login token", err) < 0)
+		return -1;
+	if (auth_methods_read(caller, &request, &clients->methods, err) < 0)
+		return note_unchecked(clients, "whether the auth methods keep working", err);
+	return 0;
+}
+
+int restore_clients_read(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
+{
+	if (mesh_ca_read(caller, clients->saved, &clients->mesh, err) < 0)
+		return -1;
+	if (clients->reads_acls || clients->mesh.is_replaced)
+		inventory_describe_gaps(&clients->state->inventory, &clients->unchecked);
+	return clients->reads_acls ? read_acls(caller, clients, err) : 0;
+}
+
+int restore_clients_repair(const struct acl_caller *caller, struct restore_clients *clients,
+                           const struct progress *progress, struct err *err)
+{
+	if (auth_methods_repair(caller, &clients->methods, progress, err) < 0 ||
+	    client_tokens_repair(caller, &clients->tokens, progress, err) < 0)
+		return -1;
+	return mesh_ca_repair(caller, clients->state, &clients->mesh, progress, err);
+}
+
+/* -------------------------------------------------------------------------------------------- restarts */
+
+static bool loses_token(const struct inventory_workload *workload, const void *context)
+{
+	const struct restore_clients *clients = context;
+
+	return clients->are_logins_known &&
+	       (login_tokens_may_lose(&clients->logins, workload) ||
+	        login_tokens_count_lacking(&clients->logins, workload, clients->state->taken_at) > 0);
+}
+
+/* With a mesh and TLS, the agents of `client agent` use auto_encrypt, so the mesh CA signs their certificates. */
+static bool uses_auto_encrypt(const struct restore_clients *clients, const struct inventory_workload *agent)
+{
+	_cleanup_free_ char *template = agent->template ? json_text(agent->template) : NULL;
+
+	if (agent->is_ours)
+		return clients->state->agent.https_port > 0;
+	return template && strstr(template, "auto_encrypt");
+}
+
+static bool holds_former_certificate(const struct inventory_workload *workload, const void *context)
+{
+	const struct restore_clients *clients = context;
+
+	if (!clients->mesh.is_replaced)
+		return false;
+	if (workload->component == COMPONENT_AGENT)
+		return uses_auto_encrypt(clients, workload);
+	return workload->component == COMPONENT_MESH || workload->component == COMPONENT_GATEWAY;
+}
+
+static bool needs_restart(const struct inventory_workload *workload, const void *context)
+{
+	return holds_former_certificate(workload, context) || loses_token(workload, context);
+}
+
+static void name_workloads(const struct restore_clients *clients, restart_test *test, const char *text,
+                           struct strv *lines)
+{
+	const struct cluster_state *state = clients->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		if ((workload->pod_count > 0 || !workload->pods_known) && test(workload, clients))
+			strv_take(&names, inventory_workload_text(workload, state->namespace_name));
+	list = list_names(&names);
+	if (names.count > 0)
+		strv_addf(lines, "%s: %s.", text, list);
+}
+
+static void add_restarts(const struct restore_clients *clients, const char *heading, struct strv *lines)
+{
+	const struct cluster_state *state = clients->state;
+	_cleanup_restart_steps_ struct restart_steps steps =
+	    restart_steps_of(&state->inventory, needs_restart, clients, cluster_state_target(state));
+
+	if (steps.count == 0)
+		return;
+	name_workloads(clients, loses_token,
+	               "The file lacks the login tokens of these workloads, which log in only when their pods start",
+	               lines);
+	name_workloads(clients, holds_former_certificate, "These workloads hold certificates of the former mesh CA",
+	               lines);
+	strv_add(lines, heading);
+	restart_steps_lines(&steps, lines);
+}
+
+static void add_other_logins(const struct restore_clients *clients, struct strv *lines)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (clients->are_logins_known)
+		login_tokens_find_unowned(&clients->logins, &clients->state->inventory, &names);
+	list = list_names(&names);
+	if (names.count > 0)
+		strv_addf(lines,
+		          "The file lacks %zu login token%s that no known workload holds: %s. Restart any client that "
+		          "still uses such a token.",
+		          names.count, PLURAL(names.count), list);
+}
+
+static void add_unchecked(const struct restore_clients *clients, struct strv *lines)
+{
+	ARRAY_FOR_EACH (sentence, clients->unchecked.items, clients->unchecked.count)
+		strv_addf(lines, "Warning: %s", *sentence);
+	ARRAY_FOR_EACH (subject, clients->methods.unchecked.items, clients->methods.unchecked.count)
+		strv_addf(lines, "Warning: not checked: %s", *subject);
+	if (err_is_set(&clients->mesh.unchecked))
+		strv_addf(lines, "Warning: not checked: the mesh CA (%s)", clients->mesh.unchecked.message);
+}
+
+/* -------------------------------------------------------------------------------------------- the plan */
+
+static void describe_tokens(const struct client_tokens *tokens, struct strv *lines)
+{
+	_cleanup_strv_ struct strv kept = STRV_INIT, others = STRV_INIT;
+	_cleanup_free_ char *kept_list = NULL, *other_list = NULL;
+
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count)
+		strv_add(token->json ? &kept : &others, token->place);
+	kept_list = list_names(&kept);
+	other_list = list_names(&others);
+	if (kept.count > 0)
+		strv_addf(lines, "The tokens of these clients are kept: %s.", kept_list);
+	if (others.count > 0)
+		strv_addf(lines, "The tokens of these clients must be reissued, unless the file has them: %s.",
+		          other_list);
+}
+
+static void describe_mesh(const struct restore_clients *clients, struct strv *lines)
+{
+	const char *current = clients->mesh.trust_domain, *saved = clients->saved->trust_domain;
+
+	if (!clients->mesh.is_replaced)
+		return;
+	if (!saved)
+		strv_add(lines, "The file has no mesh CA, so Consul creates a new mesh CA and trust domain.");
+	else if (current && !str_equal_nocase(current, saved))
+		strv_addf(lines,
+		          "The file comes from another installation. Its mesh CA replaces the current one, and the "
+		          "trust domain changes from %s to %s.",
+		          current, saved);
+	else
+		strv_add(lines,
+		         "The file has another root certificate of the mesh CA, which replaces the current one.");
+}
+
+void restore_clients_describe(const struct restore_clients *clients, struct strv *lines)
+{
+	describe_tokens(&clients->tokens, lines);
+	if (!clients->keeps_logins)
+		auth_methods_describe(&clients->methods, lines);
+	describe_mesh(clients, lines);
+	add_other_logins(clients, lines);
+	add_unchecked(clients, lines);
+	add_restarts(clients, "After the restore, you must restart these workloads in this order:", lines);
+}
+
+/* -------------------------------------------------------------------------------------- the last lines */
+
+static void add_command(struct strv *lines, const struct cluster_state *state, const char *words)
+{
+	_cleanup_free_ char *command = printed_command(cluster_state_target(state), words);
+
+	strv_addf(lines, RESTART_COMMAND_INDENT "%s", command);
+}
+
+static void conclude_mesh(const struct restore_clients *clients, struct strv *lines)
+{
+	const struct mesh_ca *mesh = &clients->mesh;
+	_cleanup_free_ char *servers = list_names(&mesh->stale_servers);
+
+	if (mesh->stale_servers.count > 0) {
+		strv_addf(lines,
+		          "These servers still use the former mesh CA, so proxies may get no certificates: %s. Agents "
+		          "reload the CA within about 11 minutes. To reload it now, restart the servers:",
+		          servers);
+		add_command(lines, clients->state, "restart");
+		if (inventory_first(&clients->state->inventory, COMPONENT_AGENT))
+			add_command(lines, clients->state, "restart --agents");
+	} else if (err_is_set(&mesh->failure)) {
+		strv_addf(lines,
+		          "The mesh CA does not work: %s. The CA has the provider and settings of the file. To see "
+		          "the servers' errors:",
+		          mesh->failure.message);
+		add_command(lines, clients->state, "logs --errors");
+	}
+}
+
+static void conclude_logins(const struct restore_clients *clients, struct strv *lines)
+{
+	_cleanup_free_ char *command = NULL;
+
+	if (clients->methods.failures.count == 0)
+		return;
+	strv_add_all(lines, &clients->methods.failures);
+	command = owner_advice_reapply(clients->state);
+	if (command) {
+		strv_add(lines, "To repair the auth methods, run the chart's ACL job again:");
+		strv_addf(lines, RESTART_COMMAND_INDENT "%s", command);
+	} else {
+		strv_add(lines, "Repair the auth methods before you restart any pod. For instructions:");
+		strv_take(lines, printed_text(cluster_state_target(clients->state),
+		                              RESTART_COMMAND_INDENT "kubectl consul explain CON647"));
+	}
+}
+
+static void conclude_tokens(const struct client_tokens *tokens, struct strv *lines)
+{
+	bool is_first = true;
+
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count) {
+		if (!token->needs_reissue)
+			continue;
+		if (is_first)
+			strv_add(lines, "Reissue these tokens, with the options that you used before:");
+		strv_addf(lines, RESTART_COMMAND_INDENT "%s", token->command);
+		is_first = false;
+	}
+}
+
+void restore_clients_conclude(const struct restore_clients *clients, struct strv *lines)
+{
+	_cleanup_strv_ struct strv steps = STRV_INIT;
+
+	conclude_mesh(clients, &steps);
+	conclude_logins(clients, &steps);
+	conclude_tokens(&clients->tokens, &steps);
+	add_restarts(clients, "Restart these workloads in this order:", &steps);
+	add_unchecked(clients, lines);
+	add_other_logins(clients, lines);
+	if (steps.count == 0)
+		return;
+	strv_add(lines, "Warning: the data is restored, but some clients need the following steps.");
+	strv_add_all(lines, &steps);
+	strv_add(lines, "Then check the result:");
+	add_command(lines, clients->state, "health --deep");
+}
