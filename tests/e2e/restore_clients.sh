@@ -116,7 +116,6 @@ check 'health no longer warns' health_omits 'CON64[5-8]'
 ours snapshot save "$scratch/same.snap"
 check 'the reviewer is replaced' eval 'void_reviewer && renew_reviewer && until_true 60 can_log_in'
 ours client app shop --to-namespace "$namespace"
-app_token=$(secret_of consul-app-shop CONSUL_HTTP_TOKEN)
 restore same --yes
 expect 'the restore keeps the current JWT' 0 'keep their current Kubernetes address' 'keeps its current reviewer JWT'
 check 'no step is needed' fails says 'following steps|rollout restart'
@@ -134,7 +133,7 @@ check 'a login works again' can_log_in
 api snapshot -X PUT --data-binary "@$scratch/same.snap"
 check 'health names the Secret whose token is lost' until_true 60 health_says 'token in secret/consul-app-shop'
 ours client app shop --to-namespace "$namespace"
-check 'the same token works after the printed command' with "$app_token" api acl/token/self
+check 'the Secret has a valid token after the printed command' with "$(secret_of consul-app-shop CONSUL_HTTP_TOKEN)" api acl/token/self
 check 'health no longer names the Secret' health_omits CON646
 logins_are_reported() { fails login && health_says CON647; }
 check 'health explains the failing logins' until_true 180 logins_are_reported

@@ -14,6 +14,7 @@
 struct client_token {
 	char *place;   /* "secret/consul-app-web in namespace shop" */
 	char *command; /* that gives it a new token */
+	char *namespace_name, *name; /* of the Secret; NULL for DNS */
 	char *secret;
 	cJSON *json;   /* secret; as Consul had it; NULL: it is not to be written again */
 	bool needs_reissue; /* set by client_tokens_repair if the token may not work */

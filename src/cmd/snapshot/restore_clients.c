@@ -124,9 +124,28 @@ static bool holds_former_certificate(const struct inventory_workload *workload, 
 	return workload->component == COMPONENT_MESH || workload->component == COMPONENT_GATEWAY;
 }
 
+/* `client app` and `client prometheus` replace an unknown token. The other commands recreate the same token. */
+static bool gets_new_token(const struct inventory_workload *workload, const void *context)
+{
+	const struct restore_clients *clients = context;
+	const char *name = workload->credentials.token.source.name;
+
+	JSON_FOR_EACH (secret, name ? clients->state->inventory.secrets : NULL) {
+		if (!str_equal(json_string_at(secret, "metadata.name"), name) ||
+		    !str_equal(json_string_at(secret, "metadata.namespace"), workload->namespace_name))
+			continue;
+		ARRAY_FOR_EACH (token, clients->tokens.items, clients->tokens.count)
+			if (token->needs_reissue && str_equal(token->name, name) &&
+			    str_equal(token->namespace_name, workload->namespace_name))
+				return true;
+	}
+	return false;
+}
+
 static bool needs_restart(const struct inventory_workload *workload, const void *context)
 {
-	return holds_former_certificate(workload, context) || loses_token(workload, context);
+	return holds_former_certificate(workload, context) || loses_token(workload, context) ||
+	       gets_new_token(workload, context);
 }
 
 static void name_workloads(const struct restore_clients *clients, restart_test *test, const char *text,
@@ -157,6 +176,7 @@ static void add_restarts(const struct restore_clients *clients, const char *head
 	               lines);
 	name_workloads(clients, holds_former_certificate, "These workloads hold certificates of the former mesh CA",
 	               lines);
+	name_workloads(clients, gets_new_token, "These workloads must load a reissued token", lines);
 	strv_add(lines, heading);
 	restart_steps_lines(&steps, lines);
 }

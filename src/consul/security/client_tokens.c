@@ -19,6 +19,8 @@ void client_tokens_release(struct client_tokens *tokens)
 {
 	ARRAY_FOR_EACH (token, tokens->items, tokens->count) {
 		free(token->place);
+		free(token->namespace_name);
+		free(token->name);
 		free(token->command);
 		free_secret(token->secret);
 		json_free_secret(token->json);
@@ -38,7 +40,11 @@ static void add_token(struct client_tokens *tokens, const cJSON *secret, char *c
 
 	if (token)
 		*ARRAY_PUSH(tokens->items, tokens->count) =
-		    (struct client_token){ .place = client_secret_text(secret), .command = command, .secret = token };
+		    (struct client_token){ .place = client_secret_text(secret),
+			                   .command = command,
+			                   .secret = token,
+			                   .namespace_name = xstrdup_null(json_string_at(secret, "metadata.namespace")),
+			                   .name = xstrdup_null(json_string_at(secret, "metadata.name")) };
 	else
 		free(command);
 }
