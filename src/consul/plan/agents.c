@@ -6,6 +6,9 @@
 /* The data directory of HashiCorp's image, of the chart, and of `client agent`. */
 #define USUAL_DATA_DIR "/consul/data"
 
+/* An election makes working agents unready for a much shorter time. */
+#define LONG_UNREADY_S 180
+
 bool agents_are_in(const struct inventory_workload *workload)
 {
 	return workload->component == COMPONENT_AGENT && str_starts_with(workload->name, "daemonset/");
@@ -41,6 +44,62 @@ static bool is_chosen(const struct agents_plan *plan, const struct inventory_pod
 	return plan->nodes.count == 0 || (pod->node && strv_contains(&plan->nodes, pod->node));
 }
 
+/* ---------------------------------------------------------------------------- agents of other clusters */
+
+/* The inventory keeps every DaemonSet of agents in the servers' namespace, including one that joins external servers.
+ */
+static bool appears_foreign(const struct cluster_state *state, const struct inventory_workload *workload)
+{
+	bool has_ready_pod = false;
+
+	if (workload->servers == ADDRESS_HERE)
+		return false;
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		if (alive_member(state, pod))
+			return false;
+		has_ready_pod |= pod->ready;
+	}
+	return has_ready_pod || workload->servers == ADDRESS_ELSEWHERE;
+}
+
+static char *key_of(const struct inventory_workload *workload)
+{
+	return xasprintf("%s/%s", workload->namespace_name, workload->name);
+}
+
+/* The plan decides this once, because the cluster's own agents are not members either while they restart. */
+static bool is_foreign(const struct agents_plan *plan, const struct inventory_workload *workload)
+{
+	_cleanup_free_ char *key = key_of(workload);
+
+	return strv_contains(&plan->foreign, key);
+}
+
+bool agents_plan_covers(const struct agents_plan *plan, const struct inventory_workload *workload)
+{
+	ARRAY_FOR_EACH (step, plan->steps, plan->count)
+		if (str_equal(step->workload, workload->name) &&
+		    str_equal(step->namespace_name, workload->namespace_name))
+			return true;
+	return agents_are_in(workload) && !is_foreign(plan, workload);
+}
+
+static void note_foreign(const struct cluster_state *state, const struct inventory_workload *workload,
+                         struct agents_plan *plan)
+{
+	_cleanup_free_ char *name = inventory_workload_text(workload, state->namespace_name);
+
+	if (agents_plan_covers(plan, workload))
+		strv_addf(&plan->notes,
+		          "%s may belong to another cluster, so the services and locks of its agents were not checked",
+		          name);
+	else
+		strv_addf(&plan->notes,
+		          "%s is skipped, because none of its pods is a member of this cluster and its spec does not "
+		          "name these servers; to restart its pods anyway, pass their names",
+		          name);
+}
+
 /* -------------------------------------------------------------------------------------------- the plan */
 
 static int check_agents_exist(const struct cluster_state *state, struct err *err)
@@ -64,17 +123,21 @@ static int check_agents_exist(const struct cluster_state *state, struct err *err
 	return err_hint(err, "%s", gaps.count > 0 ? text : "to restart the servers, omit --agents");
 }
 
-static int choose_node(const struct cluster_state *state, const char *name, struct strv *nodes, struct err *err)
+static int choose_node(const struct cluster_state *state, const char *name, struct agents_plan *plan, struct err *err)
 {
 	_cleanup_strv_ struct strv known = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
 		ARRAY_FOR_EACH (pod, workload->pods, agents_are_in(workload) ? workload->pod_count : 0) {
-			if (!pod->node)
+			if (is_foreign(plan, workload) && str_equal(pod->name, name)) {
+				strv_add_once(&plan->nodes, pod->name);
+				return 0;
+			}
+			if (!pod->node || is_foreign(plan, workload))
 				continue;
 			if (str_equal(pod->node, name) || str_equal(pod->name, name)) {
-				strv_add_once(nodes, pod->node);
+				strv_add_once(&plan->nodes, pod->node);
 				return 0;
 			}
 			strv_add_once(&known, pod->node);
@@ -100,8 +163,12 @@ static const char *member_name_of(const struct cluster_state *state, const struc
 static void add_steps(const struct cluster_state *state, const struct inventory_workload *workload,
                       struct agents_plan *plan)
 {
+	const bool foreign = is_foreign(plan, workload);
+
 	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
-		if (!is_chosen(plan, pod) || pod->created_at >= plan->created_before || !pod->uid)
+		const bool is_wanted = foreign ? strv_contains(&plan->nodes, pod->name) : is_chosen(plan, pod);
+
+		if (!is_wanted || pod->created_at >= plan->created_before || !pod->uid)
 			continue;
 		if (pod->node_lost)
 			strv_addf(&plan->notes, "%s is skipped, because its node %s is not ready", pod->name,
@@ -114,10 +181,13 @@ static void add_steps(const struct cluster_state *state, const struct inventory_
 			.pod = xstrdup(pod->name),
 			.uid = xstrdup(pod->uid),
 			.node = xstrdup_null(pod->node),
-			.member = xstrdup(member_name_of(state, pod)),
+			.member = xstrdup(foreign ? pod->name : member_name_of(state, pod)),
 			.fault = fault_of(state, pod),
+			.is_foreign = foreign,
 		};
 	}
+	if (foreign)
+		note_foreign(state, workload, plan);
 }
 
 int agents_plan_make(const struct cluster_state *state, const struct strv *names, int64_t created_before,
@@ -129,9 +199,6 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 	ret_plan->created_before = created_before;
 	if (check_agents_exist(state, err) < 0)
 		return -1;
-	for (size_t i = 0; i < names->count; i++)
-		if (choose_node(state, names->items[i], &ret_plan->nodes, err) < 0)
-			return -1;
 	if (!leader_view(state)) {
 		err_set(err, ERR_REFUSED,
 		        "no server responds as the leader with a member list, so the plugin cannot "
@@ -139,6 +206,12 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 		printed_hint_command(err, cluster_state_target(state), "check the servers first", "health");
 		return err_label(err, "refused");
 	}
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
+		if (agents_are_in(workload) && appears_foreign(state, workload))
+			strv_take(&ret_plan->foreign, key_of(workload));
+	for (size_t i = 0; i < names->count; i++)
+		if (choose_node(state, names->items[i], ret_plan, err) < 0)
+			return -1;
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
 		if (agents_are_in(workload))
 			add_steps(state, workload, ret_plan);
@@ -248,6 +321,7 @@ void agents_plan_release(struct agents_plan *plan)
 	}
 	free(plan->steps);
 	strv_release(&plan->nodes);
+	strv_release(&plan->foreign);
 	strv_release(&plan->notes);
 	*plan = (struct agents_plan){ 0 };
 }
@@ -265,6 +339,11 @@ static const struct inventory_pod *pod_of(const struct cluster_state *state, con
 	return NULL;
 }
 
+static bool is_long_unready(const struct cluster_state *state, const struct inventory_pod *pod)
+{
+	return !pod->ready && pod->ready_since_at > 0 && state->taken_at - pod->ready_since_at >= LONG_UNREADY_S;
+}
+
 struct agent_step *agents_next(const struct cluster_state *state, const struct agents_plan *plan, bool *ret_is_broken)
 {
 	struct agent_step *first = NULL;
@@ -276,7 +355,7 @@ struct agent_step *agents_next(const struct cluster_state *state, const struct a
 		if (!pod || pod->deleting || pod->node_lost)
 			continue;
 		/* Without a member list, every agent would appear to be broken. */
-		if (leader_view(state) && fault_of(state, pod)) {
+		if (leader_view(state) && fault_of(state, pod) && (step->fault || is_long_unready(state, pod))) {
 			*ret_is_broken = true;
 			return step;
 		}
@@ -328,12 +407,37 @@ char *agents_obstacle(const struct cluster_state *state, const struct agents_pla
 		if (!inventory_find(&state->inventory, step->namespace_name, step->workload))
 			return xasprintf("%s was not found", step->workload);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
-		char *reason = agents_are_in(workload) ? workload_wait(state, plan, workload) : NULL;
+		const bool is_own = agents_are_in(workload) && !is_foreign(plan, workload);
+		char *reason = is_own ? workload_wait(state, plan, workload) : NULL;
 
 		if (reason)
 			return reason;
 	}
 	return NULL;
+}
+
+bool agents_step_is_obsolete(const struct cluster_state *state, const struct agent_step *step)
+{
+	const struct inventory_workload *workload =
+	    inventory_find(&state->inventory, step->namespace_name, step->workload);
+	int64_t present = 0;
+
+	/* If the DaemonSet itself was not read, the desired count is only the number of its pods. */
+	if (!workload || !workload->uid || !step->node)
+		return false;
+	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
+		if (!pod->node || str_equal(pod->node, step->node))
+			return false;
+		present += !pod->node_lost && !pod->deleting;
+	}
+	return present >= workload->desired;
+}
+
+/* A foreign agent never becomes a member of this cluster. */
+static char *new_pod_wait(const struct cluster_state *state, const struct agent_step *step,
+                          const struct inventory_pod *pod)
+{
+	return step->is_foreign && pod->ready && !pod->deleting ? NULL : pod_wait(state, pod);
 }
 
 char *agents_step_wait(const struct cluster_state *state, const struct agent_step *step)
@@ -343,11 +447,11 @@ char *agents_step_wait(const struct cluster_state *state, const struct agent_ste
 
 	if (pod_of(state, step))
 		return xasprintf("%s is terminating", step->pod);
-	if (!step->node)
+	if (!step->node || agents_step_is_obsolete(state, step))
 		return NULL;
 	for (size_t i = 0; workload && i < workload->pod_count; i++)
 		if (str_equal(workload->pods[i].node, step->node))
-			return pod_wait(state, &workload->pods[i]);
+			return new_pod_wait(state, step, &workload->pods[i]);
 	for (size_t i = 0; workload && i < workload->pod_count; i++)
 		if (!workload->pods[i].node && workload->pods[i].problem)
 			return pod_wait(state, &workload->pods[i]);

@@ -198,7 +198,8 @@ int agents_restart_plan(struct agents_restart *restart, const struct strv *names
 		return -1;
 	strv_add_all(&restart->notes, &restart->plan.notes);
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
-		if (agents_are_in(workload) && read_daemon_set(restart, workload, checks_new_pods, err) < 0)
+		if (agents_plan_covers(&restart->plan, workload) &&
+		    read_daemon_set(restart, workload, checks_new_pods, err) < 0)
 			return -1;
 	if (read_registrations(restart, err) < 0)
 		return -1;
@@ -360,7 +361,27 @@ static char *current_wait(struct rollout *rollout)
 	}
 	if (rollout->settled_ms == 0)
 		rollout->settled_ms = clock_monotonic_ms() + SETTLE_MS;
-	return clock_monotonic_ms() < rollout->settled_ms ? xstrdup("the new agent is synchronizing") : NULL;
+	if (clock_monotonic_ms() >= rollout->settled_ms)
+		return NULL;
+	if (agents_step_is_obsolete(&rollout->restart->state, rollout->current))
+		return xasprintf("%s has no pod on %s", rollout->current->workload, rollout->current->node);
+	return xstrdup("the new agent is synchronizing");
+}
+
+/* The services of a node that no longer has an agent cannot come back. */
+static int drop_obsolete_step(struct rollout *rollout, struct err *err)
+{
+	const struct agent_step *step = rollout->current;
+	const cJSON *awaited;
+
+	if (!step || !agents_step_is_obsolete(&rollout->restart->state, step))
+		return 0;
+	progress_notify(&rollout->options->progress,
+	                "%s no longer schedules a pod on %s, so the restart does not wait for that node",
+	                step->workload, step->node);
+	rollout->current = NULL;
+	awaited = json_get(rollout->restart->awaited, step->member);
+	return awaited ? forget_awaited(rollout, awaited, err) : 0;
 }
 
 static int take_turn(void *context, bool *ret_over, struct err *err)
@@ -372,6 +393,8 @@ static int take_turn(void *context, bool *ret_over, struct err *err)
 	_cleanup_free_ char *reason = current_wait(rollout);
 
 	rollout->waits_for_services = false;
+	if (!reason && drop_obsolete_step(rollout, err) < 0)
+		return -1;
 	if (!reason && !is_broken)
 		reason = agents_obstacle(&restart->state, &restart->plan);
 	if (!reason && !is_broken && check_services(rollout, &reason, err) < 0)

@@ -94,14 +94,94 @@ Test(agents_plan, a_resumed_run_skips_the_new_pod_but_waits_for_it)
 	expect_wait(agents_obstacle(&state, &plan), "agent-0 on worker-0 is not ready");
 }
 
-Test(agents_plan, an_agent_that_breaks_during_the_run_is_next)
+Test(agents_plan, an_agent_that_breaks_during_the_run_is_next_only_after_minutes)
 {
 	bool is_broken;
 
 	cr_assert_eq(make(), 0);
 	pod(2)->ready = false;
+	pod(2)->ready_since_at = state.taken_at - 20;
+	sample_see(&state, -1, "worker-1", MEMBER_FAILED);
+	cr_expect_str_eq(agents_next(&state, &plan, &is_broken)->node, "worker-0");
+	cr_expect_not(is_broken);
+	pod(2)->ready_since_at = state.taken_at - 200;
 	cr_expect_str_eq(agents_next(&state, &plan, &is_broken)->node, "worker-2");
 	cr_expect(is_broken);
+}
+
+Test(agents_plan, an_agent_that_was_broken_in_the_plan_does_not_wait)
+{
+	bool is_broken;
+
+	pod(2)->ready = false;
+	pod(2)->ready_since_at = state.taken_at - 20;
+	cr_assert_eq(make(), 0);
+	cr_expect_str_eq(agents_next(&state, &plan, &is_broken)->node, "worker-2");
+	cr_expect(is_broken);
+}
+
+/* Adds a DaemonSet whose only pod is ready on worker-0 and is not a member. */
+static struct inventory_workload *add_outsider(enum address_match servers)
+{
+	struct inventory_workload *other = ARRAY_PUSH(state.inventory.workloads, state.inventory.count);
+
+	*other = (struct inventory_workload){
+		.namespace_name = xstrdup("mesh"), .name = xstrdup("daemonset/other"), .desired = 1, .servers = servers
+	};
+	*ARRAY_PUSH(other->pods, other->pod_count) = (struct inventory_pod){ .name = xstrdup("other-0"),
+		                                                             .uid = xstrdup("other"),
+		                                                             .node = xstrdup("worker-0"),
+		                                                             .ip = xstrdup("10.2.0.1"),
+		                                                             .ready = true };
+	return other;
+}
+
+Test(agents_plan, the_agents_of_another_cluster_are_skipped_and_not_awaited)
+{
+	const struct inventory_workload *other = add_outsider(ADDRESS_UNKNOWN);
+
+	cr_assert_eq(make(), 0);
+	cr_expect_eq(plan.count, 3);
+	cr_expect(strstr(plan.notes.items[0], "is skipped, because none of its pods is a member"));
+	cr_expect_not(agents_plan_covers(&plan, other));
+	expect_wait(agents_obstacle(&state, &plan), NULL);
+	agents_plan_release(&plan);
+	strv_add(&names, "worker-0");
+	cr_assert_eq(make(), 0);
+	cr_assert_eq(plan.count, 1);
+	cr_expect_str_eq(plan.steps[0].pod, "agent-0");
+}
+
+Test(agents_plan, an_agent_of_another_cluster_restarts_if_its_pod_is_named)
+{
+	struct inventory_workload *other = add_outsider(ADDRESS_ELSEWHERE);
+
+	strv_add(&names, "other-0");
+	cr_assert_eq(make(), 0);
+	cr_assert_eq(plan.count, 1);
+	cr_expect_str_eq(plan.steps[0].pod, "other-0");
+	replace_string(&other->pods[0].uid, xstrdup("new"));
+	expect_wait(agents_step_wait(&state, &plan.steps[0]), NULL);
+}
+
+Test(agents_plan, agents_that_name_these_servers_restart_even_if_none_is_a_member)
+{
+	add_outsider(ADDRESS_HERE);
+	cr_assert_eq(make(), 0);
+	cr_expect_eq(plan.count, 4);
+}
+
+Test(agents_plan, the_wait_ends_when_the_node_is_removed)
+{
+	workload()->uid = xstrdup("daemonset");
+	cr_assert_eq(make(), 0);
+	workload()->pod_count = 2;
+	expect_wait(agents_step_wait(&state, &plan.steps[2]), "daemonset/agent has no pod on worker-2");
+	workload()->desired = 2;
+	cr_expect(agents_step_is_obsolete(&state, &plan.steps[2]));
+	cr_expect_not(agents_step_is_obsolete(&state, &plan.steps[1]));
+	expect_wait(agents_step_wait(&state, &plan.steps[2]), NULL);
+	workload()->pod_count = 3;
 }
 
 Test(agents_plan, no_agent_stops_without_a_leader)
