@@ -9,6 +9,7 @@
 #include "consul/model/tls/certificate.h"
 #include "kept.h"
 #include "kube/objects/secret.h"
+#include "support/installation.h"
 #include "util/base64.h"
 #include "util/clock.h"
 #include "util/file.h"
@@ -31,6 +32,7 @@ static struct cluster *cluster;
 static char *kubeconfig, *scratch, *directory;
 static cJSON *token; /* the machine's token in the scripted Consul; NULL if it has none */
 static bool refuses_tokens;
+static const char *catalog_path, *catalog_body; /* the only entry in the scripted catalog */
 
 static void answer_acl(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
@@ -55,11 +57,21 @@ static void answer_acl(void *context, const struct apiserver_request *request, s
 	answer->body = buf_text(&answer->scratch);
 }
 
+static void answer_catalog(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	(void)context;
+	if (catalog_path && str_equal(request->path, catalog_path))
+		answer->body = catalog_body;
+	else
+		answer->body = strstr(request->path, "/node/") ? "null" : "[]";
+}
+
 static void begin(void)
 {
-	static struct apiserver_route routes[5] = {
+	static struct apiserver_route routes[6] = {
 		{ .pod = "consul-0", .path = "/v1/agent/self", .answer.body = SELF },
 		{ .pod = "*", .path = "/v1/acl/token*", .make = answer_acl },
+		{ .pod = "*", .path = "/v1/catalog/*/*", .make = answer_catalog },
 	};
 	char template[] = "/tmp/kubectl-consul-machine-XXXXXX";
 
@@ -67,8 +79,8 @@ static void begin(void)
 	kept_start(&kept);
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--tls", "--wait=false", "--skip-preflight"), NULL, 0,
 	            "statefulset.apps/consul created");
-	routes[2] = kept.routes[0];
-	routes[3] = (struct apiserver_route){
+	routes[3] = kept.routes[0];
+	routes[4] = (struct apiserver_route){
 		.path = RECORD,
 		.answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" },
 	};
@@ -207,6 +219,42 @@ Test(machine, invalid_names_and_a_dry_run_write_nothing)
 	EXPECT(REFUSED, "reserved for a server", "consul-7", directory);
 	EXPECT(1, "--remove writes no files", "vm1", directory, "--remove");
 	EXPECT(0, "(dry run)", "vm1", directory, "--dry-run");
+	expect_nothing_written();
+}
+
+Test(machine, refuses_the_name_of_a_node_in_the_catalog_unless_it_is_recorded)
+{
+	catalog_path = "/v1/catalog/node/vm1";
+	catalog_body = "{\"Node\":{\"Node\":\"vm1\"},\"Services\":{}}";
+	EXPECT(REFUSED, "already has a node", "vm1", directory);
+	expect_nothing_written();
+	catalog_path = NULL;
+	EXPECT(0, "written", "vm1", directory);
+	catalog_path = "/v1/catalog/node/vm1";
+	EXPECT(0, "written", "vm1", directory, "--overwrite");
+}
+
+Test(machine, refuses_the_name_of_a_service_on_another_node)
+{
+	catalog_body = "[{\"Node\":\"vault\"},{\"Node\":\"worker-1\"}]";
+	catalog_path = "/v1/catalog/service/vault";
+	EXPECT(REFUSED, "worker-1", "vault", directory);
+	catalog_path = "/v1/catalog/service/vault-sidecar-proxy";
+	EXPECT(REFUSED, "vault-sidecar-proxy", "vault", directory);
+	expect_nothing_written();
+	catalog_body = "[{\"Node\":\"vault\"}]";
+	EXPECT(0, "vault-sidecar-proxy", "vault", directory);
+}
+
+Test(machine, refuses_the_name_of_an_agent_in_another_namespace)
+{
+	static const struct scripted_workload workloads[] = {
+		{ .name = "agent", .component = "client", .namespace_name = "mesh", .desired = 1 }, { 0 }
+	};
+	static struct installation_script script = { .workloads = workloads };
+
+	installation_add(cluster, &script);
+	EXPECT(REFUSED, "pod agent-0", "worker-0", directory);
 	expect_nothing_written();
 }
 

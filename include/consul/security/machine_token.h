@@ -14,6 +14,15 @@
 int machine_token_read(const struct acl_caller *caller, const char *name, char **ret_token, struct err *err)
 	__attribute__((warn_unused_result));
 
+/*
+ * Fail with ERR_REFUSED if the catalog has a node of this name, or if another node has an instance of a service that the
+ * token could change. They see only what the caller's token may read.
+ */
+int machine_token_check_node(const struct acl_caller *caller, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+int machine_token_check_services(const struct acl_caller *caller, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Creates the machine's token with this secret. */
 int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
 			 struct err *err) __attribute__((warn_unused_result));

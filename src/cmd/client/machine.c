@@ -1,5 +1,6 @@
 /* `kubectl consul client machine`: a configuration directory for a client agent outside Kubernetes. */
 #include "consul/deploy/machine_record.h"
+#include "consul/observe/inventory.h"
 #include "consul/security/machine_token.h"
 #include "machine_directory.h"
 #include "run.h"
@@ -80,27 +81,60 @@ static int check_options(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
-/* A token for the name of another agent could change that agent's node. An agent that already runs on a machine keeps
- * its name. */
-static int check_name_is_free(const struct machine_run *run, struct err *err)
+/* A member that is known to run in no pod is an agent that already runs on a machine, and it keeps its name. */
+static int check_member_has_no_pod(const struct machine_run *run, const struct member *member, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	const struct member *member = member_of(run);
+	const struct acl_caller *caller = &run->client.caller;
+	const struct inventory *inventory = &state.inventory;
+	_cleanup_strv_ struct strv gaps = STRV_INIT;
+	_cleanup_free_ char *reasons = NULL;
 	const struct inventory_pod *pod;
 
-	if (kube_ordinal(run->client.state.set.name, run->name) >= 0 || (member && member->is_server)) {
+	if (cluster_observe(run->client.cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
+	    inventory_read_agent_pods(caller->client, &state, caller->deadline_ms, err) < 0)
+		return err_wrap(err, "cannot check whether the member \"%s\" runs in a pod", run->name);
+	pod = inventory_find_agent(inventory, member, inventory_pod_is_member, NULL);
+	if (!pod)
+		pod = inventory_find_agent(inventory, member, inventory_pod_has_name, NULL);
+	if (pod) {
+		err_set(err, ERR_REFUSED, "the client agent in pod %s already has the name \"%s\"", pod->name,
+		        run->name);
+		return err_hint(err, "choose another name for the machine");
+	}
+	if (member->status == MEMBER_LEFT || (inventory_knows_agent_pods(inventory) && inventory->gap_count == 0))
+		return 0;
+	inventory_describe_gaps(inventory, &gaps);
+	reasons = strv_join(&gaps, "\n", "\n");
+	err_set(err, ERR_REFUSED, "the cluster already has a member named \"%s\", which may run in a pod", run->name);
+	return err_hint(err, "choose another name for the machine%s%s", gaps.count > 0 ? "\n" : "", reasons);
+}
+
+/* The token can change the node and the service that have the machine's name, so they must not belong to anything else.
+ */
+static int check_name_is_free(struct machine_run *run, struct err *err)
+{
+	struct client_run *client = &run->client;
+	const struct machines *machines = &client->state.inventory.machines;
+	const struct member *member = member_of(run);
+
+	if (kube_ordinal(client->state.set.name, run->name) >= 0 || (member && member->is_server)) {
 		err_set(err, ERR_REFUSED, "the name \"%s\" is reserved for a server", run->name);
 		return err_hint(err, "choose another name for the machine");
 	}
-	if (!member)
-		return 0;
-	if (cluster_observe(run->client.cluster, OBSERVE_INVENTORY, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	if (inventory_read_machines(client->caller.client, &client->state, client->caller.deadline_ms, err) < 0)
 		return -1;
-	pod = inventory_find_agent(&state.inventory, member, inventory_pod_is_member, NULL);
-	if (!pod)
+	if (err_is_set(&machines->err)) {
+		err_copy(err, &machines->err);
+		return err_wrap(err, "cannot read configmap/%s" MACHINES_SUFFIX, client->state.set.name);
+	}
+	if (machines_find(machines, run->name))
 		return 0;
-	err_set(err, ERR_REFUSED, "the client agent in pod %s already has the name \"%s\"", pod->name, run->name);
-	return err_hint(err, "choose another name for the machine");
+	if (member && check_member_has_no_pod(run, member, err) < 0)
+		return -1;
+	if ((!member || member->status == MEMBER_LEFT) && machine_token_check_node(&client->caller, run->name, err) < 0)
+		return -1;
+	return client->self->acls_enabled ? machine_token_check_services(&client->caller, run->name, err) : 0;
 }
 
 /* ---------------------------------------------------------------------------------------------- output */
@@ -137,9 +171,9 @@ static void print_token(const struct machine_run *run)
 		print_line(run, "  ACL token: none, because ACLs are disabled");
 	else if (run->has_new_token)
 		print_line(run,
-		           "  ACL token: created; may register the node %s and a service named %s, and read all nodes "
-		           "and services",
-		           run->name, run->name);
+		           "  ACL token: created; may change the node %s and the services %s and %s-sidecar-proxy, "
+		           "and read all nodes and services",
+		           run->name, run->name, run->name);
 	else
 		print_line(run, "  ACL token: unchanged");
 }

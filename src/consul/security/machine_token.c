@@ -1,6 +1,7 @@
 #include "consul/security/machine_token.h"
 
 #include "acl_setup.h"
+#include "consul/agent/http.h"
 #include "util/buf.h"
 #include "util/json.h"
 
@@ -37,6 +38,58 @@ int machine_token_read(const struct acl_caller *caller, const char *name, char *
 		return err_wrap(err, "the ACL token of machine %s", name);
 	*ret_token = xstrdup(secret);
 	return 0;
+}
+
+/* kind is "node" or "service". */
+static int read_catalog(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
+                        struct err *err)
+{
+	_cleanup_free_ char *path = xasprintf("/v1/catalog/%s/%s", kind, name);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = path);
+
+	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) == 0 &&
+	    agent_json(&call, "read the catalog", "read access to all nodes and services", ret_json, err) == 0)
+		return 0;
+	return err_wrap(err, "cannot check whether the %s \"%s\" exists", kind, name);
+}
+
+int machine_token_check_node(const struct acl_caller *caller, const char *name, struct err *err)
+{
+	_cleanup_json_ cJSON *node = NULL;
+
+	if (read_catalog(caller, "node", name, &node, err) < 0)
+		return -1;
+	if (!json_string_at(node, "Node.Node"))
+		return 0;
+	err_set(err, ERR_REFUSED, "the catalog already has a node named \"%s\", which is not a recorded machine", name);
+	return err_hint(err, "choose another name for the machine");
+}
+
+static int check_service(const struct acl_caller *caller, const char *name, const char *suffix, struct err *err)
+{
+	_cleanup_free_ char *service = xasprintf("%s%s", name, suffix), *other = NULL;
+	_cleanup_json_ cJSON *instances = NULL;
+
+	if (read_catalog(caller, "service", service, &instances, err) < 0)
+		return -1;
+	JSON_FOR_EACH (instance, instances) {
+		const char *node = json_string_at(instance, "Node");
+
+		if (!node || str_equal(node, name))
+			continue;
+		other = str_visible(node, 0);
+		err_set(err, ERR_REFUSED,
+		        "the machine's token could change the service \"%s\", which has an instance on node %s",
+		        service, other);
+		return err_hint(err, "choose a name for the machine that is not the name of a service");
+	}
+	return 0;
+}
+
+/* A service identity grants write access to the service and to its sidecar proxy. */
+int machine_token_check_services(const struct acl_caller *caller, const char *name, struct err *err)
+{
+	return check_service(caller, name, "", err) < 0 ? -1 : check_service(caller, name, "-sidecar-proxy", err);
 }
 
 int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
