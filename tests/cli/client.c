@@ -26,7 +26,7 @@ struct scene {
 	char *self;
 	const char *token_self; /* NULL: Consul does not know the token */
 	const char *agents;     /* the DaemonSet of a chart; NULL: none */
-	struct apiserver_route routes[12];
+	struct apiserver_route routes[13];
 };
 
 static void answer_token(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -74,6 +74,7 @@ static void begin(struct scene *scene, const char *telemetry)
 		  .answer.body =
 		      "{\"spec\":{\"clusterIP\":\"fd00::a\",\"ports\":[{\"name\":\"dns-udp\",\"port\":53}]}}" },
 		{ .path = "/api/v1/namespaces/shop/*", .make = kept_answer, .context = &scene->kept },
+		{ .path = "*/secrets/consul-ui-token", .make = kept_answer, .context = &scene->kept },
 		{ .path = "/api/v1/namespaces/shop/*",
 		  .answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" } },
 	};
@@ -349,5 +350,16 @@ Test(client, a_key_prefix_stays_text_in_its_policy)
 	policy = cJSON_Parse(body_of(&scene, "/v1/acl/policy"));
 	cr_expect(str_starts_with(json_string_at(policy, "Rules"), "key_prefix \"a\\\" {} acl = \\\"write\" {"));
 	cr_expect(strstr(body_of(&scene, "/v1/acl/token/ours"), json_string_at(policy, "Name")));
+	end(&scene);
+}
+
+Test(client, the_ui_token_gets_no_access_to_operator_data)
+{
+	struct scene scene;
+
+	begin(&scene, "");
+	free(run(&scene, RUN_ARGV("ui", "--create-token"), 0, "secret/consul-ui-token"));
+	cr_expect(strstr(body_of(&scene, "/v1/acl/policy"), "service_prefix"));
+	cr_expect_null(strstr(body_of(&scene, "/v1/acl/policy"), "operator"));
 	end(&scene);
 }

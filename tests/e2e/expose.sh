@@ -58,6 +58,10 @@ check 'the token reads a key' test "$(status_of /v1/kv/greeting)" = 200
 check 'the token cannot write a key' test "$(status_of /v1/kv/greeting -X PUT)" = 403
 check 'the token cannot list tokens' test "$(status_of /v1/acl/tokens)" = 403
 check 'the token cannot read the management token' test "$(status_of "/v1/acl/token/$accessor")" = 403
+check 'the token cannot read operator data' test "$(status_of /v1/operator/raft/configuration)" = 403
+for page in catalog/datacenters internal/ui/services internal/ui/nodes; do
+	check "the token reads $page for the UI" test "$(status_of "/v1/$page")" = 200
+done
 check 'the token cannot save a snapshot' test "$(status_of /v1/snapshot)" = 403
 plugin ui -n "$namespace" --create-token
 check 'a second run keeps the token' test "$(secret_of consul-ui-token token)" = "$viewer"

@@ -4,14 +4,16 @@
 #include "consul/model/labels.h"
 #include "run.h"
 
-/* The rules omit "acl", which lists tokens, and "agent", which reads the servers' logs and settings. */
+/*
+ * The rules omit "acl", which lists tokens, and "agent", which reads the servers' logs and settings. They also omit
+ * "operator", which could read the private key of the mesh CA before Consul 1.8.6 (CVE-2020-28053).
+ */
 static const struct acl_grant read_only = {
 	.policy = "kubectl-consul-ui",
 	.rules = "service_prefix \"\" { policy = \"read\" }\n"
 	         "node_prefix \"\" { policy = \"read\" }\n"
 	         "key_prefix \"\" { policy = \"read\" }\n"
-	         "session_prefix \"\" { policy = \"read\" }\n"
-	         "operator = \"read\"",
+	         "session_prefix \"\" { policy = \"read\" }",
 };
 
 /* Opens the run for the token's Secret. The caller frees *ret_name after the run. */
