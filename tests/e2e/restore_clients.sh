@@ -99,10 +99,13 @@ expect 'the plan names the trust domain, the auth method and the workloads' 0 't
 check 'a dry run changes nothing' injector_works
 restore other --yes
 expect 'the restore checks logins and the mesh, and ends with the steps' 0 'auth method components checked' \
-	'issued a test certificate' '^HEALTHY' 'some clients need the following steps'
+	'still use the former mesh CA' '^   kubectl consul restart' '^HEALTHY' 'some clients need the following steps'
 steps=$out
-check 'a certificate for the restored trust domain is issued at once' issues_leaf
-check "the CA has the file's configuration" eval 'api connect/ca/configuration | jq -e ".Config | .LeafCertTTL == \"72h\" and (has(\"KubectlConsulReload\") | not)"'
+check 'the server issues no certificate yet' fails issues_leaf
+read -ra printed < <(sed -n 's/^   kubectl consul \(restart .*\)/\1/p' <<<"$steps")
+plugin "${printed[@]}" --yes
+expect 'the printed restart' 0
+check 'a certificate for the restored trust domain is issued' until_true 120 issues_leaf
 check 'a login works, although the file lacks the method, the role and the policy' can_log_in
 check 'the injector has lost its token' fails injector_works
 check 'health names the injector' until_true 180 health_says 'CON645'
@@ -117,7 +120,8 @@ ours snapshot save "$scratch/same.snap"
 check 'the reviewer is replaced' eval 'void_reviewer && renew_reviewer && until_true 60 can_log_in'
 ours client app shop --to-namespace "$namespace"
 restore same --yes
-expect 'the restore keeps the current JWT' 0 'keep their current Kubernetes address' 'keeps its current reviewer JWT'
+expect 'the restore keeps the current JWT' 0 'keep their current Kubernetes address' 'keeps its current reviewer JWT' \
+	'issued a test certificate'
 check 'no step is needed' fails says 'following steps|rollout restart'
 check 'a login works' can_log_in
 check 'the injector keeps its token' injector_works

@@ -1,9 +1,12 @@
 /*
- * consul/snapshot/mesh_ca.h - keeps the service mesh working when a restore replaces the mesh CA.
+ * consul/snapshot/mesh_ca.h - checks whether the service mesh works after a restore has replaced the mesh CA.
  *
  * Every agent caches the CA's roots and trust domain, and watches them with a blocking query. A restore does not end that query
  * if the snapshot's CA has a lower Raft index. Until the query times out after about ten minutes, the agent requests
- * certificates for the former trust domain, and the leader rejects them. Writing the CA's configuration ends all those queries.
+ * certificates for the former trust domain, and the leader rejects them. A restart of the agent ends the query.
+ *
+ * Writing the CA's configuration would also end all those queries. The plugin must not do that, because Consul deletes the
+ * private key of its built-in CA if the write fails.
  *
  * The functions block. Observed with Consul 1.14.11. Sources: agent/consul/leader_connect_ca.go and state/connect_ca.go.
  */
@@ -30,11 +33,11 @@ int mesh_ca_read(const struct acl_caller *caller, const struct snapshot_credenti
 		 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After the restore, makes the agents reload the CA if necessary, and requests a certificate for a service that does not exist.
- * The result is stored in mesh. Fails only when it is interrupted, or if the Lease is lost.
+ * After the restore, finds the servers that still use the former CA. If there are none, requests a certificate for a
+ * service that does not exist. The result is stored in mesh. Fails only when it is interrupted, or if the Lease is lost.
  */
-int mesh_ca_repair(const struct acl_caller *caller, const struct cluster_state *state, struct mesh_ca *mesh,
-		   const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *state, struct mesh_ca *mesh,
+		  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 void mesh_ca_release(struct mesh_ca *mesh);
 

@@ -89,7 +89,7 @@ int restore_clients_repair(const struct acl_caller *caller, struct restore_clien
 	if (auth_methods_repair(caller, &clients->methods, progress, err) < 0 ||
 	    client_tokens_repair(caller, &clients->tokens, progress, err) < 0)
 		return -1;
-	return mesh_ca_repair(caller, clients->state, &clients->mesh, progress, err);
+	return mesh_ca_check(caller, clients->state, &clients->mesh, progress, err);
 }
 
 /* -------------------------------------------------------------------------------------------- restarts */
@@ -281,6 +281,11 @@ static void conclude_mesh(const struct restore_clients *clients, struct strv *li
 		          "the servers' errors:",
 		          mesh->failure.message);
 		add_command(lines, clients->state, "logs --errors");
+	} else if (mesh->is_replaced && inventory_first(&clients->state->inventory, COMPONENT_AGENT)) {
+		strv_add(lines,
+		         "The client agents were not checked, and may use the former mesh CA for about 11 minutes. "
+		         "To reload the CA now:");
+		add_command(lines, clients->state, "restart --agents");
 	}
 }
 
