@@ -232,6 +232,48 @@ Test(installation, reads_the_logs_of_ready_controllers)
 	expect_no_fault(NULL);
 }
 
+Test(installation, tells_rbac_from_acls_and_does_not_call_an_unknown_error_a_fault)
+{
+	script.workloads = WORKLOADS(
+	    { SYNC, .name = "sync", .log = "Failed to watch *v1.Service: services is forbidden: User cannot list" });
+	expect_fault("Kubernetes RBAC denies the request");
+	cli_assert_says(&result, "next kubectl auth can-i --list --as system:serviceaccount:consul:default -n consul");
+
+	script.workloads = WORKLOADS({ SYNC, .name = "sync", .log = "[ERROR] something new" });
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "warning CON613 deployment/sync is ready, but logs the same error repeatedly");
+}
+
+Test(installation, names_a_failed_job_only_while_a_workload_is_not_ready)
+{
+	static const struct apiserver_route log[] = {
+		{ .path = "*/pods/acl-init-x/log",
+		  .answer = { .content_type = "text/plain", .body = "[ERROR] found no secret\n" } },
+		{ 0 },
+	};
+
+	apiserver_add(cluster_api(cluster), log, NULL, NULL);
+	script.pod = "{\"metadata\":{\"name\":\"acl-init-x\",\"namespace\":\"consul\",\"uid\":\"x\",\"labels\":{"
+	             "\"chart\":\"consul-helm\","
+	             "\"component\":\"server-acl-init\",\"job-name\":\"acl-init\"}},\"spec\":{\"containers\":[{"
+	             "\"name\":\"c\"}]},\"status\":{\"phase\":\"Failed\"}}";
+	script.workloads = WORKLOADS({ AGENTS });
+	expect_no_fault(NULL);
+	script.workloads = WORKLOADS({ AGENTS, .unready = 3 });
+	expect_fault("fault CON615 job/acl-init of the chart has not succeeded");
+	cli_assert_says(&result, "found no secret");
+}
+
+Test(installation, gives_an_additional_pod_time_to_get_a_node)
+{
+	script.workloads =
+	    WORKLOADS({ INJECTOR, .desired = 2, .unready = 1, .pending = "Insufficient cpu", .age_s = 120 });
+	expect_no_fault(NULL);
+	script.workloads =
+	    WORKLOADS({ INJECTOR, .desired = 2, .unready = 1, .pending = "Insufficient cpu", .age_s = 600 });
+	expect_fault("1 of 2 pods ready");
+}
+
 Test(installation, a_denied_controller_is_a_fault_although_it_is_a_single_client)
 {
 	script.workloads = WORKLOADS({ INJECTOR, .desired = 1 });

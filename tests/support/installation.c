@@ -211,7 +211,7 @@ static void list_webhooks(void *context, const struct apiserver_request *request
 		"webhooks", json_array(json_object(
 			"name", json_string(INSTALLATION_WEBHOOK),
 			"failurePolicy", json_string(script->failure_policy),
-			"clientConfig", json_object("service", json_object("namespace", json_string(script->cluster->state.namespace_name), NULL), NULL),
+			"clientConfig", json_object("service", json_object("name", json_string("injector"), "namespace", json_string(script->cluster->state.namespace_name), NULL), NULL),
 			NULL)),
 		NULL)), NULL));
 }
@@ -267,6 +267,8 @@ static void list_pods(void *context, const struct apiserver_request *request, st
 		for (int i = 0; i < workload->desired - workload->missing; i++)
 			if (is_requested(request, namespace_of(script, workload)))
 				cJSON_AddItemToArray(json_member(list, "items"), pod_of(script, workload, i));
+	if (script->pod && is_requested(request, script->cluster->state.namespace_name))
+		cJSON_AddItemToArray(json_member(list, "items"), cJSON_Parse(script->pod));
 	respond(answer, list);
 }
 

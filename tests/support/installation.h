@@ -30,6 +30,7 @@ struct installation_script {
 	const char *failure_policy; /* of the webhook; NULL: there is none */
 	const char *events;         /* a JSON array, whose events get the current time; NULL: none */
 	const char *members;        /* a JSON array of further members; NULL: none */
+	const char *pod;            /* the JSON of a further pod in the servers' namespace; NULL: none */
 	size_t mesh_pods;           /* two for each Deployment, in 50 other namespaces */
 	bool mesh_pods_wait;        /* for their init container */
 

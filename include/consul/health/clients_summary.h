@@ -9,6 +9,7 @@ struct component_count {
 	int64_t desired, ready; /* pods */
 };
 
+/* Counts no mesh pods unless all of them were listed. */
 struct component_count clients_count(const struct inventory *inventory, enum component component);
 
 /*

@@ -88,7 +88,7 @@ struct finding {
 	char *server;        /* the pod; NULL: several, or the whole cluster */
 	struct strv servers; /* all that it is about; none: the whole cluster */
 	const char *workload, *workload_namespace; /* the client that it is about, borrowed from the state; or NULL */
-	bool is_leftover;    /* it is about pods that are not in use, so it is no client fault in spite of its class */
+	bool is_advisory;    /* no client is known to be affected, so it is no client fault in spite of its class */
 	char *message;       /* what is wrong, one line */
 	char *cause;         /* one line; NULL: see the evidence and the explanation */
 	enum cause_basis basis;

@@ -9,7 +9,7 @@ struct component_count clients_count(const struct inventory *inventory, enum com
 	struct component_count count = { 0 };
 
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count) {
-		if (workload->component != component)
+		if (workload->component != component || (component == COMPONENT_MESH && !inventory->has_holders))
 			continue;
 		count.workloads++;
 		count.desired += workload->desired;

@@ -61,7 +61,7 @@ bool finding_has_class(const struct finding *finding, unsigned int classes)
 
 bool finding_is_client_fault(const struct finding *finding)
 {
-	return finding_has_class(finding, CLASS_CLIENT_FAULT) && !finding->is_leftover;
+	return finding_has_class(finding, CLASS_CLIENT_FAULT) && !finding->is_advisory;
 }
 
 size_t findings_count_client_faults(const struct findings *findings)

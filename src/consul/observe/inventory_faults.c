@@ -14,6 +14,8 @@
 /* For each address, the API server goes through all its pods. */
 #define SEARCHES_MAX ((size_t)8)
 
+#define JOB_LINES 100
+
 #define WARNINGS_QUERY   "fieldSelector=type%3DWarning&limit=500"
 #define REJECTIONS_QUERY "fieldSelector=reason%3DFailedCreate&limit=500"
 
@@ -125,6 +127,25 @@ static void inspect(const struct suspect *suspect, struct client_pods *inspected
 		inspected->items[inspected->count - 1].wants_log = true;
 }
 
+static struct kube_call *request_job_log(struct kube_batch *batch, const struct cluster_state *state)
+{
+	const char *pod = state->inventory.unfinished_job.pod;
+
+	if (!pod)
+		return NULL;
+	return kube_batch_add(
+	    batch, kube_log_path(state->namespace_name, pod, &(struct kube_log_query){ .tail_lines = JOB_LINES }),
+	    (struct kube_call){ .wants_text = true });
+}
+
+static void take_job_log(const struct kube_call *call, struct chart_job *job)
+{
+	if (!call || !cJSON_IsString(call->json) || job->quote.container)
+		return;
+	job->quote.container = xasprintf("of pod %s", job->pod);
+	container_quote_read(call->json->valuestring, &job->quote);
+}
+
 /* --------------------------------------------------------------------------------------------- the webhook */
 
 /* Events of all namespaces can be numerous, so a plain check reads them only if the injector is not ready. */
@@ -170,9 +191,11 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 	struct kube_call *events = request_rejections(&batch, state), *rejected[WORKLOADS_MAX] = { 0 };
 	struct suspect suspects[WORKLOADS_MAX];
 	const size_t count = request_suspects(&batch, state, suspects);
+	const struct kube_call *job_log = request_job_log(&batch, state);
 
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
+	take_job_log(job_log, &state->inventory.unfinished_job);
 	take_pods(suspects, count, state);
 	for (size_t i = 0; i < count; i++)
 		take_events(&batch, &suspects[i], state);

@@ -82,6 +82,7 @@ static void on_call_done(void *context, struct kube_call *call)
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services)
 {
+	run->services = services;
 	run->has_signs = run->has_signs || shows_client(run->state, pods, services);
 	if (run->daemon_sets ||
 	    (!run->has_signs && !run->is_thorough && manifest_is_ours(run->set) && !may_serve_grpc(run)))
@@ -109,6 +110,7 @@ static void collect_workloads(const struct inventory_run *run, const cJSON *pods
 	collect_controllers(&collector, KUBE_DAEMONSET, run->daemon_sets->json);
 	collect_controllers(&collector, KUBE_DEPLOYMENT, run->deployments->json);
 	collect_pods(&collector, pods);
+	collect_jobs(&collector, pods);
 	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count)
 		workload->pods_known |=
 		    !state->mounts_unknown && str_equal(workload->namespace_name, state->namespace_name);
@@ -173,8 +175,16 @@ int inventory_run_finish(struct inventory_run *run, const cJSON *pods, int64_t u
 	if (kube_batch_wait_until(&run->batch, until_ms, err) < 0)
 		return -1;
 	collect_workloads(run, pods);
-	collect_webhooks(run->state, run->webhooks->json, err_is_set(&run->narrowed) ? NULL : run->deployments->json,
-	                 run->home ? run->home->json : NULL, run->set);
+	collect_webhooks(
+	    run->state,
+	    &(struct webhook_input){
+	        .configurations = run->webhooks->json,
+	        .deployments = run->deployments->json,
+	        .services = str_is_empty(json_string_at(run->services, "metadata.continue")) ? run->services : NULL,
+	        .pods = run->state->mounts_unknown ? NULL : pods,
+	        .namespace_object = run->home ? run->home->json : NULL,
+	        .set = run->set,
+	    });
 	if (run->policies)
 		take_policies(run->policies, run->state);
 	note_gaps(run);

@@ -18,6 +18,7 @@ struct inventory_run {
 
 	struct kube_call *daemon_sets, *deployments, *webhooks, *home; /* NULL until they are requested */
 	struct kube_call *policies;
+	const cJSON *services; /* the list of the namespace, borrowed; or NULL */
 	bool has_signs;
 	struct err narrowed; /* why only the servers' namespace was searched */
 };

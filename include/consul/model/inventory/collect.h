@@ -37,15 +37,22 @@ void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state
 /* Adds the items of a list of DaemonSets or Deployments. Call this before their pods are added. list may be NULL. */
 void collect_controllers(struct collector *collector, enum kube_workload kind, const cJSON *list);
 
-/* Adds the items of a list of pods. Mesh pods and applications are added only if inventory.has_holders is set. */
+/* Adds the items of a list of pods. Applications are added only if inventory.has_holders is set. */
 void collect_pods(struct collector *collector, const cJSON *list);
 
-/*
- * Adds the injector's webhooks from a list of MutatingWebhookConfigurations. deployments is the list of the chart's
- * Deployments, or NULL if it is unknown. If namespace_object is not NULL, blocks_servers is evaluated for the pods of set.
- */
-void collect_webhooks(struct cluster_state *state, const cJSON *list, const cJSON *deployments,
-		      const cJSON *namespace_object, const cJSON *set);
+/* Sets inventory.unfinished_job from the list of the namespace's pods. Call this after collect_neighbors. */
+void collect_jobs(const struct collector *collector, const cJSON *pods);
+
+/* The objects that the webhooks are compared with. Each is NULL if it is unknown or incomplete. */
+struct webhook_input {
+	const cJSON *configurations;   /* the list of MutatingWebhookConfigurations */
+	const cJSON *deployments;      /* the list of the chart's Deployments */
+	const cJSON *services, *pods;  /* the lists of the servers' namespace */
+	const cJSON *namespace_object; /* if it is given, blocks_servers is evaluated for the pods of set */
+	const cJSON *set;
+};
+
+void collect_webhooks(struct cluster_state *state, const struct webhook_input *input);
 
 /*
  * Chooses pods from a list for inventory.inspected: a sample of the agents, further agents that are not ready or not members,

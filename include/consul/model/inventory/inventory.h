@@ -96,12 +96,19 @@ struct inventory_webhook {
 	char *injector_namespace; /* of the Service that it calls; NULL if it calls a URL */
 	bool fails_closed;        /* new pods are rejected while the webhook is unreachable */
 	bool blocks_servers;      /* that includes the servers' pods; evaluated only for servers that deploy created */
-	bool lacks_injector;      /* that namespace is known to have no Deployment of the injector */
+	bool lacks_injector;      /* no pod serves it, and the servers' namespace has no Deployment of the injector */
 
 	/* Only after inventory_investigate: the workloads whose pods it rejected recently, and the newest such event. */
 	struct strv rejected;
 	struct inventory_event event;
 	char *event_namespace;
+};
+
+/* The newest pod of a Job of the chart that has failed, or has run for minutes without succeeding. */
+struct chart_job {
+	char *name; /* "job/consul-server-acl-init"; NULL if there is no such Job */
+	char *pod;
+	struct container_quote quote; /* only after inventory_investigate */
 };
 
 /* A part of the installation that could not be read. */
@@ -116,11 +123,16 @@ struct inventory {
 	size_t count;
 	struct inventory_webhook *webhooks;
 	size_t webhook_count;         /* including the webhooks of other installations */
+	struct chart_job unfinished_job;
+	char *release;                /* the Helm release of the servers, or NULL */
 	struct strv neighbors;        /* the Helm releases and Services of other Consul servers in the namespace */
 	struct client_pods inspected; /* a few pods in detail, with their logs */
 	struct machines machines;     /* those of `client machine` */
 
-	/* Whether inventory_read_holders has run. Without it, there are no mesh pods, applications or Secrets. */
+	/*
+	 * Whether inventory_read_holders has run. Without it, the only mesh pods are those in the list of the
+	 * servers' namespace, and there are no applications or Secrets.
+	 */
 	bool has_holders;
 	cJSON *secrets;         /* those that `client app` and `client prometheus` wrote: an array, secret */
 	struct strv copied_cas; /* each PEM text once */

@@ -2,7 +2,7 @@
  * consul/model/logs/controller_log.h - finds lines that repeat in the log of the connect injector or of catalog sync. Pure.
  *
  * The controllers use several log formats, and log errors during normal operation. Therefore a line counts only if it
- * repeats, and if it reports either a rejection by Consul or the removal of a service.
+ * repeats.
  */
 #ifndef CONSUL_MODEL_CONTROLLER_LOG_H
 #define CONSUL_MODEL_CONTROLLER_LOG_H
@@ -16,7 +16,8 @@ struct repeated_line {
 };
 
 struct controller_log {
-	struct repeated_line rejection; /* Consul rejects the controller's token or login, or TLS fails */
+	struct repeated_line rejection; /* Consul or Kubernetes denies the controller's requests, or TLS fails */
+	struct repeated_line error;     /* any other error, which must repeat more often */
 	struct repeated_line removal;   /* the same line, and therefore the same service, is removed several times */
 	bool known;
 };

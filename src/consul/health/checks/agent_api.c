@@ -510,6 +510,8 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
 	add_unread_diagnostics(diagnosis, &names);
 	add_unread_clients(&state->inventory, &names);
+	if (state->mounts_unknown && state->inventory.count > 0)
+		strv_add(&names, "the logs of ready agents and controllers (the namespace has too many pods)");
 	if (state->diagnostics.is_deep && state->inventory.inspected.unread_agents > 0)
 		strv_addf(&names, "the logs of further client agents (%zu)", state->inventory.inspected.unread_agents);
 	if (names.count == 0)

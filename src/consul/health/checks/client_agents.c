@@ -173,7 +173,7 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 		return;
 	}
 	if (sighting == SEEN_GONE) {
-		finding->is_leftover = true;
+		finding->is_advisory = true;
 		finding_guess(finding, "an agent's pod or node is gone, and the agent did not leave; agents outside "
 		                       "Kubernetes were not checked. Remove only agents that will not return");
 		if (names->count > CLIENTS_NAMED_MAX)
@@ -183,11 +183,13 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 		return;
 	}
 	if (sighting == SEEN_UNCHECKED) {
+		finding->is_advisory = true;
 		finding_guess(finding, "an agent has stopped without leaving, or is cut off; it was not checked "
 		                       "whether a pod has its address");
 		finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
 		return;
 	}
+	finding->is_advisory = sighting == SEEN_POD && pod && !pod->agent;
 	describe_failed(diagnosis, first, finding);
 	if (pod)
 		remedy_inspect_client(pod, finding);
@@ -447,6 +449,13 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 		explain_wrong_address(diagnosis, agents.workload, finding);
 }
 
+/* If the inventory omits a pod from the complete list of the servers' namespace, the pod belongs to other servers. */
+static bool is_outside_inventory(const struct cluster_state *state, const struct client_pod *pod)
+{
+	return (state->mounts_unknown || !str_equal(pod->pod.namespace_name, state->namespace_name)) &&
+	       !inventory_find(&state->inventory, pod->pod.namespace_name, pod->workload);
+}
+
 static void check_pods(struct diagnosis *diagnosis)
 {
 	const struct inventory *inventory = &diagnosis->state->inventory;
@@ -457,7 +466,7 @@ static void check_pods(struct diagnosis *diagnosis)
 		if (workload->component == COMPONENT_AGENT)
 			check_agents_of(diagnosis, workload->namespace_name, workload->name);
 	ARRAY_FOR_EACH (pod, inventory->inspected.items, inventory->inspected.count)
-		if (pod->agent && !inventory_find(inventory, pod->pod.namespace_name, pod->workload) &&
+		if (pod->agent && is_outside_inventory(diagnosis->state, pod) &&
 		    !finding_of_workload(diagnosis, FINDING_AGENT_ERRORS, pod->pod.namespace_name, pod->workload))
 			check_agents_of(diagnosis, pod->pod.namespace_name, pod->workload);
 }

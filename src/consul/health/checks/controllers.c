@@ -1,4 +1,4 @@
-/* Findings 612 to 614: what the controllers of HashiCorp's chart do to the rest of the Kubernetes cluster and to
+/* Findings 612 to 615: what the controllers of HashiCorp's chart do to the rest of the Kubernetes cluster and to
  * Consul. */
 #include "consul/health/evidence/log_quotes.h"
 
@@ -36,8 +36,8 @@ static void explain_missing_injector(const struct inventory_webhook *webhook, st
 	_cleanup_free_ char *word = shell_quote(webhook->configuration);
 
 	finding_set_cause(finding,
-	                  "namespace %s has no Deployment of the connect injector; install the chart again, or delete "
-	                  "the webhook if the mesh is no longer used",
+	                  "no pod serves the webhook, and found no Deployment of the connect injector in namespace %s; "
+	                  "install the chart again, or delete the webhook if the mesh is no longer used",
 	                  webhook->injector_namespace);
 	finding_set_command(finding, "kubectl delete mutatingwebhookconfiguration %s {context}", word);
 }
@@ -67,7 +67,12 @@ static void explain_pending_retry(const struct inventory_webhook *webhook, struc
 	                                            webhook->name, webhook->rejected.items[0]));
 	finding_guess(finding, "the injector has become ready since then, and Kubernetes can take 17 minutes to retry");
 	finding->target.namespace_name = webhook->event_namespace;
-	finding_set_command(finding, "kubectl rollout restart %s {namespace}", word);
+	/* A restart would also stop the running pods of a StatefulSet or DaemonSet before the missing pod exists. */
+	if (str_starts_with(webhook->event.object, "deployment/"))
+		finding_set_command(finding, "kubectl rollout restart %s {namespace}", word);
+	else
+		finding_set_command(finding, "kubectl annotate %s --overwrite retried-at=%" PRId64 " {namespace}", word,
+		                    webhook->event.last_at);
 }
 
 static void explain_failed_calls(const struct inventory_webhook *webhook, const struct inventory_workload *injector,
@@ -133,18 +138,21 @@ static void quote(const struct diagnosis *diagnosis, const struct client_pod *po
 	                     line->count, age, line->words);
 }
 
-static void report_rejection(struct diagnosis *diagnosis, const struct client_pod *pod,
-                             const struct inventory_workload *workload)
+static void explain_rejection(const struct diagnosis *diagnosis, const struct client_pod *pod,
+                              const struct inventory_workload *workload, struct finding *finding)
 {
 	const char *words = pod->controller.rejection.words;
-	_cleanup_free_ char *name = inventory_workload_text(workload, diagnosis->state->namespace_name);
-	struct finding *finding = diagnosis_add(diagnosis, FINDING_CONTROLLER_REJECTED, NULL,
-	                                        "%s is ready, but its requests fail repeatedly", name);
+	const char *account = pod->pod.service_account ? pod->pod.service_account : "default";
+	_cleanup_free_ char *user = xasprintf("system:serviceaccount:%s:%s", workload->namespace_name, account);
+	_cleanup_free_ char *word = shell_quote(user);
 
-	finding_set_workload(finding, workload->namespace_name, workload->name);
-	quote(diagnosis, pod, &pod->controller.rejection, finding);
-	remedy_inspect_client(pod, finding);
-	if (strstr(words, "ACL not found")) {
+	if (strstr(words, "is forbidden: ")) {
+		finding_set_cause(
+		    finding,
+		    "Kubernetes RBAC denies the request; bind a role with that permission to the ServiceAccount %s",
+		    account);
+		finding_set_lookup(finding, "kubectl auth can-i --list --as %s {namespace}", word);
+	} else if (strstr(words, "ACL not found") && !strstr(words, "auth method")) {
 		finding_set_cause(finding,
 		                  "Consul does not know its ACL token, and it gets a token only when it starts");
 		remedy_restart_workload(diagnosis, workload, finding);
@@ -155,17 +163,36 @@ static void report_rejection(struct diagnosis *diagnosis, const struct client_po
 	}
 }
 
-static void check_rejections(struct diagnosis *diagnosis)
+/* An unknown error may concern a single service, so it is reported, but not as a fault. */
+static void report_errors(struct diagnosis *diagnosis, const struct client_pod *pod,
+                          const struct inventory_workload *workload)
+{
+	const bool is_rejected = pod->controller.rejection.words != NULL;
+	_cleanup_free_ char *name = inventory_workload_text(workload, diagnosis->state->namespace_name);
+	struct finding *finding =
+	    diagnosis_add(diagnosis, FINDING_CONTROLLER_REJECTED, NULL, "%s is ready, but %s repeatedly", name,
+	                  is_rejected ? "its requests fail" : "logs the same error");
+
+	finding->is_advisory = !is_rejected;
+	finding_set_workload(finding, workload->namespace_name, workload->name);
+	quote(diagnosis, pod, is_rejected ? &pod->controller.rejection : &pod->controller.error, finding);
+	remedy_inspect_client(pod, finding);
+	if (is_rejected)
+		explain_rejection(diagnosis, pod, workload, finding);
+}
+
+static void check_errors(struct diagnosis *diagnosis)
 {
 	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count) {
 		const struct inventory_workload *workload = workload_of(diagnosis, pod);
 
-		if (workload && pod->controller.rejection.words && diagnosis_works(diagnosis) &&
+		if (workload && (pod->controller.rejection.words || pod->controller.error.words) &&
+		    diagnosis_works(diagnosis) &&
 		    !finding_of_workload(diagnosis, FINDING_CONTROLLER_REJECTED, workload->namespace_name,
 		                         workload->name))
-			report_rejection(diagnosis, pod, workload);
+			report_errors(diagnosis, pod, workload);
 	}
 }
 
@@ -199,9 +226,34 @@ static void check_flapping(struct diagnosis *diagnosis)
 	finding_set_lookup(finding, "kubectl consul exec {set} -- catalog services -tags");
 }
 
+/* ------------------------------------------------------------------------------------------------ jobs */
+
+/* The pods of an earlier, failed upgrade can remain, so a job matters only while a workload is not ready. */
+static void check_job(struct diagnosis *diagnosis)
+{
+	const struct chart_job *job = &diagnosis->state->inventory.unfinished_job;
+	_cleanup_free_ char *word = job->pod ? shell_quote(job->pod) : NULL;
+	bool has_fault = false;
+	struct finding *finding;
+
+	FOR_EACH_FINDING (other, diagnosis)
+		has_fault |= other->workload && finding_is_client_fault(other);
+	if (!word || !has_fault)
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_CHART_JOB_UNFINISHED, NULL, "%s of the chart has not succeeded",
+	                        job->name);
+	finding_set_workload(finding, diagnosis->state->namespace_name, job->name);
+	if (job->quote.words)
+		finding_add_container_quote(finding, &job->quote);
+	finding_guess(finding, "the other workloads wait for the auth methods, tokens or certificates that this job "
+	                       "creates; fix its error, and then upgrade the Helm release to run it again");
+	finding_set_lookup(finding, "kubectl logs %s {namespace}", word);
+}
+
 const struct diagnosis_check controller_checks[] = {
 	{ .cluster = check_webhook },
-	{ .cluster = check_rejections },
+	{ .cluster = check_errors },
 	{ .cluster = check_flapping },
+	{ .cluster = check_job },
 	{ 0 },
 };

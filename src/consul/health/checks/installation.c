@@ -13,8 +13,13 @@
 /* A container that has ended this often is crashing, however young its pod is. */
 #define CRASHES 2
 
-static bool is_stuck(const struct inventory_pod *pod, int64_t now_s)
+/* While other pods serve, an additional pod may wait this long for a new node and for its image. */
+#define SCALE_UP_S ((int64_t)5 * 60)
+
+static bool is_stuck(const struct inventory_workload *workload, const struct inventory_pod *pod, int64_t now_s)
 {
+	if (workload->ready > 0 && pod->started_at == 0 && pod->restarts == 0 && !pod->is_initializing)
+		return now_s - pod->created_at >= SCALE_UP_S;
 	if (pod->restarts >= CRASHES)
 		return pod->started_at == 0 || now_s - pod->ready_since_at >= UNREADY_S;
 	return now_s - pod->ready_since_at >= UNREADY_S &&
@@ -44,7 +49,7 @@ static bool is_broken(const struct inventory_workload *workload, int64_t now_s)
 {
 	const struct inventory_pod *pod = inventory_unready_pod(workload);
 
-	if ((pod && is_stuck(pod, now_s)) || cannot_create_pods(workload) || matches_no_node(workload, now_s))
+	if ((pod && is_stuck(workload, pod, now_s)) || cannot_create_pods(workload) || matches_no_node(workload, now_s))
 		return true;
 	return workload->pod_count == 0 && workload->ready == 0 && workload->desired > 0 &&
 	       is_established(workload, now_s);
@@ -148,7 +153,7 @@ static void report_workload(struct diagnosis *diagnosis, const struct inventory_
 	if (workload->desired > 0 && workload->ready >= workload->desired) {
 		finding =
 		    diagnosis_add(diagnosis, kind, NULL, "%s: a new pod is not ready, so the rollout is stuck", name);
-		finding->is_leftover = true;
+		finding->is_advisory = true;
 	} else {
 		finding = diagnosis_add(diagnosis, kind, NULL, "%s: %" PRId64 " of %" PRId64 " %s%s ready", name,
 		                        workload->ready, workload->desired, is_agent ? "client agent" : "pod",

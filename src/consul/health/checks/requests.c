@@ -165,7 +165,8 @@ static void advise(const struct diagnosis *diagnosis, const struct failure *fail
 		remedy_find_address(finding->addresses.items[0], finding);
 	else
 		remedy_explain(finding);
-	if (!component || !strstr(failure->request->error_pattern, "ACL not found"))
+	if (!component || failure->request->failure != REQUEST_DENIED ||
+	    !strstr(failure->request->error_pattern, "ACL not found"))
 		return;
 	finding_set_workload(finding, component->namespace_name, component->name);
 	finding_set_cause(finding, "Consul does not know the ACL token of %s, which gets a token only when it starts",

@@ -102,6 +102,7 @@ void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state
 {
 	const char *own_release = json_string_at(set, "spec.template." LABEL("release"));
 
+	replace_string(&state->inventory.release, xstrdup_null(own_release));
 	JSON_FOR_EACH (pod, json_get(pods, "items")) {
 		const char *name = json_string_at(pod, "metadata.name"),
 		           *release = json_string_at(pod, LABEL("release"));
@@ -144,6 +145,9 @@ static bool belongs(const struct collector *collector, const cJSON *pod, const c
 		return false;
 	if (is_own_agent(pod))
 		return str_equal(json_string_at(pod, LABEL("app.kubernetes.io/instance")), state->set.name);
+	if (chart_component(pod) && release && state->inventory.release &&
+	    !str_equal(release, state->inventory.release))
+		return false;
 	return !(release && strv_contains(neighbors, release)) &&
 	       match_addresses(collector, pod, namespace_name, neighbors) != ADDRESS_HERE;
 }
@@ -330,8 +334,8 @@ static bool classify_pod(const struct collector *collector, const cJSON *pod, co
 	if (collect_classify(pod, ret_component))
 		return true;
 	*ret_component = is_mesh_pod(pod) ? COMPONENT_MESH : COMPONENT_APPLICATION;
-	return collector->state->inventory.has_holders &&
-	       (*ret_component == COMPONENT_MESH || uses_known_source(collector, pod, namespace_name));
+	return *ret_component == COMPONENT_MESH ||
+	       (collector->state->inventory.has_holders && uses_known_source(collector, pod, namespace_name));
 }
 
 /* The pods of Jobs end by themselves, and the next ones start with the current credentials. */
@@ -374,41 +378,41 @@ void collect_pods(struct collector *collector, const cJSON *list)
 		add_pod(collector, pod);
 }
 
-/* -------------------------------------------------------------------------------------------- webhooks */
+/* ------------------------------------------------------------------------------------------------ jobs */
 
-static bool has_injector(const cJSON *deployments, const char *namespace_name)
+/* The chart's jobs retry by themselves, and normally finish within this time. */
+#define JOB_RUNS_S ((int64_t)120)
+
+static const char *job_of(const cJSON *pod)
 {
-	JSON_FOR_EACH (deployment, json_get(deployments, "items"))
-		if (str_equal(json_string_at(deployment, "metadata.namespace"), namespace_name) &&
-		    str_equal(chart_component(json_at(deployment, "spec.template")), "connect-injector"))
+	return chart_component(pod) ? json_string_at(pod, LABEL("job-name")) : NULL;
+}
+
+static bool has_succeeded(const cJSON *pods, const char *job)
+{
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
+		if (str_equal(job_of(pod), job) && str_equal(json_string_at(pod, "status.phase"), "Succeeded"))
 			return true;
 	return false;
 }
 
-void collect_webhooks(struct cluster_state *state, const cJSON *list, const cJSON *deployments,
-                      const cJSON *namespace_object, const cJSON *set)
+void collect_jobs(const struct collector *collector, const cJSON *pods)
 {
-	struct inventory *inventory = &state->inventory;
+	struct cluster_state *state = collector->state;
+	struct chart_job *newest = &state->inventory.unfinished_job;
+	int64_t newest_at = -1;
 
-	JSON_FOR_EACH (configuration, json_get(list, "items")) {
-		const char *configuration_name = json_string_at(configuration, "metadata.name");
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
+		const char *job = job_of(pod), *name = json_string_at(pod, "metadata.name");
+		const int64_t created_at = time_at(pod, "metadata.creationTimestamp");
+		const bool has_failed = str_equal(json_string_at(pod, "status.phase"), "Failed");
 
-		JSON_FOR_EACH (json, json_get(configuration, "webhooks")) {
-			const char *place = json_string_at(json, "clientConfig.service.namespace");
-
-			if (!injector_is_webhook(json_string_at(json, "name")))
-				continue;
-			*ARRAY_PUSH(inventory->webhooks, inventory->webhook_count) = (struct inventory_webhook){
-				.configuration = xstrdup_null(configuration_name),
-				.name = str_visible(json_string_at(json, "name"), 0),
-				.injector_namespace = xstrdup_null(place),
-				.fails_closed = !str_equal(json_string_at(json, "failurePolicy"), "Ignore"),
-				.lacks_injector = place && deployments && !has_injector(deployments, place),
-				.blocks_servers =
-				    namespace_object &&
-				    kube_webhook_is_required(json, json_at(namespace_object, "metadata.labels"),
-				                             json_at(set, "spec.template.metadata.labels")),
-			};
-		}
+		if (!job || !name || created_at <= newest_at ||
+		    (!has_failed && state->taken_at - created_at < JOB_RUNS_S) || has_succeeded(pods, job) ||
+		    !belongs(collector, pod, state->namespace_name, COMPONENT_CONTROLLER))
+			continue;
+		newest_at = created_at;
+		replace_string(&newest->name, xasprintf("job/%s", job));
+		replace_string(&newest->pod, xstrdup(name));
 	}
 }

@@ -246,5 +246,9 @@ void inventory_release(struct inventory *inventory)
 	strv_release(&inventory->copied_cas);
 	ca_copies_release(&inventory->ca);
 	strv_release(&inventory->neighbors);
+	free(inventory->release);
+	free(inventory->unfinished_job.name);
+	free(inventory->unfinished_job.pod);
+	container_quote_release(&inventory->unfinished_job.quote);
 	*inventory = (struct inventory){ 0 };
 }

@@ -7,6 +7,7 @@
 /* Catalog sync writes every 30 seconds by default, so a conflict repeats within three such periods. */
 #define RECENT_S     ((int64_t)90)
 #define REPEATS_MIN  3
+#define ERRORS_MIN   6
 #define BURST_S      ((int64_t)2)
 #define DISTINCT_MAX ((size_t)200)
 
@@ -42,11 +43,10 @@ static void count_line(struct tallies *tallies, const char *key, const char *wor
 }
 
 /* Keeps the most frequent line that still repeats, and releases the tallies. */
-static void take_most_frequent(struct tallies *tallies, int64_t now_s, struct repeated_line *ret_line)
+static void take_most_frequent(struct tallies *tallies, int64_t minimum, int64_t now_s, struct repeated_line *ret_line)
 {
 	ARRAY_FOR_EACH (tally, tallies->items, tallies->count) {
-		if (tally->count >= REPEATS_MIN && tally->count > ret_line->count &&
-		    now_s - tally->last_at <= RECENT_S) {
+		if (tally->count >= minimum && tally->count > ret_line->count && now_s - tally->last_at <= RECENT_S) {
 			replace_string(&ret_line->words, redact_quote(tally->words));
 			ret_line->count = tally->count;
 			ret_line->last_at = tally->last_at;
@@ -76,11 +76,22 @@ static char *removal_key(const char *words)
 static bool is_rejection(const char *words)
 {
 	static const char *const signs[] = {
-		"ACL not found", "Permission denied", "PermissionDenied", "x509: ", "tls: ", NULL
+		"ACL not found", "Permission denied", "PermissionDenied", "x509: ", "tls: ", "is forbidden: ", NULL
 	};
 
 	/* A failed handshake on the webhook's own port is caused by the caller, and not by Consul. */
 	return str_has_any(words, signs) && !strstr(words, "TLS handshake error from");
+}
+
+/* klog begins an error with "E" and the date. A conflict between two writers resolves itself. */
+static bool is_error(const char *words)
+{
+	static const char *const levels[] = {
+		"[ERROR]", "ERROR\t", "ERROR ", "\"level\":\"error\"", "\"@level\":\"error\"", NULL
+	};
+
+	return (str_has_any(words, levels) || (words[0] == 'E' && strspn(words + 1, "0123456789") == 4)) &&
+	       !strstr(words, "has been modified");
 }
 
 static bool is_removal(const char *words)
@@ -92,7 +103,7 @@ static bool is_removal(const char *words)
 
 void controller_log_read(const char *text, int64_t now_s, struct controller_log *ret_log)
 {
-	struct tallies rejections = { 0 }, removals = { 0 };
+	struct tallies rejections = { 0 }, errors = { 0 }, removals = { 0 };
 
 	while (*text) {
 		_cleanup_free_ char *line = str_next_line(&text), *stamp = xstrndup(line, strcspn(line, " ")),
@@ -105,19 +116,24 @@ void controller_log_read(const char *text, int64_t now_s, struct controller_log 
 		if (is_rejection(words)) {
 			key = log_words_pattern(words);
 			count_line(&rejections, key, words, at);
+		} else if (is_error(words)) {
+			key = log_words_pattern(words);
+			count_line(&errors, key, words, at);
 		} else if (is_removal(words)) {
 			key = removal_key(words);
 			count_line(&removals, key, words, at);
 		}
 	}
-	take_most_frequent(&rejections, now_s, &ret_log->rejection);
-	take_most_frequent(&removals, now_s, &ret_log->removal);
+	take_most_frequent(&rejections, REPEATS_MIN, now_s, &ret_log->rejection);
+	take_most_frequent(&errors, ERRORS_MIN, now_s, &ret_log->error);
+	take_most_frequent(&removals, REPEATS_MIN, now_s, &ret_log->removal);
 	ret_log->known = true;
 }
 
 void controller_log_release(struct controller_log *log)
 {
 	free(log->rejection.words);
+	free(log->error.words);
 	free(log->removal.words);
 	*log = (struct controller_log){ 0 };
 }

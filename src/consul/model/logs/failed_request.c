@@ -13,6 +13,7 @@ static const struct {
 	enum request_failure failure;
 	const char *cause;
 } errors[] = {
+	{ "ACL not found: auth method", REQUEST_FAILED, "the clients log in with an auth method that does not exist" },
 	{ "ACL not found", REQUEST_DENIED, "Consul does not know the token of these requests" },
 	{ "anonymous token", REQUEST_DENIED, NO_TOKEN },
 	{ "AccessorID '00000000-0000-0000-0000-000000000002'", REQUEST_DENIED, NO_TOKEN },
