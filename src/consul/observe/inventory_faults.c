@@ -129,21 +129,13 @@ static void inspect(const struct suspect *suspect, struct client_pods *inspected
 
 static struct kube_call *request_job_log(struct kube_batch *batch, const struct cluster_state *state)
 {
-	const char *pod = state->inventory.unfinished_job.pod;
+	const struct chart_job *job = &state->inventory.unfinished_job;
+	const struct kube_log_query query = { .container = job->quote.container, .tail_lines = JOB_LINES };
 
-	if (!pod)
+	if (!job->pod || job->quote.words)
 		return NULL;
-	return kube_batch_add(
-	    batch, kube_log_path(state->namespace_name, pod, &(struct kube_log_query){ .tail_lines = JOB_LINES }),
-	    (struct kube_call){ .wants_text = true });
-}
-
-static void take_job_log(const struct kube_call *call, struct chart_job *job)
-{
-	if (!call || !cJSON_IsString(call->json) || job->quote.container)
-		return;
-	job->quote.container = xasprintf("of pod %s", job->pod);
-	container_quote_read(call->json->valuestring, &job->quote);
+	return kube_batch_add(batch, kube_log_path(state->namespace_name, job->pod, &query),
+	                      (struct kube_call){ .wants_text = true });
 }
 
 /* --------------------------------------------------------------------------------------------- the webhook */
@@ -195,7 +187,8 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
-	take_job_log(job_log, &state->inventory.unfinished_job);
+	if (job_log && cJSON_IsString(job_log->json))
+		container_quote_read(job_log->json->valuestring, &state->inventory.unfinished_job.quote);
 	take_pods(suspects, count, state);
 	for (size_t i = 0; i < count; i++)
 		take_events(&batch, &suspects[i], state);

@@ -108,7 +108,7 @@ struct inventory_webhook {
 struct chart_job {
 	char *name; /* "job/consul-server-acl-init"; NULL if there is no such Job */
 	char *pod;
-	struct container_quote quote; /* only after inventory_investigate */
+	struct container_quote quote; /* of its first container; the words are read by inventory_investigate */
 };
 
 /* A part of the installation that could not be read. */

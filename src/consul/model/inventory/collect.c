@@ -404,15 +404,17 @@ void collect_jobs(const struct collector *collector, const cJSON *pods)
 
 	JSON_FOR_EACH (pod, json_get(pods, "items")) {
 		const char *job = job_of(pod), *name = json_string_at(pod, "metadata.name");
+		const char *container = json_string_at(json_first(json_at(pod, "spec.containers")), "name");
 		const int64_t created_at = time_at(pod, "metadata.creationTimestamp");
 		const bool has_failed = str_equal(json_string_at(pod, "status.phase"), "Failed");
 
-		if (!job || !name || created_at <= newest_at ||
+		if (!job || !name || !container || created_at <= newest_at ||
 		    (!has_failed && state->taken_at - created_at < JOB_RUNS_S) || has_succeeded(pods, job) ||
 		    !belongs(collector, pod, state->namespace_name, COMPONENT_CONTROLLER))
 			continue;
 		newest_at = created_at;
 		replace_string(&newest->name, xasprintf("job/%s", job));
 		replace_string(&newest->pod, xstrdup(name));
+		replace_string(&newest->quote.container, xstrdup(container));
 	}
 }
