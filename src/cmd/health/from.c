@@ -10,7 +10,9 @@
 /* The default of --timeout. */
 #define TIMEOUT_MS ((int64_t)90 * 1000)
 
-#define WANTS (OBSERVE_ANY_WORKLOAD | OBSERVE_COMMITS | OBSERVE_STATUS | OBSERVE_INVENTORY)
+#define WANTS                                                                                                          \
+	(OBSERVE_ANY_WORKLOAD | OBSERVE_COMMITS | OBSERVE_STATUS | OBSERVE_INVENTORY | OBSERVE_DIAGNOSTICS |           \
+	 OBSERVE_CLIENTS)
 
 enum { CHOICES_MAX = 8 };
 
@@ -151,6 +153,7 @@ int health_from(const struct cmd_context *context, const char *workload, const s
 	if (app_find(cluster, &app, err) < 0 ||
 	    observe_servers(context, cluster, &app, &found, &other, &state, err) < 0)
 		return -1;
+	app.has_named_servers = !other.client && option_was_given(context->words, "namespace");
 	connect_notify_found(context, &state);
 	if (app_observe(other.client ? &other : cluster, &state, &app, err) < 0)
 		return -1;

@@ -21,6 +21,7 @@ struct app_step {
 	char *detail;     /* a few words */
 	char *cause;      /* complete sentences, or NULL */
 	struct strv next; /* commands, in the order in which to run them */
+	bool is_independent; /* the pod's failure cannot be the effect of another step's failure */
 };
 
 enum app_verdict {

@@ -9,6 +9,7 @@
 #include "consul/model/app/reference.h"
 #include "consul/model/app/route.h"
 #include "consul/model/app/settings.h"
+#include "consul/model/logs/container_log.h"
 
 /* The response of Consul's HTTP API to one request. It was not sent if it has neither a status nor an err. */
 struct app_response {
@@ -67,20 +68,24 @@ struct app {
 
 	struct app_objects objects;
 	struct app_settings settings;
-	bool has_address_from_log; /* the spec names no address, but the log shows that the default address is used */
+	bool has_address_from_log; /* the spec does not reveal the address, but the log does */
+	bool has_named_servers;    /* the user has selected the servers' namespace with -n */
 
 	char *log_container;
 	struct strv log; /* its recent lines about Consul, the oldest first; redacted and safe to print */
 	struct err log_err;
+	struct container_quote last_words; /* of the container that has stopped or holds up the pod */
 
 	cJSON *services;         /* an array of the Services in the namespaces that matter */
 	struct err services_err; /* why some of them could not be listed */
 	struct app_route route;
+	cJSON *server_pod; /* read only if the address names a Service that does not exist */
 	struct app_probe probe;
+	struct app_response mesh_roots; /* read only if a client agent has presented a certificate */
 	struct app_namespace source, destination;
 
 	struct app_response token; /* the application's token, or the anonymous token if the application has none */
-	struct app_response auth_method;
+	struct app_response auth_method, binding_rules;
 
 	struct strv service_names; /* under which the pod might be registered, the most likely first */
 	cJSON *instances;          /* an array of their entries in /v1/health/service */
@@ -109,6 +114,12 @@ bool app_uses_other_cluster(const struct app *app, const struct cluster_state *s
 
 /* Returns whether the address leads, or might lead, to something other than an agent of this cluster. */
 bool app_may_use_other_cluster(const struct app *app, const struct cluster_state *state);
+
+/* Returns whether the route, the token's Secret or the user has identified these servers as the application's. */
+bool app_may_send_token(const struct app *app, const struct cluster_state *state);
+
+/* Returns the container that keeps the pod from being ready because it has stopped or has not completed, or NULL. */
+const struct kube_container *app_failing_container(const struct app *app);
 
 /* Returns the leader, or else any server that has responded, or NULL. */
 const struct server *app_server_to_ask(const struct cluster_state *state);

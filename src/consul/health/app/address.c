@@ -127,8 +127,6 @@ static void judge_closed_port(const struct judge *judge, const char *pod)
 	step_set(judge, APP_FAILED, "nothing listens on port %" PRId64 " of %s", app->route.target_port, pod);
 	if (app->route.kind == ROUTE_OWN_POD && !pod_agent_container(app->pod)) {
 		step_cause(judge, "%s is the application's own pod, which has no Consul agent.", app->route.host);
-		if (app->has_address_from_log)
-			step_cause(judge, "The pod's spec names no address, and its log shows this default address.");
 		next_client_app(judge, &app->settings.address);
 	} else if (!app_pod_is_ready(app->route.pod)) {
 		step_cause(judge, "That pod is not ready.");
@@ -242,4 +240,7 @@ void judge_address(const struct judge *judge)
 		step_set(judge, APP_NOT_CHECKED, "%s is in the pod, which is not running", app->route.host);
 	else if (!judge_broken_route(judge, &app->route))
 		judge_agent(judge);
+	if (app->has_address_from_log && judge->step->result != APP_OK)
+		step_cause(judge, "The pod's spec does not reveal the address, so %s was taken from the log.",
+		           app->settings.host);
 }

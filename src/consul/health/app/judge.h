@@ -53,6 +53,12 @@ bool log_has(const struct judge *judge, const char *const *words);
 
 #define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
+/* login.c: judges the token of a pod that logs in with an auth method. */
+judge_function judge_login;
+
+/* denials.c: replaces the step's result if a server or an agent has recently denied requests from the pod. */
+judge_function judge_denials;
+
 /* route.c: adds the commands that change the application's address. */
 void next_address(const struct judge *judge, bool uses_tls, const char *host, int64_t port);
 

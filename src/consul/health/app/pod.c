@@ -1,4 +1,6 @@
 /* The steps "pod" and "servers": whether both ends of the path are running. */
+#include <inttypes.h>
+
 #include "consul/model/redact.h"
 #include "judge.h"
 
@@ -23,38 +25,114 @@ static void judge_missing_pods(const struct judge *judge)
 		step_next(judge, judge->own, "kubectl describe %s {namespace}", judge->workload);
 }
 
+/* Returns how the container has ended most recently, or NULL. */
+static const cJSON *termination_of(const struct app *app, const struct kube_container *container)
+{
+	const cJSON *status = json_named(json_at(app->pod, "status.initContainerStatuses"), container->name);
+	const cJSON *current;
+
+	if (!status)
+		status = json_named(json_at(app->pod, "status.containerStatuses"), container->name);
+	current = json_at(status, "state.terminated");
+	return current ? current : json_at(status, "lastState.terminated");
+}
+
+static void quote_last_words(const struct judge *judge)
+{
+	const struct container_quote *quote = &judge->app->last_words;
+
+	if (quote->words)
+		step_cause(judge, "%s: %s", quote->states_error ? "Its last error is" : "Its log ends with",
+		           quote->words);
+}
+
+static void explain_out_of_memory(const struct judge *judge, const struct kube_container *container)
+{
+	const struct app *app = judge->app;
+	const cJSON *spec = json_at(app->workload, "spec.template.spec");
+	const bool is_in_template = json_named(json_get(spec, "initContainers"), container->name) ||
+	                            json_named(json_get(spec, "containers"), container->name);
+	const bool is_injected = app_is_in_mesh(app) && !is_in_template;
+
+	judge->step->is_independent = true;
+	step_set(judge, APP_FAILED, "%s: container %s ran out of memory", app->status.name, container->name);
+	if (!container->memory_limit) {
+		step_cause(judge, "The container was OOMKilled. It has no memory limit, so its node probably ran out "
+		                  "of memory. Raise its memory request.");
+	} else {
+		step_cause(judge, "The container was OOMKilled, and its memory limit is %s. Raise that limit.",
+		           container->memory_limit);
+	}
+	if (is_injected && str_starts_with(container->name, "consul-connect-inject-init")) {
+		step_cause(judge, "The injector takes it from the chart's value connectInject.initContainer.resources. "
+		                  "Change that value, and then replace the pod.");
+		next_restart(judge);
+		return;
+	}
+	if (is_injected &&
+	    (str_starts_with(container->name, "consul-dataplane") || str_starts_with(container->name, "envoy-sidecar")))
+		step_cause(judge,
+		           "The pod's annotation consul.hashicorp.com/sidecar-proxy-memory-limit sets the limit.");
+	next_edit(judge, NULL);
+}
+
 static void judge_stopped_container(const struct judge *judge, const struct kube_container *container)
 {
 	const struct app *app = judge->app;
-	_cleanup_free_ char *pod = shell_quote(app->status.name), *name = shell_quote(container->name);
-	_cleanup_free_ char *message = container->waiting_message ? redact_quote(container->waiting_message) : NULL;
+	const cJSON *end = termination_of(app, container);
 	const char *reason = container->waiting_reason ? container->waiting_reason : container->terminated_reason;
+	const char *end_reason = json_string_at(end, "reason"), *end_message = json_string_at(end, "message");
+	const bool cannot_start = container->waiting_reason && !str_equal(reason, "CrashLoopBackOff");
+	_cleanup_free_ char *pod = shell_quote(app->status.name), *name = shell_quote(container->name);
+	_cleanup_free_ char *message = NULL;
 
 	step_set(judge, APP_FAILED, "%s: container %s %s%s", app->status.name, container->name,
 	         reason ? "is in state " : "has not completed", reason ? reason : "");
-	if (kube_container_has_run(container)) {
-		step_next(judge, judge->own, "kubectl logs %s -c %s%s {namespace}", pod, name,
-		          container->waiting_reason ? " --previous" : "");
+	if (cannot_start || !kube_container_has_run(container)) {
+		judge->step->is_independent = true;
+		message = container->waiting_message ? redact_quote(container->waiting_message) : NULL;
+		if (message)
+			step_cause(judge, "Kubernetes reports: %s", message);
+		else
+			quote_event(judge);
+		step_next(judge, judge->own, "kubectl describe pod %s {namespace}", pod);
 		return;
 	}
-	if (message && !app->event.message)
-		step_cause(judge, "%s", message);
-	quote_event(judge);
-	step_next(judge, judge->own, "kubectl describe pod %s {namespace}", pod);
+	if (str_equal(end_reason, "OOMKilled")) {
+		explain_out_of_memory(judge, container);
+		quote_last_words(judge);
+		return;
+	}
+	if (str_equal(end_reason, "StartError") && end_message) {
+		judge->step->is_independent = true;
+		message = redact_quote(end_message);
+		step_cause(judge, "The container's command could not be started: %s", message);
+		next_edit(judge, NULL);
+		return;
+	}
+	if (end)
+		step_cause(judge, "The container last ended with exit code %" PRId64 ".",
+		           json_int_at(end, "exitCode", 0));
+	else if (container->running)
+		step_cause(judge, "The container is still running, and the pod waits for it.");
+	quote_last_words(judge);
+	step_next(judge, judge->own, "kubectl logs %s -c %s%s {namespace}", pod, name,
+	          container->waiting_reason ? " --previous" : "");
 }
 
 static void judge_unready_pod(const struct judge *judge)
 {
 	const struct app *app = judge->app;
 	const struct kube_pod *pod = &app->status;
-	const struct kube_container *container = kube_pod_unready_container(pod, NULL);
+	const struct kube_container *container = app_failing_container(app);
 	_cleanup_free_ char *name = shell_quote(pod->name);
 	_cleanup_free_ char *message = pod->unscheduled_message ? redact_quote(pod->unscheduled_message) : NULL;
 
-	if (pod->node && container && (!container->running || container == kube_pod_blocker(pod))) {
+	if (container) {
 		judge_stopped_container(judge, container);
 		return;
 	}
+	judge->step->is_independent = !pod->node;
 	if (pod->node)
 		step_set(judge, APP_WARNING, "%s is not ready", pod->name);
 	else

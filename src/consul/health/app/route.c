@@ -3,6 +3,7 @@
 
 #include "consul/model/ports.h"
 #include "judge.h"
+#include "kube/objects/selector.h"
 
 void next_address(const struct judge *judge, bool uses_tls, const char *host, int64_t port)
 {
@@ -20,8 +21,47 @@ void next_address(const struct judge *judge, bool uses_tls, const char *host, in
 	if (address->is_variable && !address->source.kind && settings->is_full_url &&
 	    next_set_variable(judge, address->name, text))
 		return;
-	step_cause(judge, "Change the address to %s.", text);
+	if (address->name && address->text)
+		step_cause(judge, "Change the address in %s to %s.", address->name, text);
+	else
+		step_cause(judge, "Change the address to %s.", text);
 	next_edit(judge, address);
+}
+
+static bool offers_port(const cJSON *service, int64_t number)
+{
+	JSON_FOR_EACH (port, json_at(service, "spec.ports"))
+		if (json_int_at(port, "port", 0) == number)
+			return true;
+	return false;
+}
+
+/* Names the Services that lead to the servers. Returns whether one has the route's port, and was recommended. */
+static bool suggest_services(const struct judge *judge, const struct app_route *route)
+{
+	const struct app *app = judge->app;
+	const char *home = judge->state->namespace_name;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *host = NULL;
+
+	JSON_FOR_EACH (service, app->services) {
+		const cJSON *selector = json_at(service, "spec.selector");
+		const char *name = json_string_at(service, "metadata.name");
+
+		if (!name || !str_equal(json_string_at(service, "metadata.namespace"), home) || !json_first(selector) ||
+		    !kube_labels_match(selector, json_at(app->server_pod, "metadata.labels")))
+			continue;
+		strv_addf(&names, "service/%s", name);
+		if (!host && offers_port(service, route->port))
+			host = xasprintf("%s.%s.svc", name, home);
+	}
+	if (names.count == 0)
+		return false;
+	list = list_names(&names);
+	step_cause(judge, "In namespace %s, %s lead%s to the servers.", home, list, names.count == 1 ? "s" : "");
+	if (host)
+		next_address(judge, app->settings.uses_tls, host, route->port);
+	return host != NULL;
 }
 
 static void judge_no_service(const struct judge *judge, const struct app_route *route)
@@ -47,6 +87,8 @@ static void judge_no_service(const struct judge *judge, const struct app_route *
 		return;
 	}
 	step_cause(judge, "The name %s does not resolve.", route->host);
+	if (route == &app->route && suggest_services(judge, route))
+		return;
 	step_next(judge, judge->servers, "kubectl get services {namespace}");
 }
 

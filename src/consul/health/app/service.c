@@ -34,6 +34,25 @@ static size_t count_instances(const struct app *app, const char *name)
 	return count;
 }
 
+static bool has_earlier_failure(const struct judge *judge)
+{
+	for (size_t i = 0; i < APP_SERVICE; i++)
+		if (judge->report->steps[i].result == APP_FAILED)
+			return true;
+	return false;
+}
+
+/* consul-k8s copies the pod's readiness into a check. Any other check also fails if the pod cannot start. */
+static bool follows_from_earlier_failure(const struct judge *judge, const char *check)
+{
+	const struct app *app = judge->app;
+
+	if (app->status.ready || !has_earlier_failure(judge))
+		return false;
+	return kube_pod_blocker(&app->status) || (check && str_starts_with(check, "Kubernetes ")) ||
+	       (app_failing_container(app) && app_failing_container(app) == app_container_status(app));
+}
+
 static bool judge_checks(const struct judge *judge, const cJSON *instance, const char *service)
 {
 	JSON_FOR_EACH (check, json_get(instance, "Checks")) {
@@ -42,6 +61,11 @@ static bool judge_checks(const struct judge *judge, const cJSON *instance, const
 
 		if (!str_equal(json_string_at(check, "Status"), "critical"))
 			continue;
+		if (follows_from_earlier_failure(judge, name)) {
+			step_set(judge, APP_NOT_CHECKED,
+			         "%s is registered, but cannot be healthy until the pod is ready", service);
+			return true;
+		}
 		quoted = redact_quote(str_is_empty(output) ? "no output" : output);
 		pod = shell_quote(judge->app->status.name);
 		step_set(judge, APP_FAILED, "%s is registered, but a health check is critical", service);
@@ -63,14 +87,6 @@ static bool agent_is_newer(const struct app *app)
 	       agent.created_at > own->started_at;
 }
 
-static bool has_earlier_failure(const struct judge *judge)
-{
-	for (size_t i = 0; i < APP_SERVICE; i++)
-		if (judge->report->steps[i].result == APP_FAILED)
-			return true;
-	return false;
-}
-
 static void explain_unregistered(const struct judge *judge)
 {
 	const struct app *app = judge->app;
@@ -84,7 +100,7 @@ static void explain_unregistered(const struct judge *judge)
 		           "The injector registers a pod only if a Kubernetes Service selects the pod, and none does.");
 		step_next(judge, judge->own, "kubectl get services -o wide {namespace}");
 	} else if (has_earlier_failure(judge) && !app_is_in_mesh(app)) {
-		return;
+		step_set(judge, APP_NOT_CHECKED, "the pod is not registered, probably because an earlier step failed");
 	} else if (app_is_in_mesh(app)) {
 		step_cause(judge, "The injector registers the pods of the mesh.");
 		step_next(judge, judge->servers, "kubectl consul health {set}");

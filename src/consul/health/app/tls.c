@@ -29,6 +29,73 @@ static bool judge_missing_file(const struct judge *judge)
 	return true;
 }
 
+/* With auto_encrypt or auto_config, a client agent gets its certificate from the CA of the service mesh. */
+static bool is_from_mesh_ca(const struct judge *judge)
+{
+	JSON_FOR_EACH (root, json_get(judge->app->mesh_roots.json, "Roots")) {
+		const char *pem = json_string_at(root, "RootCert");
+		_cleanup_buf_ struct buf chain = BUF_TEXT;
+		_cleanup_err_ struct err invalid = ERR_INIT;
+
+		buf_adds(&chain, judge->app->probe.chain);
+		JSON_FOR_EACH (intermediate, json_get(root, "IntermediateCerts"))
+			if (cJSON_IsString(intermediate))
+				buf_addf(&chain, "\n%s", intermediate->valuestring);
+		if (pem && certificate_verify(buf_text(&chain), pem, judge->state->taken_at, &invalid) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns the patch that gives the CA's volume another Secret, or NULL if the volume may provide other files too. */
+static char *volume_patch(const struct app *app, const char *secret)
+{
+	const struct app_object *object = app_objects_find(&app->objects, &app->settings.ca.source);
+	const char *path = app->settings.ca_path.text;
+	const char *name = path ? json_string_at(kube_mount_of_path(app->settings.container, path), "name") : NULL;
+	const cJSON *volume = name ? json_named(json_at(app->workload, "spec.template.spec.volumes"), name) : NULL;
+	cJSON *changed, *spec;
+
+	if (!app->reference.kind->can_restart || !object || !json_get(volume, "secret") ||
+	    cJSON_GetArraySize(json_get(object->json, "data")) != 1 || pod_agent_container(app->pod))
+		return NULL;
+	changed = json_object("name", json_string(name), "secret", json_object("secretName", json_string(secret), NULL),
+	                      NULL);
+	spec = json_object("volumes", json_array(changed), NULL);
+	return json_text_take(
+	    json_object("spec", json_object("template", json_object("spec", spec, NULL), NULL), NULL));
+}
+
+/* The servers' own CA must not be overwritten, so the roots go into a new Secret. */
+static void explain_mesh_ca(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const char *key = app->settings.ca.source.key;
+	_cleanup_free_ char *secret = xasprintf("%s-mesh-ca", app->reference.name), *name = shell_quote(secret);
+	_cleanup_free_ char *file = xasprintf("--from-file=%s=mesh-ca.pem", key ? key : "ca.crt"),
+	                    *option = shell_quote(file);
+	_cleanup_free_ char *patch = volume_patch(app, secret), *quoted = patch ? shell_quote(patch) : NULL;
+	_cleanup_free_ char *pod = app->has_pod ? shell_quote(app->status.name) : NULL;
+
+	step_cause(
+	    judge,
+	    "The CA of the service mesh issued the agent's certificate, as it does with auto_encrypt or auto_config. "
+	    "The application needs the roots of that CA, and needs them again after that CA is rotated.");
+	step_next(judge, judge->servers,
+	          "kubectl consul exec --local {set} -- sh -c 'curl -fsSk \"$CONSUL_HTTP_ADDR/v1/connect/ca/roots\"' | "
+	          "jq -r '.Roots[].RootCert' > mesh-ca.pem");
+	step_next(judge, judge->own, "kubectl create secret generic %s %s {namespace}", name, option);
+	if (quoted) {
+		step_next(judge, judge->own, "kubectl patch %s -p %s {namespace}", judge->workload, quoted);
+	} else {
+		step_cause(judge, "Mount the new Secret, and use its file as the application's CA.");
+		next_edit(judge, NULL);
+	}
+	/* A StatefulSet does not replace a pod that is not ready. */
+	if (pod && app->reference.kind->resource == KUBE_STATEFULSETS && !app->status.ready)
+		step_next(judge, judge->own, "kubectl delete pod %s {namespace}", pod);
+}
+
 static void judge_without_ca(const struct judge *judge, const struct certificate *leaf)
 {
 	const bool is_private = strstr(leaf->issuer, "Consul") || strstr(leaf->issuer, "consul");
@@ -42,6 +109,10 @@ static void judge_without_ca(const struct judge *judge, const struct certificate
 	         "the pod's spec names no CA");
 	if (judge->step->result != APP_FAILED)
 		return;
+	if (is_from_mesh_ca(judge)) {
+		explain_mesh_ca(judge);
+		return;
+	}
 	step_cause(judge, "The agent's certificate is issued by %s. It verifies only if the image contains that CA.",
 	           leaf->issuer);
 	next_client_app(judge, &judge->app->settings.ca);
@@ -59,6 +130,10 @@ static void judge_wrong_ca(const struct judge *judge, const struct certificate *
 		return;
 	}
 	step_set(judge, APP_FAILED, "the CA in %s does not verify the agent", origin);
+	if (is_from_mesh_ca(judge) && !app_is_in_mesh(app)) {
+		explain_mesh_ca(judge);
+		return;
+	}
 	step_cause(judge, "The agent's certificate is issued by %s, and the error is \"%s\".", leaf->issuer,
 	           reason->message);
 	if (app_is_in_mesh(app) && !ca->source.kind) {

@@ -29,27 +29,6 @@ static void judge_unanswered(const struct judge *judge, const struct app_respons
 		step_unread(judge, "the servers' response", &response->err);
 }
 
-static void judge_login(const struct judge *judge)
-{
-	const struct app *app = judge->app;
-	const char *method = app->settings.auth_method;
-
-	if (app->auth_method.status == 404) {
-		step_set(judge, APP_FAILED, "the auth method %s does not exist", method);
-		step_cause(
-		    judge,
-		    "The pod logs in with that auth method. The chart's ACL job creates it during each Helm upgrade.");
-		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl auth-method list");
-	} else if (log_has(judge, WORDS("unable to login", "failed to login", "error logging in", "ACL not found"))) {
-		step_set(judge, APP_FAILED, "the log shows that the login or its token is rejected");
-		step_cause(judge, "The pod logs in with the auth method %s each time it starts.", method);
-		step_next(judge, judge->servers, "kubectl consul health {set}");
-		next_restart(judge);
-	} else {
-		step_set(judge, APP_NOT_CHECKED, "the pod gets its token from the auth method %s", method);
-	}
-}
-
 static void judge_anonymous(const struct judge *judge, const struct self *self)
 {
 	const struct app *app = judge->app;
@@ -140,6 +119,12 @@ static void judge_given(const struct judge *judge, const struct self *self)
 		step_cause(judge, "The value contains a space, a line break or another invalid character. For example, "
 		                  "`echo` without -n adds a line break.");
 		next_edit(judge, token);
+	} else if (!app_may_send_token(app, judge->state)) {
+		step_set(judge, APP_NOT_CHECKED, "nothing shows that the token belongs to these servers");
+		step_cause(judge,
+		           "The token was not sent. If the application uses these servers, select them with -n.");
+		step_next(judge, judge->servers, "kubectl consul health --from %s/%s {set}",
+		          app->reference.namespace_name, judge->workload);
 	} else if (app->token.json) {
 		judge_valid(judge, self);
 	} else if (app->token.words && judge->assessment->leader &&
@@ -172,4 +157,6 @@ void judge_token(const struct judge *judge)
 		judge_anonymous(judge, &server->view.self);
 	else
 		judge_given(judge, &server->view.self);
+	if (judge->step->result != APP_FAILED)
+		judge_denials(judge);
 }

@@ -2,6 +2,7 @@
 
 #include "consul/model/inventory/client_secrets.h"
 #include "consul/model/inventory/events.h"
+#include "consul/model/tls/client_copy.h"
 #include "kube/objects/selector.h"
 #include "util/json.h"
 
@@ -66,6 +67,30 @@ bool app_may_use_other_cluster(const struct app *app, const struct cluster_state
 	return app->route.kind == ROUTE_SERVICE && namespace_name && !str_equal(namespace_name, state->namespace_name);
 }
 
+bool app_may_send_token(const struct app *app, const struct cluster_state *state)
+{
+	const cJSON *secret = app_client_secret(app, &app->settings.token);
+	const char *name = json_string_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_NAME);
+
+	if (app_may_use_other_cluster(app, state))
+		return false;
+	/* At this point, a leader that the agent has named is one of these servers. */
+	if (route_leads_to_member(&app->route, state) || !str_is_empty(cJSON_GetStringValue(app->probe.leader.json)))
+		return true;
+	return app->has_named_servers ||
+	       (secret && client_secret_is_of_app(secret, state->namespace_name, state->set.name, name));
+}
+
+const struct kube_container *app_failing_container(const struct app *app)
+{
+	const struct kube_pod *pod = &app->status;
+	const struct kube_container *container = kube_pod_unready_container(pod, NULL);
+
+	if (!app->has_pod || pod->ready || !pod->node || !container)
+		return NULL;
+	return !container->running || container == kube_pod_blocker(pod) ? container : NULL;
+}
+
 const struct server *app_server_to_ask(const struct cluster_state *state)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
@@ -106,6 +131,10 @@ void app_release(struct app *app)
 	free(app->log_container);
 	strv_release(&app->log);
 	err_release(&app->log_err);
+	container_quote_release(&app->last_words);
+	json_free_secret(app->server_pod);
+	app_response_release(&app->mesh_roots);
+	app_response_release(&app->binding_rules);
 	cJSON_Delete(app->services);
 	err_release(&app->services_err);
 	route_release(&app->route);

@@ -1,5 +1,6 @@
 #include "consul/model/app/settings.h"
 
+#include "consul/model/app/address_guess.h"
 #include "consul/model/inventory/client_pods.h"
 #include "consul/model/inventory/client_spec.h"
 #include "consul/model/inventory/credentials.h"
@@ -151,7 +152,7 @@ static const struct library libraries[] = {
 };
 /* clang-format on */
 
-enum { LIBRARY_CLI = 6, LIBRARY_CLI_FLAGS = 7 };
+enum { LIBRARY_CLI = 6, LIBRARY_CLI_FLAGS = 7, LIBRARY_COMMON = 8 };
 
 static struct app_value first_of(const struct app_container *scope, const char *names)
 {
@@ -226,6 +227,28 @@ static const struct library *find_library(struct app_container *scope)
 	if (scope->container && scope->container->next && scope->container == pod_agent_container(scope->pod))
 		scope->container = scope->container->next;
 	return &libraries[LIBRARY_CLI];
+}
+
+/*
+ * Returns the name of a flag or variable that seems to be the address, and sets scope->container, or returns NULL. It
+ * is used if no library has an address, or if a script passes a computed value to the Consul CLI.
+ */
+static char *guess_address(struct app_container *scope, const struct library *library)
+{
+	_cleanup_value_ struct app_value address = first_of(scope, library->names[ADDRESS]);
+
+	if (address.state != VALUE_UNSET && (address.text || library != &libraries[LIBRARY_CLI_FLAGS]))
+		return NULL;
+	JSON_FOR_EACH (container, json_at(scope->pod, "spec.containers")) {
+		const struct app_container candidate = { scope->pod, container, scope->objects };
+		char *name = container == pod_agent_container(scope->pod) ? NULL : app_guess_address_name(&candidate);
+
+		if (name) {
+			scope->container = container;
+			return name;
+		}
+	}
+	return NULL;
 }
 
 static int64_t default_port(const struct app_container *scope, const struct library *library, bool uses_tls)
@@ -318,7 +341,13 @@ void app_settings_read(const cJSON *pod, struct app_objects *objects, struct app
 {
 	struct app_container scope = { .pod = pod, .objects = objects };
 	const struct library *library = find_library(&scope);
+	_cleanup_free_ char *guess = guess_address(&scope, library);
+	struct library guessed = libraries[LIBRARY_COMMON];
 
+	if (guess) {
+		guessed.names[ADDRESS] = guess;
+		library = &guessed;
+	}
 	ret_settings->container = scope.container;
 	ret_settings->uses_grpc = library->uses_grpc;
 	read_address(&scope, library, ret_settings);

@@ -2,6 +2,7 @@
  */
 #include "consul/agent/http.h"
 #include "consul/model/redact.h"
+#include "consul/model/tls/certificate.h"
 #include "consul/model/tls/client_copy.h"
 #include "observer.h"
 #include "util/json.h"
@@ -169,22 +170,47 @@ static char *path_with_name(const char *prefix, const char *name)
 	return buf_detach(&path);
 }
 
+int app_read_mesh_roots(const struct app_observer *observer, struct err *err)
+{
+	struct app *app = observer->app;
+	_cleanup_err_ struct err invalid = ERR_INIT;
+
+	if (!app->probe.chain || route_server(&app->route, observer->state))
+		return 0;
+	/* A server without a mesh logs this request as an error, so it is sent only if it can explain a failure. */
+	if (app->settings.skips_verification ||
+	    (app->settings.ca.text &&
+	     certificate_verify(app->probe.chain, app->settings.ca.text, observer->state->taken_at, &invalid) == 0))
+		return 0;
+	return ask_server(observer, "/v1/connect/ca/roots?stale", NULL, &app->mesh_roots, err);
+}
+
+static int read_auth_method(const struct app_observer *observer, struct err *err)
+{
+	struct app *app = observer->app;
+	_cleanup_free_ char *method = path_with_name("/v1/acl/auth-method/", app->settings.auth_method);
+	_cleanup_free_ char *rules = path_with_name("/v1/acl/binding-rules?authmethod=", app->settings.auth_method);
+
+	if (ask_server(observer, method, NULL, &app->auth_method, err) < 0)
+		return -1;
+	return app->auth_method.json ? ask_server(observer, rules, NULL, &app->binding_rules, err) : 0;
+}
+
 int app_read_token(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
 	const struct app_value *value = &app->settings.token;
 	const struct server *server = app_server_to_ask(observer->state);
 	_cleanup_secret_ char *token = NULL;
-	_cleanup_free_ char *path = NULL;
 
 	if (server && server->view.self.acls_enabled == 0)
 		return 0;
-	if (app->settings.auth_method) {
-		path = path_with_name("/v1/acl/auth-method/", app->settings.auth_method);
-		return ask_server(observer, path, NULL, &app->auth_method, err);
-	}
+	if (app->settings.auth_method)
+		return read_auth_method(observer, err);
 	if (value->state == VALUE_UNSET)
 		return ask_server(observer, ANONYMOUS_TOKEN_PATH, NULL, &app->token, err);
+	if (!app_may_send_token(app, observer->state))
+		return 0;
 	if (!value->text || access_parse_token(value->text, strlen(value->text), &token, &app->token.err) < 0)
 		return 0;
 	return ask_server(observer, "/v1/acl/token/self", token, &app->token, err);

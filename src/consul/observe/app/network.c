@@ -92,6 +92,21 @@ int app_follow_route(const struct app_observer *observer, struct app_route *rout
 	return 0;
 }
 
+int app_read_server_pod(const struct app_observer *observer, struct err *err)
+{
+	const struct server *server = app_server_to_ask(observer->state);
+	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
+	struct kube_call *call;
+
+	if (!server)
+		return 0;
+	call = kube_batch_get(&batch, kube_object_path(KUBE_PODS, observer->state->namespace_name, server->name));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	observer->app->server_pod = TAKE(call->json);
+	return 0;
+}
+
 int app_read_namespace(const struct app_observer *observer, const char *name, struct app_namespace *ret_namespace,
                        struct err *err)
 {

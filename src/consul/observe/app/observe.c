@@ -1,22 +1,7 @@
 /* The order in which the parts of an application are observed. */
-#include "consul/model/ports.h"
+#include "consul/model/app/address_guess.h"
 #include "observer.h"
 #include "util/json.h"
-
-/* Consul's libraries connect to the loopback address if they are given none. */
-static void take_address_from_log(struct app *app)
-{
-	static const char *const defaults[] = { "127.0.0.1:8500", "localhost:8500", "[::1]:8500", NULL };
-
-	if (app->settings.host || app->settings.address.state != VALUE_UNSET)
-		return;
-	ARRAY_FOR_EACH (line, app->log.items, app->log.count)
-		app->has_address_from_log |= str_has_any(*line, defaults);
-	if (!app->has_address_from_log)
-		return;
-	app->settings.host = xstrdup("127.0.0.1");
-	app->settings.port = PORT_HTTP;
-}
 
 static int observe_address(const struct app_observer *observer, struct err *err)
 {
@@ -29,6 +14,8 @@ static int observe_address(const struct app_observer *observer, struct err *err)
 	app->route.protocol = "TCP";
 	if (app_follow_route(observer, &app->route, err) < 0)
 		return -1;
+	if (app->route.kind == ROUTE_NO_SERVICE)
+		return app_read_server_pod(observer, err);
 	if (!app->route.pod)
 		return 0;
 	if (app_read_namespace(observer, json_string_at(app->route.pod, "metadata.namespace"), &app->destination, err) <
@@ -44,13 +31,14 @@ int app_observe(const struct consul_cluster *cluster, const struct cluster_state
 
 	if (app_read_event(&observer, err) < 0 || app_read_log(&observer, err) < 0)
 		return -1;
-	take_address_from_log(app);
+	app_take_address_from_log(app);
 	if (app_read_services(&observer, err) < 0 ||
 	    app_read_namespace(&observer, app->reference.namespace_name, &app->source, err) < 0 ||
 	    observe_address(&observer, err) < 0)
 		return -1;
 	if (!app_may_use_other_cluster(app, state) &&
-	    (app_read_token(&observer, err) < 0 || app_read_instances(&observer, err) < 0))
+	    (app_read_mesh_roots(&observer, err) < 0 || app_read_token(&observer, err) < 0 ||
+	     app_read_instances(&observer, err) < 0))
 		return -1;
 	return app_read_dns(&observer, err);
 }

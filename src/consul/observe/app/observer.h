@@ -31,11 +31,15 @@ int app_follow_route(const struct app_observer *observer, struct app_route *rout
 int app_read_namespace(const struct app_observer *observer, const char *name, struct app_namespace *ret_namespace,
 		       struct err *err) __attribute__((warn_unused_result));
 
+/* network.c: reads the pod of one server, whose labels show which Services lead to the servers. */
+int app_read_server_pod(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
+
 /* agent.c: fails with a reason if the user has ruled out tunnels. */
 int app_check_tunnels(const struct app_observer *observer, struct err *reason) __attribute__((warn_unused_result));
 
 /* agent.c: queries the agent at the end of the route, and the servers. */
 int app_probe_agent(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
+int app_read_mesh_roots(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_token(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_instances(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 

@@ -82,18 +82,34 @@ static bool is_about_consul(const struct app *app, const char *line)
 	        strstr(line, app->settings.host) && !str_equal(app->settings.host, "127.0.0.1"));
 }
 
-static void take_log(struct app *app, const char *text)
+static void learn_secrets(const struct app *app, struct redactor *redactor)
 {
-	_cleanup_(redactor_release) struct redactor redactor = { 0 };
-	_cleanup_(strv_release_secret) struct strv lines = STRV_INIT;
 	_cleanup_secret_ char *token = app->settings.token.text ? str_trim(app->settings.token.text, SIZE_MAX) : NULL;
 
-	redactor_add_secret(&redactor, token);
+	redactor_add_secret(redactor, token);
 	/* The only secret value in a Secret of `client app` is its token. Its address and paths are worth quoting. */
 	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count)
 		if (str_equal(object->kind, "secret") &&
 		    (!token || object->json != app_client_secret(app, &app->settings.token)))
-			redactor_read_secret(&redactor, object->json);
+			redactor_read_secret(redactor, object->json);
+}
+
+static void take_last_words(struct app *app, const char *text)
+{
+	_cleanup_(redactor_release) struct redactor redactor = { 0 };
+	_cleanup_secret_ char *hidden = NULL;
+
+	learn_secrets(app, &redactor);
+	hidden = redact_in_text(&redactor, text);
+	container_quote_read(hidden, &app->last_words);
+}
+
+static void take_log(struct app *app, const char *text)
+{
+	_cleanup_(redactor_release) struct redactor redactor = { 0 };
+	_cleanup_(strv_release_secret) struct strv lines = STRV_INIT;
+
+	learn_secrets(app, &redactor);
 	while (*text) {
 		_cleanup_secret_ char *line = str_next_line(&text);
 
@@ -123,24 +139,39 @@ static const struct kube_container *container_to_quote(const struct app *app)
 	return own;
 }
 
+/* Returns NULL if there is no container, or if it has no log. */
+static struct kube_call *request_log(const struct app *app, const struct kube_container *container,
+                                     struct kube_batch *batch)
+{
+	struct kube_log_query query = { .tail_lines = LOG_TAIL_LINES, .limit_bytes = LOG_BYTES_MAX };
+
+	if (!container || !kube_container_has_run(container))
+		return NULL;
+	query.container = container->name;
+	query.previous = container->waiting_reason && container->was_terminated;
+	query.since_s = container->running ? LOG_SINCE_S : 0;
+	return kube_batch_add(batch, kube_log_path(app->reference.namespace_name, app->status.name, &query),
+	                      (struct kube_call){ .wants_text = true });
+}
+
 int app_read_log(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
 	const struct kube_container *container = app->has_pod ? container_to_quote(app) : NULL;
+	const struct kube_container *failing = app_failing_container(app);
 	_cleanup_batch_ struct kube_batch batch = APP_BATCH(observer->cluster);
-	struct kube_log_query query = { .tail_lines = LOG_TAIL_LINES, .limit_bytes = LOG_BYTES_MAX };
-	struct kube_call *call;
+	struct kube_call *call = request_log(app, container, &batch);
+	const struct kube_call *failing_call = failing == container ? call : request_log(app, failing, &batch);
 
-	if (!container || !kube_container_has_run(container))
+	if (!call && !failing_call)
 		return 0;
-	app->log_container = xstrdup(container->name);
-	query.container = container->name;
-	query.previous = container->waiting_reason && container->was_terminated;
-	query.since_s = container->running ? LOG_SINCE_S : 0;
-	call = kube_batch_add(&batch, kube_log_path(app->reference.namespace_name, app->status.name, &query),
-	                      (struct kube_call){ .wants_text = true });
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
+	if (failing_call && cJSON_IsString(failing_call->json))
+		take_last_words(app, failing_call->json->valuestring);
+	if (!call)
+		return 0;
+	app->log_container = xstrdup(container->name);
 	err_move(&app->log_err, &call->err);
 	if (cJSON_IsString(call->json))
 		take_log(app, call->json->valuestring);

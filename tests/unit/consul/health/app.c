@@ -5,8 +5,11 @@
 #include <criterion/criterion.h>
 
 #include "consul/health/app/report.h"
+#include "consul/model/app/address_guess.h"
+#include "consul/model/app/binding_rule.h"
 #include "consul/model/app/dns_names.h"
 #include "support/pki.h"
+#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/yaml.h"
@@ -184,6 +187,13 @@ Test(app, takes_the_address_from_variables_flags_and_files)
 		{ "containers: [{name: app, args: ['CONSUL_HTTP_ADDR=$(cat /a) run']}]", NULL, NULL, 0, false },
 		{ "containers: [{name: app, args: [consul, watch, -http-addr, 'a:5']}]", NULL, "a", 5, false },
 		{ "containers: [{name: app, args: [other, '-http-addr=:5']}]", NULL, NULL, 0, false },
+		{ "containers: [{name: app, command: ['consul kv put -http-addr=${2#*=}'], args: "
+		  "['-consul.hostname=a:7']}]",
+		  NULL, "a", 7, false },
+		{ ENV("{name: REGISTRY_CONSUL_ENDPOINT, value: a}"), NULL, "a", 8500, false },
+		{ ENV("{name: MY_CONSUL, value: 'https://a:8501'}"), NULL, "a", 8501, true },
+		{ ENV("{name: CONSUL_VERSION, value: 1.14.11}, {name: CONSUL_BIND_ADDRESS, value: a}"), NULL, NULL, 0,
+		  false },
 		{ "containers: [{name: a, image: consul, args: [agent]}, {name: app}]", NULL, "127.0.0.1", 8500,
 		  false },
 		{ ENV("{name: SPRING_CLOUD_CONSUL_HOST, value: '${OTHER:a}'}"), NULL, "a", 8500, false },
@@ -331,6 +341,56 @@ Test(app, does_not_blame_an_agent_that_listens_only_on_the_pod_address)
 	expect_step(scene, APP_ADDRESS, APP_NOT_CHECKED, "where tunnels end");
 }
 
+Test(app, takes_the_address_from_the_log_and_names_the_services_of_the_servers)
+{
+	SCENE(.spec = ENV(""));
+	struct app *app = &scene->app;
+
+	strv_add(&app->log, "Get \"https://vault:8200/v1/kv/a\": EOF");
+	app_take_address_from_log(app);
+	cr_assert_null(app->settings.host);
+	strv_add(&app->log, "Put \"http://registry:8500/v1/kv/ring\": no such host");
+	app_take_address_from_log(app);
+	cr_assert_str_eq(app->settings.host, "registry");
+	app->route = (struct app_route){ .host = xstrdup("registry"), .port = app->settings.port, .protocol = "TCP" };
+	follow(scene, &app->route, NULL);
+	app->server_pod = parse(server_pod);
+	expect_step(scene, APP_ADDRESS, APP_FAILED,
+	            "service/consul leads to the servers. Change the address to consul.consul.svc:8500");
+}
+
+/* ------------------------------------------------------------------------------------------------- pod */
+
+static void stop_container(struct scene *scene, const char *status)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_free_ char *text =
+	    xasprintf("{phase: Running, podIP: 10.1.0.9, containerStatuses: [{name: app, %s}]}", status);
+
+	json_set(scene->app.pod, "status", parse(text));
+	kube_pod_release(&scene->app.status);
+	cr_assert_eq(kube_pod_decode(scene->app.pod, &scene->app.status, &err), 0, "%s", err.message);
+}
+
+#define CRASHED(end) "restartCount: 1, state: {waiting: {reason: CrashLoopBackOff}}, lastState: {terminated: {" end "}}"
+
+Test(app, gives_the_reason_why_a_container_ended_as_the_only_cause)
+{
+	SCENE(.spec = "containers: [{name: app, resources: {limits: {memory: 25Mi}}}]");
+
+	cJSON_AddItemToArray(scene->app.instances,
+	                     parse("{Service: {Service: shop, Address: 10.1.0.9}, Checks: [{Status: critical}]}"));
+	stop_container(scene, CRASHED("reason: OOMKilled, exitCode: 137"));
+	expect_step(scene, APP_POD, APP_FAILED, "OOMKilled, and its memory limit is 25Mi");
+	cr_expect(scene->report.steps[APP_POD].is_independent);
+	expect_step(scene, APP_SERVICE, APP_NOT_CHECKED, "until the pod is ready");
+	stop_container(scene, CRASHED("reason: Error, exitCode: 2"));
+	container_quote_read("starting\nerror: disk full\n", &scene->app.last_words);
+	expect_step(scene, APP_POD, APP_FAILED, "exit code 2. Its last error is: error: disk full");
+	stop_container(scene, "state: {waiting: {reason: CreateContainerConfigError, message: secret db not found}}");
+	expect_step(scene, APP_POD, APP_FAILED, "secret db not found");
+}
+
 /* --------------------------------------------------------------------------------------------- network */
 
 #define IN(peer) "{items: [{metadata: {name: p}, spec: {podSelector: {}, ingress: [{from: [" peer "]}]}}]}"
@@ -416,6 +476,31 @@ Test(app, verifies_the_certificate_with_the_ca_and_name_of_the_application)
 	pki_pair_release(&leaf);
 }
 
+Test(app, recognizes_a_certificate_from_the_mesh_ca)
+{
+	struct pki_pair mesh =
+	    pki_issue(NULL, &(struct pki_request){ .common_name = "mesh", .from_s = -60, .until_s = 3600 });
+	struct pki_pair other =
+	    pki_issue(NULL, &(struct pki_request){ .common_name = "other", .from_s = -60, .until_s = 3600 });
+	struct pki_pair leaf = pki_issue(&mesh, &(struct pki_request){ .common_name = "agent",
+	                                                               .san = "DNS:localhost",
+	                                                               .usage = "serverAuth",
+	                                                               .from_s = -60,
+	                                                               .until_s = 3600 });
+	_cleanup_free_ char *data = json_text_take(json_object("ca.crt", json_string(other.certificate), NULL));
+	SCENE(.spec = WITH_CONFIG(ADDRESS("https://agent.consul:8500") ", " CA_FILE("/c/ca.crt")), .config_map = data,
+	      .agent = AGENT("n1", READY));
+
+	scene->app.probe.chain = xstrdup(leaf.certificate);
+	expect_step(scene, APP_TLS, APP_FAILED, "client app");
+	scene->app.mesh_roots.json =
+	    json_object("Roots", json_array(json_object("RootCert", json_string(mesh.certificate), NULL)), NULL);
+	expect_step(scene, APP_TLS, APP_FAILED, "create secret generic shop-mesh-ca");
+	pki_pair_release(&mesh);
+	pki_pair_release(&other);
+	pki_pair_release(&leaf);
+}
+
 /* ----------------------------------------------------------------------------------------------- token */
 
 #define WRITTEN(manager, time)                                                                                         \
@@ -474,6 +559,92 @@ Test(app, reports_a_missing_auth_method)
 	expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "auth method k8s");
 	respond(&scene->app.auth_method, 404, "not found");
 	expect_step(scene, APP_TOKEN, APP_FAILED, "k8s does not exist");
+}
+
+Test(app, evaluates_only_simple_selectors)
+{
+	static const struct {
+		const char *selector;
+		enum binding_match match;
+	} rows[] = {
+		{ "", BINDING_YES },
+		{ "serviceaccount.name!=default", BINDING_YES },
+		{ "serviceaccount.name == \"web\" and serviceaccount.namespace == shop", BINDING_YES },
+		{ "serviceaccount.name==web and serviceaccount.namespace!=shop", BINDING_NO },
+		{ "serviceaccount.name==db or serviceaccount.name==web", BINDING_UNKNOWN },
+		{ "serviceaccount.name matches \"w.*\"", BINDING_UNKNOWN },
+		{ "serviceaccount.name==\"web", BINDING_UNKNOWN },
+	};
+
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows))
+		cr_expect_eq(binding_selector_match(row->selector, "shop", "web"), row->match, "%s", row->selector);
+}
+
+#define RULE(selector) "[{BindType: service, BindName: '${serviceaccount.name}', Selector: '" selector "'}]"
+
+Test(app, explains_a_rejected_login_with_the_binding_rules)
+{
+	SCENE(.spec = ENV(TO_SERVERS ", {name: CONSUL_LOGIN_AUTH_METHOD, value: k8s}"));
+	struct app *app = &scene->app;
+
+	scene->server.view.self.acls_enabled = 1;
+	json_set(
+	    json_member(app->pod, "metadata"), "annotations",
+	    parse("{consul.hashicorp.com/connect-inject-status: injected, consul.hashicorp.com/connect-service: web}"));
+	strv_add(&app->log, "unable to login");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "could not be read");
+	respond(&app->binding_rules, 200, RULE("serviceaccount.name!=default"));
+	expect_step(scene, APP_TOKEN, APP_FAILED, "no binding rule matches the ServiceAccount default");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "kubectl set serviceaccount deployment/shop web -n shop");
+	respond(&app->binding_rules, 200, RULE(""));
+	expect_step(scene, APP_TOKEN, APP_FAILED, "default is not named after the service web");
+	respond(&app->binding_rules, 200, RULE("a in serviceaccount.name"));
+	expect_step(scene, APP_TOKEN, APP_FAILED, "select `a in serviceaccount.name`");
+}
+
+static void log_denials(struct scene *scene, const char *address)
+{
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	for (int second = 10; second < 60; second += 10)
+		buf_addf(&text,
+		         "2026-01-01T11:00:%d.000000000Z 2026-01-01T11:00:%d.000Z [ERROR] agent.http: Request error: "
+		         "method=GET url=/v1/agent/connect/ca/leaf/db from=%s:5481 error=\"Permission denied: token "
+		         "with AccessorID 'a' lacks permission 'service:write' on \\\"db\\\"\"\n",
+		         second, second, address);
+	recent_log_read(buf_text(&text), &(struct log_context){ 0 }, &scene->server.diagnostics.log);
+}
+
+Test(app, names_the_permission_that_the_servers_log_as_missing)
+{
+	SCENE(.spec = ENV(TO_SERVERS ", " SECRET_TOKEN), .secret = WRITTEN("me", "09:00:00"));
+
+	scene->server.view.self.acls_enabled = 1;
+	respond(&scene->app.token, 200, TOKEN("09:00:00"));
+	cr_assert_eq(clock_parse_rfc3339("2026-01-01T11:00:55Z", &scene->state.taken_at), 0);
+	log_denials(scene, "10.1.0.8");
+	expect_step(scene, APP_TOKEN, APP_OK, "is valid");
+	recent_log_release(&scene->server.diagnostics.log);
+	log_denials(scene, "10.1.0.9");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "lacks the permission 'service:write' on \"db\"");
+	scene->state.taken_at += 3600;
+	expect_step(scene, APP_TOKEN, APP_OK, "is valid");
+	recent_log_release(&scene->server.diagnostics.log);
+}
+
+Test(app, sends_the_token_only_to_identified_servers)
+{
+	static const char *const specs[] = { ENV(SECRET_TOKEN), ENV(ADDRESS("missing:8500") ", " SECRET_TOKEN) };
+
+	ARRAY_FOR_EACH (spec, specs, ARRAY_SIZE(specs)) {
+		SCENE(.spec = *spec, .secret = "{data: {token: dA==}}");
+
+		scene->server.view.self.acls_enabled = 1;
+		cr_expect_not(app_may_send_token(&scene->app, &scene->state));
+		expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "The token was not sent");
+		scene->app.has_named_servers = true;
+		cr_expect(app_may_send_token(&scene->app, &scene->state));
+	}
 }
 
 /* --------------------------------------------------------------------------------------------- service */

@@ -1,0 +1,152 @@
+/* The step "token": the requests from the pod's address that servers and client agents have logged as denied. */
+#include "consul/model/redact.h"
+#include "judge.h"
+
+struct denial {
+	const struct log_group *group;
+	const char *logger; /* the pod whose log has it */
+	bool is_own;        /* the group's last line, which is the only one that is kept, is about this workload */
+	bool goes_on;
+};
+
+static bool is_of_workload(const struct app *app, const char *address)
+{
+	JSON_FOR_EACH (pod, app->pods)
+		if (address && app_pod_is_active(pod) && str_equal(json_string_at(pod, "status.podIP"), address))
+			return true;
+	return false;
+}
+
+static bool has_last_line(const struct app *app, const struct log_group *group)
+{
+	bool is_own = false;
+
+	ARRAY_FOR_EACH (sender, group->senders, group->sender_count) {
+		if (sender->last_at < group->all.last_at)
+			continue;
+		if (!is_of_workload(app, sender->address))
+			return false;
+		is_own = true;
+	}
+	return is_own;
+}
+
+/* Lines from before the container's start are about an earlier token, or another pod that had the address. */
+static bool has_sent(const struct judge *judge, const struct log_group *group)
+{
+	const struct app *app = judge->app;
+	const struct kube_container *container = app_container_status(app);
+	const int64_t since = container && container->running ? container->started_at : app->status.created_at;
+	_cleanup_strv_ struct strv recent = STRV_INIT;
+
+	log_group_add_senders(group, judge->state->taken_at, &recent);
+	ARRAY_FOR_EACH (sender, group->senders, group->sender_count)
+		if (str_equal(sender->address, app->status.ip) && sender->last_at >= since)
+			return strv_contains(&recent, sender->address);
+	return false;
+}
+
+static void search_log(const struct judge *judge, const char *logger, const struct recent_log *log, struct denial *best)
+{
+	ARRAY_FOR_EACH (group, log->groups, log->group_count) {
+		const enum request_failure failure = group->request.failure;
+		struct denial found = { .group = group, .logger = logger };
+
+		if ((failure != REQUEST_DENIED && failure != REQUEST_MAY_NOT_WRITE) || !has_sent(judge, group) ||
+		    log_group_is_over(group, judge->state->taken_at))
+			continue;
+		found.is_own = has_last_line(judge->app, group);
+		found.goes_on = log_group_goes_on(group, judge->state->taken_at);
+		if (!best->group || 2 * found.is_own + found.goes_on > 2 * best->is_own + best->goes_on)
+			*best = found;
+	}
+}
+
+/* Returns a text such as 'service:write' on "db" from Consul's error, or NULL. A new string. */
+static char *missing_permission(const char *error)
+{
+	static const char marker[] = "lacks permission ";
+	const char *at = strstr(error, marker);
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	if (!at)
+		return NULL;
+	for (at += strlen(marker); *at; at++)
+		if (*at != '\\')
+			buf_addc(&text, *at);
+	return redact_quote(buf_text(&text));
+}
+
+static void advise_permission(const struct judge *judge)
+{
+	const cJSON *token = judge->app->token.json;
+	const char *policy = json_string_at(json_first(json_get(token, "Policies")), "Name");
+	const char *accessor = json_string_at(token, "AccessorID");
+	_cleanup_free_ char *word = policy || accessor ? shell_quote(policy ? policy : accessor) : NULL;
+
+	if (app_client_secret(judge->app, &judge->app->settings.token))
+		step_cause(judge, "To grant permissions, `client app` has the options --key-prefix and --policy.");
+	else
+		step_cause(judge,
+		           "If the application needs that permission, add it to a policy of the token with `acl policy "
+		           "update`. The option -rules replaces all rules, so include the existing ones.");
+	if (policy)
+		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy read -name %s", word);
+	else if (accessor)
+		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl token read -id %s", word);
+	else
+		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy list");
+}
+
+static void explain_denial(const struct judge *judge, const struct denial *denial)
+{
+	const struct failed_request *request = &denial->group->request;
+	const enum app_result result = denial->is_own && denial->goes_on ? APP_FAILED : APP_WARNING;
+	_cleanup_free_ char *permission = denial->is_own ? missing_permission(request->error) : NULL;
+	_cleanup_free_ char *error = redact_quote(request->error);
+	const bool is_anonymous =
+	    str_has_any(request->error, WORDS("anonymous token", "00000000-0000-0000-0000-000000000002"));
+
+	step_cause(judge, "%s has logged that it denied %s from this pod's address.", denial->logger,
+	           request->endpoint);
+	if (permission && !is_anonymous) {
+		step_set(judge, result, "the token lacks the permission %s", permission);
+		advise_permission(judge);
+		return;
+	}
+	step_set(judge, result, "Consul denies requests from this pod");
+	if (denial->is_own && is_anonymous)
+		step_cause(judge, "The application sent no token with that request.");
+	if (denial->is_own)
+		step_cause(judge, "The error is: %s", error);
+	if (cluster_state_server_by_name(judge->state, denial->logger))
+		step_next(judge, judge->servers, "kubectl consul logs {set}");
+	else
+		step_next(judge, judge->servers, "kubectl consul health -o wide {set}");
+}
+
+void judge_denials(const struct judge *judge)
+{
+	const struct app *app = judge->app;
+	const struct client_pods *agents = &judge->state->inventory.inspected;
+	struct denial denial = { 0 };
+	const char *manager;
+
+	/* With hostNetwork, every process of the node sends from the pod's address. */
+	if (!app->status.ip || !app_pod_is_active(app->pod) || json_bool_at(app->pod, "spec.hostNetwork", false))
+		return;
+	ARRAY_FOR_EACH (server, judge->state->servers, judge->state->server_count)
+		search_log(judge, server->name, &server->diagnostics.log, &denial);
+	ARRAY_FOR_EACH (agent, agents->items, agents->count)
+		search_log(judge, agent->pod.name, &agent->log, &denial);
+	if (!denial.group)
+		return;
+	/* The step has already advised a restart, which gives the container the current token. */
+	if (judge->step->result == APP_WARNING && strstr(denial.group->request.error, "ACL not found") &&
+	    value_is_newer_than_container(judge, &app->settings.token, &manager))
+		return;
+	/* This is more specific than a warning that was derived from the application's own log. */
+	replace_string(&judge->step->cause, NULL);
+	strv_release(&judge->step->next);
+	explain_denial(judge, &denial);
+}

@@ -1,0 +1,144 @@
+#include "consul/model/app/address_guess.h"
+
+#include <ctype.h>
+
+#include "consul/model/parse.h"
+#include "consul/model/ports.h"
+#include "util/json.h"
+
+#define WORDS(...)        ((const char *const[]){ __VA_ARGS__, NULL })
+#define ALPHANUMERIC      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+#define NAME_LETTERS      ALPHANUMERIC "._-"
+#define AUTHORITY_LETTERS NAME_LETTERS ":[]"
+
+static bool has_api_port(const char *text)
+{
+	return str_has_any(text, WORDS(":8500", ":8501"));
+}
+
+static bool ends_like_address(const char *name)
+{
+	static const char *const endings[] = {
+		"host", "hostname", "addr", "address", "url", "uri", "server", "endpoint"
+	};
+	const size_t length = strlen(name);
+
+	ARRAY_FOR_EACH (ending, endings, ARRAY_SIZE(endings))
+		if (length >= strlen(*ending) && str_equal_nocase(name + length - strlen(*ending), *ending))
+			return true;
+	return false;
+}
+
+static bool is_host_or_url(const char *text)
+{
+	const char *separator = strstr(text, "://"), *host = separator ? separator + strlen("://") : text;
+	const char *end = host + strspn(host, AUTHORITY_LETTERS);
+
+	if (separator && !str_starts_with(text, "http://") && !str_starts_with(text, "https://"))
+		return false;
+	if (str_is_one_of(text, WORDS("true", "false")) || !text[strspn(text, "0123456789")])
+		return false;
+	return end > host && (isalnum((unsigned char)*host) || *host == '[') && (!*end || (separator && *end == '/'));
+}
+
+/* A host name alone looks like any other word, so either the name or the port must show that it is an address. */
+static bool is_address(const struct app_container *scope, const char *name, bool is_in_spec)
+{
+	static const char *const others[] = { "bind",  "listen",   "advertise", "join",   "grpc",     "dns",
+		                              "proxy", "download", "token",     "secret", "password", "service",
+		                              "check", "vault",    "metrics",   NULL };
+	_cleanup_value_ struct app_value value = { 0 };
+
+	if (!str_has_any_nocase(name, WORDS("consul")) || str_has_any_nocase(name, others))
+		return false;
+	/* Looking up a value reads its Secret, which may be unrelated. */
+	if (!is_in_spec && !ends_like_address(name))
+		return false;
+	value = app_value_of(scope, name);
+	return value.text && is_host_or_url(value.text) && (ends_like_address(name) || has_api_port(value.text));
+}
+
+static char *address_flag_in(const struct app_container *scope, const char *text)
+{
+	for (const char *at = text; (at = strchr(at, '-')); at++) {
+		_cleanup_free_ char *name = xstrndup(at, strspn(at, NAME_LETTERS));
+
+		if ((at == text || isspace((unsigned char)at[-1])) && is_address(scope, name, true))
+			return TAKE(name);
+	}
+	return NULL;
+}
+
+char *app_guess_address_name(const struct app_container *scope)
+{
+	static const char *const lists[] = { "command", "args" };
+
+	ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists))
+		JSON_FOR_EACH (item, json_get(scope->container, *list)) {
+			char *name = cJSON_IsString(item) ? address_flag_in(scope, item->valuestring) : NULL;
+
+			if (name)
+				return name;
+		}
+	JSON_FOR_EACH (variable, json_get(scope->container, "env")) {
+		const char *name = json_string_at(variable, "name");
+
+		if (name && is_address(scope, name, !json_get(variable, "valueFrom")))
+			return xstrdup(name);
+	}
+	return NULL;
+}
+
+/* Other programs, such as Vault, also have paths that begin with /v1/. */
+static bool is_consul_request(const char *authority, const char *path)
+{
+	if (str_starts_with(path, "/v1/catalog/") || str_starts_with(path, "/v1/agent/service/"))
+		return true;
+	return str_starts_with(path, "/v1/") &&
+	       (has_api_port(authority) || (strstr(authority, "consul") && !strstr(authority, "vault")));
+}
+
+static bool take_url(const char *line, struct app_settings *settings)
+{
+	for (const char *at = line; (at = strstr(at, "http")); at++) {
+		const bool uses_tls = str_starts_with(at, "https://");
+		_cleanup_free_ char *authority = NULL, *host = NULL;
+		const char *start;
+		int64_t port;
+
+		if (!uses_tls && !str_starts_with(at, "http://"))
+			continue;
+		start = strstr(at, "://") + strlen("://");
+		authority = xstrndup(start, strspn(start, AUTHORITY_LETTERS));
+		if (!is_consul_request(authority, start + strlen(authority)))
+			continue;
+		host = parse_split_address(authority, &port);
+		if (str_is_empty(host) || port < 0 || port > UINT16_MAX)
+			continue;
+		settings->host = TAKE(host);
+		settings->port = port > 0 ? port : uses_tls ? 443 : 80;
+		settings->uses_tls = uses_tls;
+		return true;
+	}
+	return false;
+}
+
+void app_take_address_from_log(struct app *app)
+{
+	struct app_settings *settings = &app->settings;
+
+	if (settings->host || settings->address.state == VALUE_KNOWN || settings->uses_grpc)
+		return;
+	for (size_t i = app->log.count; i > 0 && !settings->host; i--) {
+		const char *line = app->log.items[i - 1];
+
+		if (take_url(line, settings) || settings->address.state != VALUE_UNSET)
+			continue;
+		/* Consul's libraries connect to the loopback address if they are given none. */
+		if (str_has_any(line, WORDS("127.0.0.1:8500", "localhost:8500", "[::1]:8500"))) {
+			settings->host = xstrdup("127.0.0.1");
+			settings->port = PORT_HTTP;
+		}
+	}
+	app->has_address_from_log = settings->host != NULL;
+}
