@@ -28,7 +28,7 @@ block() { # HEADING NUMBER
 		{ in_block = sub(/^    /, "") }
 		inside && in_block && count == wanted' src/manual/recipes.md |
 		sed -E "s/(-n consul|--to-namespace (db|vault))\b/\1@/g; s/[a-z]+@( |$)/$namespace\1/g
-			s/consul\.example\.com/$host/; s/className: traefik/className: $namespace/; s/:8000/:$catalog_port/" | grep .
+			s/consul\.example\.org/$host/; s/className: traefik/className: $namespace/; s/:8000/:$catalog_port/" | grep .
 }
 
 run_block() { # HEADING NUMBER
