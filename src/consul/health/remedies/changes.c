@@ -47,33 +47,41 @@ void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *gr
 		finding_set_command(finding, "kubectl delete pod%s {namespace}", pods);
 }
 
-/*
- * Returns a command that deletes the group's pods that have a node, and afterwards all Pending pods. When a pod with an
- * anti-affinity rule is gone, the scheduler may take minutes to retry the pods that the rule has repelled.
- */
-static char *delete_scheduled_first(const struct diagnosis *diagnosis, const struct group *group)
+static void add_deletion(const struct diagnosis *diagnosis, const struct group *group, bool waits,
+                         struct strv *commands)
 {
-	_cleanup_group_ struct group scheduled = GROUP_INIT, pending = GROUP_INIT;
-	_cleanup_free_ char *first = NULL, *rest = NULL, *then = NULL;
+	_cleanup_free_ char *pods = deletable_pods(diagnosis, group);
 
-	for (size_t i = 0; i < group->count; i++)
-		if (group->infos[i]->server->pod.node)
-			group_add(&scheduled, group->infos[i]);
+	if (*pods)
+		strv_take(commands,
+		          printed_text(cluster_state_target(diagnosis->state), "kubectl delete pod%s {namespace}%s",
+		                       pods, waits ? "" : " --ignore-not-found --wait=false"));
+}
+
+/*
+ * Returns a command that replaces pods with an old anti-affinity rule, or NULL. The Pending ones go first, because they
+ * would take a node that becomes free. All Pending pods are deleted again at the end, because the scheduler can take
+ * minutes to retry a pod that the rule of a deleted pod has repelled.
+ */
+static char *replace_repelling(const struct diagnosis *diagnosis, const struct group *old)
+{
+	_cleanup_group_ struct group old_pending = GROUP_INIT, scheduled = GROUP_INIT, pending = GROUP_INIT;
+	_cleanup_strv_ struct strv commands = STRV_INIT;
+
+	for (size_t i = 0; i < old->count; i++)
+		group_add(old->infos[i]->server->pod.node ? &scheduled : &old_pending, old->infos[i]);
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info->wanted && !info->server->other && !info->server->pod.node)
+		if (scheduled.count > 0 && info->wanted && !info->server->other && !info->server->pod.node)
 			group_add(&pending, info);
-	first = deletable_pods(diagnosis, &scheduled);
-	rest = deletable_pods(diagnosis, &pending);
-	then = *first && *rest ? remedy_then_delete(diagnosis, rest) : xstrdup("");
-	if (!*first && !*rest)
-		return NULL;
-	return printed_text(cluster_state_target(diagnosis->state), "kubectl delete pod%s {namespace}%s",
-	                    *first ? first : rest, then);
+	add_deletion(diagnosis, &old_pending, false, &commands);
+	add_deletion(diagnosis, &scheduled, true, &commands);
+	add_deletion(diagnosis, &pending, false, &commands);
+	return commands.count > 0 ? strv_join(&commands, " && ", " && ") : NULL;
 }
 
 void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
-	_cleanup_free_ char *command = delete_scheduled_first(diagnosis, group);
+	_cleanup_free_ char *command = replace_repelling(diagnosis, group);
 
 	finding_set_lookup(finding, "kubectl get pods {namespace} -o wide -L controller-revision-hash");
 	for (size_t i = 0; i < group->count; i++) {
@@ -148,7 +156,7 @@ void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *findi
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && !info->server->other)
 			group_add(&all, info);
-	deletion = delete_scheduled_first(diagnosis, &all);
+	deletion = replace_repelling(diagnosis, &all);
 	then = deletion ? xasprintf(" && %s", deletion) : xstrdup("");
 	if (!remedy_owner(diagnosis, "server.affinity=null", "a preferred podAntiAffinity", finding))
 		finding_set_command(
