@@ -670,6 +670,18 @@ static bool is_harmed(struct world *world, const struct catalog_entry *entry)
 	return node < SERVER ? world->host_exists[node / HOSTS][node % HOSTS] : agent_of(world, node)->lives;
 }
 
+/* These use a generator of their own, so that they do not change the events of a seed. */
+static void choose_clocks_and_proxy(struct world *world)
+{
+	struct random random = world->random;
+
+	world->now = EPOCH;
+	world->leader_lag_s = random_int(&random, 0, 3) == 0 ? 1000 : 0;
+	world->former_lag_s = random_int(&random, 0, 1) ? 55 : 0;
+	world->hides_from_count = world->lists_all_pods && random_int(&random, 0, 1);
+	world->agent_has_successor = random_int(&random, 0, 7) == 0;
+}
+
 static void begin(struct world *world)
 {
 	world->has_east = below(world, 2);
@@ -683,11 +695,7 @@ static void begin(struct world *world)
 	world->mix = (enum mix)below(world, MIXES);
 	world->mark = (enum mark)below(world, MARKS);
 	world->server_check = (enum server_check)below(world, SERVER_CHECKS);
-	world->now = EPOCH;
-	world->leader_lag_s = below(world, 4) == 0 ? 1000 : 0;
-	world->former_lag_s = below(world, 2) ? 55 : 0;
-	world->hides_from_count = world->lists_all_pods && below(world, 2);
-	world->agent_has_successor = below(world, 8) == 0;
+	choose_clocks_and_proxy(world);
 	for (int host = 0; host < HOSTS; host++) {
 		world->host_exists[HERE][host] = true;
 		world->host_exists[EAST][host] = world->has_east;
