@@ -40,6 +40,7 @@ AFTER = re.compile(
 ARGUMENTS = {
     "kubectl logs %s {namespace}%s%s%s": [(NAME, " -c ", NAME, " --previous")],
     "kubectl describe %s %s": [("pod", NAME), ("statefulset", NAME)],
+    "to correct the pod template: kubectl edit": [("", "statefulset", NAME)],
     "kubectl edit %s %s": [("statefulset", NAME)],
     "kubectl rollout status %s %s": [("statefulset", NAME), ("deployment", NAME)],
     "kubectl rollout restart %s {namespace}": [("statefulset/" + NAME,)],

@@ -4,7 +4,7 @@
 # unrelated change of the template follows, which must not be blamed.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'chown: /consul/config: Read-only' 'entry point .* configmap/settings is mounted' 'the fault is older'
+says=(2 'chown: /consul/config: Read-only' 'entry point .* configmap/settings is mounted' 'the fault is older'
 	'next kubectl set env statefulset/consul .*CONSUL_DISABLE_PERM_MGMT=true')
 
 apply_with_config() { # [FLAG…]
