@@ -33,8 +33,8 @@ int mesh_ca_read(const struct acl_caller *caller, const struct snapshot_credenti
 		 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After the restore, finds the servers that still use the former CA. If there are none, requests a certificate for a
- * service that does not exist. The result is stored in mesh. Fails only when it is interrupted, or if the Lease is lost.
+ * After the restore, requests a certificate for a service that does not exist from each server. The result is stored in mesh.
+ * Fails only when it is interrupted, or if the Lease is lost.
  */
 int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *state, struct mesh_ca *mesh,
 		  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

@@ -5,17 +5,15 @@
 #include "consul/agent/http.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 
-#define ROOTS_PATH        "/v1/connect/ca/roots"
-#define CACHED_ROOTS_PATH "/v1/agent/connect/ca/roots"
+#define ROOTS_PATH "/v1/connect/ca/roots"
 
 #define AGAIN_MS   ((int64_t)1000)
 #define REQUEST_MS ((int64_t)15 * 1000)
 /* After a restore, the leader initializes the CA again, and an election may follow. */
 #define SETTLE_MS ((int64_t)60 * 1000)
-/* A server that notices the new CA by itself does so within this time. */
-#define NOTICE_MS ((int64_t)10 * 1000)
 
 static int get(const struct acl_caller *caller, const char *path, const char *what, cJSON **ret_json, struct err *err)
 {
@@ -62,64 +60,58 @@ struct mesh_check {
 	struct mesh_ca *mesh;
 };
 
-static bool has_other_ca(const struct agent_call *call, const cJSON *roots)
+static bool has_former_trust_domain(const struct agent_call *call)
 {
-	_cleanup_json_ cJSON *cached = NULL;
-
-	if (call->http_status != 200)
-		return false;
-	cached = json_parse_or_null(buf_text(&call->answer), call->answer.len);
-	return !str_equal(json_string_at(cached, "TrustDomain"), json_string_at(roots, "TrustDomain")) ||
-	       !str_equal(json_string_at(cached, "ActiveRootID"), json_string_at(roots, "ActiveRootID"));
+	return call->http_status == 500 && strstr(buf_text(&call->answer), "different trust domain");
 }
 
 /* A server that does not respond is skipped, because the final verdict reports it. */
-static int find_stale_servers(const struct mesh_check *check, struct err *err)
+static int judge_responses(const struct mesh_check *check, struct agent_call *calls, struct err *err)
+{
+	const struct cluster_state *state = check->state;
+	struct strv *stale = &check->mesh->stale_servers;
+	size_t issued = 0;
+
+	strv_release(stale);
+	for (size_t i = 0; i < state->server_count; i++) {
+		if (has_former_trust_domain(&calls[i]))
+			strv_add(stale, state->servers[i].name);
+		else if (calls[i].http_status == 200)
+			issued++;
+		else if (calls[i].http_status != 0)
+			return agent_refused(&calls[i], calls[i].server, "issue a mesh certificate", "service:write",
+			                     err);
+	}
+	if (issued == 0 && stale->count == 0)
+		return err_set(err, ERR_UNAVAILABLE, "no server responded to the request for a certificate");
+	if (stale->count == 0)
+		progress_notify(check->progress, "mesh CA checked: %zu server%s issued a test certificate", issued,
+		                PLURAL(issued));
+	return 0;
+}
+
+/*
+ * Only a request for a certificate shows which CA an agent has cached. The name is new for each attempt, because the
+ * agent responds from its cache for a name that it knows.
+ */
+static int try_to_check(const struct mesh_check *check, struct err *err)
 {
 	const struct cluster_state *state = check->state;
 	const struct acl_caller *caller = check->caller;
 	_cleanup_free_ struct agent_call *calls = xcalloc(state->server_count + 1, sizeof(*calls));
-	_cleanup_json_ cJSON *roots = NULL;
+	_cleanup_free_ char *path =
+	    xasprintf("/v1/agent/connect/ca/leaf/kubectl-consul-check-%" PRId64, clock_wall_s());
 	int status;
 
-	strv_release(&check->mesh->stale_servers);
-	if (get(caller, ROOTS_PATH, "list the roots of the mesh CA", &roots, err) < 0)
-		return -1;
 	for (size_t i = 0; i < state->server_count; i++)
 		if (state->servers[i].view.self_known)
-			calls[i] = (struct agent_call){ .server = &state->servers[i], .path = CACHED_ROOTS_PATH };
+			calls[i] = (struct agent_call){ .server = &state->servers[i], .path = path };
 	status = agent_call_all(caller->client, caller->access, calls, state->server_count,
 	                        clock_sooner(caller->deadline_ms, REQUEST_MS), err);
-	for (size_t i = 0; i < state->server_count; i++)
-		if (has_other_ca(&calls[i], roots))
-			strv_add(&check->mesh->stale_servers, state->servers[i].name);
+	if (status == 0)
+		status = judge_responses(check, calls, err);
 	agent_calls_release(calls, state->server_count);
 	return status;
-}
-
-/* The name is new for each run, because the agent answers from its cache for a name that it knows. */
-static int request_certificate(const struct mesh_check *check, struct err *err)
-{
-	const struct acl_caller *caller = check->caller;
-	_cleanup_free_ char *path =
-	    xasprintf("/v1/agent/connect/ca/leaf/kubectl-consul-check-%" PRId64, check->state->taken_at);
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
-
-	if (agent_call(caller->client, caller->server, caller->access, &call,
-	               clock_sooner(caller->deadline_ms, REQUEST_MS), err) < 0)
-		return -1;
-	if (call.http_status != 200)
-		return agent_refused(&call, caller->server, "issue a mesh certificate", "service:write", err);
-	progress_notify(check->progress, "mesh CA checked: %s issued a test certificate", caller->server->name);
-	return 0;
-}
-
-/* Succeeds also if servers are stale. */
-static int try_to_check(const struct mesh_check *check, struct err *err)
-{
-	if (find_stale_servers(check, err) < 0)
-		return -1;
-	return check->mesh->stale_servers.count > 0 ? 0 : request_certificate(check, err);
 }
 
 int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *state, struct mesh_ca *mesh,
@@ -127,7 +119,6 @@ int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *s
 {
 	struct poller poller = poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, SETTLE_MS));
 	struct mesh_check check = { .caller = caller, .state = state, .progress = progress, .mesh = mesh };
-	const int64_t noticed_ms = clock_monotonic_ms() + NOTICE_MS;
 
 	if (!mesh->is_enabled)
 		return 0;
@@ -139,12 +130,11 @@ int mesh_ca_check(const struct acl_caller *caller, const struct cluster_state *s
 
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		if (!has_failed && (mesh->stale_servers.count == 0 || clock_monotonic_ms() >= noticed_ms))
+		if (!has_failed)
 			return 0;
 		if (failure.kind != ERR_FORBIDDEN && !poller_is_last(&poller))
 			continue;
-		if (has_failed)
-			err_copy(failure.kind == ERR_FAILED ? &mesh->failure : &mesh->unchecked, &failure);
+		err_copy(failure.kind == ERR_FAILED ? &mesh->failure : &mesh->unchecked, &failure);
 		return 0;
 	}
 	return -1;
