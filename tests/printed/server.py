@@ -42,7 +42,9 @@ RESOURCES = {
     "cert-manager.io/v1": [
         ("certificates", "Certificate", True), ("certificaterequests", "CertificateRequest", True), ("issuers", "Issuer", True),
     ],
-    "authorization.k8s.io/v1": [("selfsubjectaccessreviews", "SelfSubjectAccessReview", False)],
+    "authorization.k8s.io/v1": [
+        ("selfsubjectaccessreviews", "SelfSubjectAccessReview", False), ("selfsubjectrulesreviews", "SelfSubjectRulesReview", False),
+    ],
 }
 SHORT = {"persistentvolumeclaims": ["pvc"], "poddisruptionbudgets": ["pdb"]}
 SUBRESOURCES = {"statefulsets": [("scale", "Scale", "autoscaling", "v1")]}
@@ -68,6 +70,11 @@ PARTS = {
         "spec": {"replicas": 3, "selector": {"matchLabels": {"app": "consul"}}, "template": TEMPLATE},
         "status": {"replicas": 3, "readyReplicas": 3, "updatedReplicas": 3, "availableReplicas": 3, "observedGeneration": 1},
     },
+    "DaemonSet": {
+        "spec": {"selector": {"matchLabels": {"app": "consul"}}, "template": TEMPLATE, "updateStrategy": {"type": "RollingUpdate"}},
+        "status": {"desiredNumberScheduled": 3, "updatedNumberScheduled": 3, "numberAvailable": 3, "observedGeneration": 1},
+    },
+    "SelfSubjectRulesReview": {"status": {"resourceRules": [], "nonResourceRules": [], "incomplete": False}},
     "Secret": {"data": {"token": "dG9rZW4="}},
     "Node": {"status": {"conditions": CONDITIONS}},
     "Scale": {"spec": {"replicas": 3}, "status": {"replicas": 3}},

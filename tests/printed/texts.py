@@ -12,6 +12,7 @@ import re
 TOKEN = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\])*"|\'(?:\\.|[^\'\\])*\'|\s+|\w+|.', re.S)
 ESCAPES = {"n": "\n", "t": "\t", "r": "\r"}
 FORMATS = {"PRId64": "d", "PRIu64": "u", "MANIFEST_ANNOTATION_OLD_KEY": "kubectl-consul/old-gossip-key"}
+FORMATS["POD_SECURITY_LABEL"] = "pod-security.kubernetes.io/enforce"
 
 NAME = "consul"
 CONTEXT = "--context right"
@@ -29,6 +30,13 @@ HELP = re.compile(r"\.help =\s*$")
 # Words in capitals that stand for the reader's own.
 PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|RELEASE|CONTAINER|POD|NODE|CLAIM|USER|NAME|IMAGE)\b")
 NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b")
+EXAMPLES = {
+    "restore FILE": "restore consul.snap", "CA-KEY-FILE": "ca-key.pem", "CA-FILE": "ca.pem",
+    f"client machine {NAME}": "client machine vm1",
+}
+
+# The rest of these pipelines reads what only a real cluster returns, so only their first command runs here.
+NEEDS_OUTPUT = re.compile(rf"(?<=client agent -n {NAME} --name {NAME} {CONTEXT}) \| .*| \| jq -r '\.Roots.*")
 
 # Where a text goes on after a command: punctuation, or one of these words.
 AFTER = re.compile(
@@ -66,6 +74,20 @@ ARGUMENTS = {
     "kubectl get %s -A {context}": [("deployment",), ("deployments,statefulsets,daemonsets",)],
     "kubectl set env %s%s%s %s {namespace}": [("deployment/" + NAME, " -c ", NAME, "CONSUL_HTTP_ADDR=consul:8500")],
     "kubectl consul health --from %s/%s/%s": [(NAME, "deployment", NAME)],
+    "kubectl consul health --from %s/%s {set}": [(NAME, "deployment/" + NAME)],
+    "kubectl consul health --from %s {set}": [(f"{NAME}/pod/{NAME}",)],
+    "kubectl get secret %s -o %s": [(NAME, "'go-template={{base64decode .data.token}}'")],
+    "kubectl get %s %s {namespace} -o %s": [("secret", NAME, "'go-template={{index .data \"token\" | base64decode}}'")],
+    "use --app NAMESPACE/%s": [("web", "web", NAME)],
+    "kubectl set serviceaccount %s": [("deployment/" + NAME, NAME)],
+    "kubectl create secret generic %s %s": [(NAME, "--from-file=ca.crt=ca.pem")],
+    "kubectl patch %s -p %s": [("deployment/" + NAME, "'{}'")],
+    "kubectl scale %s --replicas=1": [("statefulset/" + NAME,)],
+    "kubectl annotate %s --overwrite retried-at": [("statefulset/" + NAME, "1")],
+    "kubectl consul deploy --secrets=only {set}%s": [("",), (" --tls-ca-cert CA-FILE --tls-ca-key CA-KEY-FILE",)],
+    "kubectl consul client machine %s": [("vm1",)],
+    "kubectl rollout restart%s": [(f" deployment/{NAME} statefulset/{NAME}",)],
+    "kubectl rollout status %s {namespace}": [("deployment/" + NAME,)],
     "kubectl consul health --from NAMESPACE/%s/%s": [("deployment", NAME)],
     "kubectl describe networkpolicy%s": [(" " + NAME,)],
     "kubectl describe secret%s": [(" " + NAME,)],
@@ -157,7 +179,9 @@ def commands_of(text):
     for match in re.finditer(r"(?<![\w/'\"])(?<!\| )(?<!&& )(?:echo '[^']*' \| )?kubectl (?=[\w%-])", text):
         around = text[max(0, match.start() - 30) : match.end() + 40]
         command = NUMBER.sub("3", PLACEHOLDERS.sub(NAME, cut(text[match.start() :]))).strip()
-        command = command.replace("restore FILE", "restore consul.snap")
+        for placeholder, example in EXAMPLES.items():
+            command = command.replace(placeholder, example)
+        command = NEEDS_OUTPUT.sub("", command)
         if not MENTION.match(command) and not any(mention in around for mention in MENTIONS):
             yield command
 
