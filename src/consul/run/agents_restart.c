@@ -429,11 +429,12 @@ static void show_wait(void *context, const char *text, bool again)
 static int explain_timeout(struct rollout *rollout, struct err *err)
 {
 	const struct command_target target = cluster_target(rollout->restart->cluster);
+	const cJSON *node = json_first(rollout->restart->awaited);
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
-	if (!rollout->waits_for_services)
+	if (!rollout->waits_for_services || !node)
 		return printed_hint_command(err, target, "to find the cause", "health");
-	if (forget_awaited(rollout, json_first(rollout->restart->awaited), &ignored) < 0)
+	if (forget_awaited(rollout, node, &ignored) < 0)
 		return -1;
 	return err_hint(err, "Check the application, and restart it if it registers its service only when it starts. "
 	                     "The next run does not wait for this service.");
