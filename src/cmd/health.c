@@ -160,6 +160,19 @@ static enum verdict effective_verdict(const struct health *health, const struct 
 	return check->verdict;
 }
 
+/* Pods that are still starting are no fault, but --wait --fail-on=clients waits for them. */
+static bool has_arrived(const struct health *health, const struct check *check)
+{
+	const struct inventory *inventory = &check->state.inventory;
+
+	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
+		if (health->options->fail_on == FAIL_ON_CLIENTS && workload->component < COMPONENT_MESH &&
+		    (inventory_unready_pod(workload) || inventory_missing_pods(workload) > 0 ||
+		     (workload->ready == 0 && workload->desired > 0)))
+			return false;
+	return effective_verdict(health, check) == VERDICT_HEALTHY;
+}
+
 static int exit_code_of(const struct health *health, const struct check *check)
 {
 	const enum verdict verdict = effective_verdict(health, check);
@@ -305,7 +318,7 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 	if (status == 0) {
 		run->has_checked = true;
 		run->exit_code = exit_code_of(health, &check);
-		run->healthy = effective_verdict(health, &check) == VERDICT_HEALTHY;
+		run->healthy = has_arrived(health, &check);
 		return show_check(run, &check, err);
 	}
 	if (err_is_transient(&failure) || (failure.kind == ERR_NOT_FOUND && health->options->wait)) {
@@ -327,7 +340,8 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 		if ((health->options->wait && run.healthy) || ferror(context->output) || run.live.failed)
 			break;
 		if (poller_is_late(&poller)) {
-			err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY");
+			err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY%s",
+			        health->options->fail_on == FAIL_ON_CLIENTS ? " and its clients to be ready" : "");
 			printed_hint(err, cluster_target(health->cluster),
 			             "kubectl consul health {set} shows what is wrong now");
 			break;

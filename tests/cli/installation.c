@@ -96,6 +96,8 @@ Test(installation, gives_new_pods_time_to_start)
 	script.workloads = WORKLOADS({ AGENTS, .unready = 1, .missing = 1, .age_s = 1 });
 	expect_no_fault(NULL);
 	cli_assert_says(&result, "agents 1/3 ready");
+	run(RUN_ARGV("health", "--wait", "--fail-on=clients", "--timeout=3s"));
+	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
 }
 
 Test(installation, restarts_agents_that_have_lost_all_servers)
@@ -262,6 +264,24 @@ Test(installation, names_a_failed_job_only_while_a_workload_is_not_ready)
 	script.workloads = WORKLOADS({ AGENTS, .unready = 3 });
 	expect_fault("fault CON615 job/acl-init of the chart has not succeeded");
 	cli_assert_says(&result, "found no secret");
+}
+
+Test(installation, blames_a_daemonset_without_nodes_rather_than_its_service)
+{
+	static const struct apiserver_route services[] = {
+		{ .path = "*/namespaces/consul/services",
+		  .answer = { .body = "{\"items\":[{\"metadata\":{\"name\":\"consul\"}},{\"metadata\":{\"name\":"
+		                      "\"consul-agent\"},"
+		                      "\"spec\":{\"selector\":{\"component\":\"client\"},\"ports\":[{\"port\":8500}]}}]"
+		                      "}" } },
+		{ 0 },
+	};
+
+	apiserver_add(cluster_api(cluster), services, NULL, NULL);
+	expect_fault("Service consul-agent has no endpoints");
+	script.workloads = WORKLOADS({ .name = "agents", .component = "client" });
+	expect_fault("no node matches the DaemonSet's node selector");
+	cr_assert_null(strstr(result.output, "CON601"), "%s", result.output);
 }
 
 Test(installation, gives_an_additional_pod_time_to_get_a_node)

@@ -171,9 +171,9 @@ static void print_token(const struct machine_run *run)
 		print_line(run, "  ACL token: none, because ACLs are disabled");
 	else if (run->has_new_token)
 		print_line(run,
-		           "  ACL token: created; may change the node %s and the services %s and %s-sidecar-proxy, "
+		           "  ACL token: %s; may change the node %s and the services %s and %s-sidecar-proxy, "
 		           "and read all nodes and services",
-		           run->name, run->name, run->name);
+		           run->dry_run ? "would be created" : "created", run->name, run->name, run->name);
 	else
 		print_line(run, "  ACL token: unchanged");
 }
@@ -224,7 +224,8 @@ static void print_result(const struct machine_run *run)
 		if (run->files.texts[file])
 			strv_add(&written, machine_file_name(file));
 	names = list_names(&written);
-	print_line(run, "Configuration for machine %s written to %s%s", run->name, path, dry_run_mark(run));
+	print_line(run, "Configuration for machine %s %s to %s%s", run->name,
+	           run->dry_run ? "would be written" : "written", path, dry_run_mark(run));
 	print_line(run, "  Files: %s", names);
 	print_line(run, "  Joins: %s", addresses);
 	print_certificate(run);

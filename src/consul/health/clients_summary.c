@@ -50,7 +50,7 @@ char *clients_summary(const struct inventory *inventory, const struct agent_view
 	if (members && inventory->machines.count > 0)
 		strv_addf(&parts, "machines %zu/%zu alive", count_alive(&inventory->machines, members),
 		          inventory->machines.count);
-	if (members && inventory_knows_agent_pods(inventory))
+	if (members && inventory->is_read && inventory_knows_agent_pods(inventory))
 		inventory_members_without_pod(inventory, members, &others);
 	if (others.count > 0)
 		strv_addf(&parts, "%zu %smember%s alive", others.count, parts.count > 0 ? "other " : "",

@@ -170,6 +170,8 @@ static void note_gaps(const struct inventory_run *run)
 
 int inventory_run_finish(struct inventory_run *run, const cJSON *pods, int64_t until_ms, struct err *err)
 {
+	if (run->state)
+		run->state->inventory.is_read = true;
 	if (!run->daemon_sets)
 		return 0;
 	if (kube_batch_wait_until(&run->batch, until_ms, err) < 0)

@@ -165,6 +165,8 @@ static void add_steps(const struct cluster_state *state, const struct inventory_
 {
 	const bool foreign = is_foreign(plan, workload);
 
+	if (workload->pod_count == 0 && !foreign)
+		strv_addf(&plan->notes, "%s has no pods, so no agent is running; `health` shows why", workload->name);
 	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {
 		const bool is_wanted = foreign ? strv_contains(&plan->nodes, pod->name) : is_chosen(plan, pod);
 

@@ -119,6 +119,7 @@ struct inventory_gap {
 };
 
 struct inventory {
+	bool is_read;                         /* the observation had OBSERVE_INVENTORY */
 	struct inventory_workload *workloads; /* sorted by component, namespace and name */
 	size_t count;
 	struct inventory_webhook *webhooks;

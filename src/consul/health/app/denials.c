@@ -1,6 +1,7 @@
 /* The step "token": the requests from the pod's address that servers and client agents have logged as denied. */
 #include "consul/model/redact.h"
 #include "judge.h"
+#include "util/clock.h"
 
 struct denial {
 	const struct log_group *group;
@@ -77,23 +78,22 @@ static char *missing_permission(const char *error)
 	return redact_quote(buf_text(&text));
 }
 
-static void advise_permission(const struct judge *judge)
+/* `acl token read` would print the token's secret, so the commands name only policies. */
+void advise_permission(const struct judge *judge)
 {
-	const cJSON *token = judge->app->token.json;
-	const char *policy = json_string_at(json_first(json_get(token, "Policies")), "Name");
-	const char *accessor = json_string_at(token, "AccessorID");
-	_cleanup_free_ char *word = policy || accessor ? shell_quote(policy ? policy : accessor) : NULL;
+	const char *policy = json_string_at(json_first(json_get(judge->app->token.json, "Policies")), "Name");
+	_cleanup_free_ char *word = policy ? shell_quote(policy) : NULL;
 
-	if (app_client_secret(judge->app, &judge->app->settings.token))
-		step_cause(judge, "To grant permissions, `client app` has the options --key-prefix and --policy.");
-	else
+	if (app_client_secret(judge->app, &judge->app->settings.token)) {
 		step_cause(judge,
-		           "If the application needs that permission, add it to a policy of the token with `acl policy "
-		           "update`. The option -rules replaces all rules, so include the existing ones.");
+		           "To grant permissions, add --key-prefix PREFIX or --policy NAME to the next command.");
+		next_client_app(judge, &judge->app->settings.token);
+		return;
+	}
+	step_cause(judge, "If the application needs a permission, add it to a policy of the token with `acl policy "
+	                  "update`. The option -rules replaces all rules, so include the existing ones.");
 	if (policy)
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy read -name %s", word);
-	else if (accessor)
-		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl token read -id %s", word);
 	else
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl policy list");
 }
@@ -104,11 +104,12 @@ static void explain_denial(const struct judge *judge, const struct denial *denia
 	const enum app_result result = denial->is_own && denial->goes_on ? APP_FAILED : APP_WARNING;
 	_cleanup_free_ char *permission = denial->is_own ? missing_permission(request->error) : NULL;
 	_cleanup_free_ char *error = redact_quote(request->error);
+	_cleanup_free_ char *age = clock_format_age(judge->state->taken_at - denial->group->all.last_at);
 	const bool is_anonymous =
 	    str_has_any(request->error, WORDS("anonymous token", "00000000-0000-0000-0000-000000000002"));
 
-	step_cause(judge, "%s has logged that it denied %s from this pod's address.", denial->logger,
-	           request->endpoint);
+	step_cause(judge, "%s has logged that it denied %s from this pod's address, most recently %s ago.",
+	           denial->logger, request->endpoint, age);
 	if (permission && !is_anonymous) {
 		step_set(judge, result, "the token lacks the permission %s", permission);
 		advise_permission(judge);

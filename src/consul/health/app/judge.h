@@ -39,6 +39,9 @@ void next_edit(const struct judge *judge, const struct app_value *value);
 /* Adds the commands that renew the value's Secret if `client app` wrote it, or else the command that writes such a Secret. */
 void next_client_app(const struct judge *judge, const struct app_value *value);
 
+/* Says how to give the application's token a further permission. */
+void advise_permission(const struct judge *judge);
+
 /* Adds the command that sets a variable. Returns false, and adds nothing, if the workload cannot be changed that way. */
 bool next_set_variable(const struct judge *judge, const char *name, const char *text);
 

@@ -178,9 +178,10 @@ static void judge_no_endpoint(const struct judge *judge, const struct app_route 
 		step_next(judge, target, "kubectl get pods {namespace}");
 	} else {
 		step_set(judge, APP_FAILED, "service/%s has no endpoints", route->service_name);
-		step_cause(judge, "The Service's selector matches no running pod.");
+		step_cause(judge, "No running pod matches the Service's selector. Either the pods do not exist, or the "
+		                  "selector is wrong.");
+		step_next(judge, judge->servers, "kubectl consul health {set}");
 		step_next(judge, target, "kubectl describe service %s {namespace}", name);
-		step_next(judge, target, "kubectl get pods --show-labels {namespace}");
 	}
 }
 

@@ -83,7 +83,6 @@ static void judge_valid(const struct judge *judge, const struct self *self)
 {
 	const struct app *app = judge->app;
 	_cleanup_free_ char *origin = value_origin(&app->settings.token);
-	_cleanup_free_ char *accessor = NULL;
 
 	if (judge_replaced(judge, origin))
 		return;
@@ -91,13 +90,10 @@ static void judge_valid(const struct judge *judge, const struct self *self)
 		step_set(judge, APP_FAILED, "the token in %s has no permissions", origin);
 		step_cause(judge, "The token is valid, but it has no policy, role or identity.");
 		next_client_app(judge, &app->settings.token);
-	} else if (log_has_denial(judge) && json_string_at(app->token.json, "AccessorID")) {
-		accessor = shell_quote(json_string_at(app->token.json, "AccessorID"));
+	} else if (log_has_denial(judge)) {
 		step_set(judge, APP_WARNING, "the token is valid, but the log shows denied requests");
-		step_cause(judge,
-		           "The token may lack a permission, or the application may not send the token. To grant "
-		           "permissions, `client app` has the options --key-prefix and --policy.");
-		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl token read -id %s", accessor);
+		step_cause(judge, "The token may lack a permission, or the application may not send the token.");
+		advise_permission(judge);
 	} else {
 		step_set(judge, APP_OK, "the token in %s is valid", origin);
 	}

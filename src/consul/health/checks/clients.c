@@ -8,6 +8,7 @@
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
 #include "util/format.h"
+#include "util/json.h"
 #include "util/mem.h"
 
 /* ------------------------------------------------------------------------------------------- Services */
@@ -100,6 +101,27 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 	}
 }
 
+/* Such a Service has no endpoints because the workload has no pods, which has its own finding. */
+static bool selects_client_workload(const struct cluster_state *state, const struct service_view *service)
+{
+	_cleanup_strv_ struct strv pairs = STRV_INIT;
+
+	strv_split(&pairs, service->selector, ',');
+	ARRAY_FOR_EACH (workload, state->inventory.workloads, state->inventory.count) {
+		size_t matches = 0;
+
+		JSON_FOR_EACH (label, json_at(workload->template, "metadata.labels")) {
+			_cleanup_free_ char *pair =
+			    xasprintf("%s=%s", label->string, cJSON_IsString(label) ? label->valuestring : "");
+
+			matches += strv_contains(&pairs, pair);
+		}
+		if (matches == pairs.count && str_equal(workload->namespace_name, state->namespace_name))
+			return true;
+	}
+	return false;
+}
+
 static void check_services(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -116,7 +138,7 @@ static void check_services(struct diagnosis *diagnosis)
 	ARRAY_FOR_EACH (service, clients->services, clients->service_count) {
 		if (service->selects_servers && example)
 			check_ports(diagnosis, service, example);
-		if (service->selects_servers)
+		if (service->selects_servers || selects_client_workload(state, service))
 			continue;
 		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL, "Service %s has no endpoints",
 		                        service->name);

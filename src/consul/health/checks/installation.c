@@ -18,7 +18,8 @@
 
 static bool is_stuck(const struct inventory_workload *workload, const struct inventory_pod *pod, int64_t now_s)
 {
-	if (workload->ready > 0 && pod->started_at == 0 && pod->restarts == 0 && !pod->is_initializing)
+	if (workload->ready > 0 && pod->started_at == 0 && pod->restarts == 0 && !pod->is_initializing &&
+	    !(pod->node && pod->problem))
 		return now_s - pod->created_at >= SCALE_UP_S;
 	if (pod->restarts >= CRASHES)
 		return pod->started_at == 0 || now_s - pod->ready_since_at >= UNREADY_S;

@@ -460,7 +460,7 @@ static cJSON *clients_json(const struct cluster_state *state, const struct asses
 	ARRAY_FOR_EACH (workload, inventory->workloads, inventory->count)
 		if (workload->component != COMPONENT_MESH || inventory->has_holders)
 			cJSON_AddItemToArray(workloads, client_workload_json(workload));
-	if (assessment->members_of && inventory_knows_agent_pods(inventory))
+	if (assessment->members_of && inventory->is_read && inventory_knows_agent_pods(inventory))
 		inventory_members_without_pod(inventory, &assessment->members_of->view, &others);
 	return json_object("summary", json_string(assessment->clients),
 			   "workloads", workloads,
