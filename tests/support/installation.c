@@ -158,20 +158,27 @@ static cJSON *pod_of(const struct installation_script *script, const struct scri
 		NULL);
 }
 
-/* A real mesh pod has about 15 KB, much of it in managedFields. */
+/* A real mesh pod has about 15 KB, much of it in managedFields. Raw JSON keeps the server fast. */
+static cJSON *managed_fields(void)
+{
+	static struct buf text = BUF_TEXT;
+
+	if (text.len == 0) {
+		for (int i = 0; i < 300; i++)
+			buf_addf(&text, "%c\"k:VARIABLE_NUMBER_%d\":{\"f:value\":{}}", i == 0 ? '{' : ',', i);
+		buf_addc(&text, '}');
+	}
+	return cJSON_CreateRaw(buf_text(&text));
+}
+
 static cJSON *mesh_pod(const struct installation_script *script, size_t index)
 {
 	const bool waits = script->mesh_pods_wait;
-	cJSON *fields = cJSON_CreateObject(), *env = json_array(variable("CONSUL_ADDRESSES", "consul.consul.svc"),
+	cJSON *fields = managed_fields(), *env = json_array(variable("CONSUL_ADDRESSES", "consul.consul.svc"),
 								 variable("CONSUL_LOGIN_AUTH_METHOD", "applications"));
 	cJSON *completed = json_object("name", json_string("consul-connect-inject-init"), "state",
 				       json_object("terminated", json_object("exitCode", json_int(0), "reason", json_string("Completed"), NULL), NULL), NULL);
 
-	for (int i = 0; i < 300; i++) {
-		_cleanup_free_ char *key = xasprintf("k:{\"name\":\"VARIABLE_NUMBER_%d\"}", i);
-
-		cJSON_AddItemToObject(fields, key, json_object("f:value", cJSON_CreateObject(), NULL));
-	}
 	if (waits) {
 		cJSON_Delete(completed);
 		completed = container_status("consul-connect-inject-init", false, true, NULL);

@@ -44,8 +44,9 @@ char *clients_summary(const struct inventory *inventory, const struct agent_view
 		const struct component_count count = clients_count(inventory, component);
 
 		if (labels[component] && count.workloads > 0)
-			strv_addf(&parts, "%s %" PRId64 "/%" PRId64 "%s", labels[component], count.ready, count.desired,
-			          parts.count == 0 ? " ready" : "");
+			strv_addf(&parts, "%s %" PRId64 "/%" PRId64 "%s%s", labels[component], count.ready,
+			          count.desired, parts.count == 0 ? " ready" : "",
+			          component == COMPONENT_MESH && inventory->misses_mesh_pods ? " (incomplete)" : "");
 	}
 	if (members && inventory->machines.count > 0)
 		strv_addf(&parts, "machines %zu/%zu alive", count_alive(&inventory->machines, members),

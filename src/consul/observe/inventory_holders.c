@@ -77,6 +77,17 @@ static int read_pods(const struct holders_run *run, const char *namespace_name, 
 	return 0;
 }
 
+static int read_mesh_pods(const struct holders_run *run, struct err *err)
+{
+	struct inventory *inventory = &run->collector->state->inventory;
+	const size_t gaps = inventory->gap_count;
+
+	if (read_pods(run, NULL, INJECTOR_MESH_PODS, "mesh pods", err) < 0)
+		return -1;
+	inventory->misses_mesh_pods = inventory->gap_count > gaps;
+	return 0;
+}
+
 static int read_namespaces(const struct holders_run *run, struct err *err)
 {
 	const struct known_sources *known = &run->collector->known;
@@ -163,7 +174,7 @@ int inventory_read_holders(struct kube_client *client, struct cluster_state *sta
 	if (has_credentials && read_secrets(client, state, deadline_ms, err) < 0)
 		return -1;
 	collector_init(&collector, state);
-	if (!has_no_mesh(state) && read_pods(&run, NULL, INJECTOR_MESH_PODS, "mesh pods", err) < 0)
+	if (!has_no_mesh(state) && read_mesh_pods(&run, err) < 0)
 		return -1;
 	if (has_credentials && read_namespaces(&run, err) < 0)
 		return -1;

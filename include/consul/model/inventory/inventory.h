@@ -135,6 +135,7 @@ struct inventory {
 	 * servers' namespace, and there are no applications or Secrets.
 	 */
 	bool has_holders;
+	bool misses_mesh_pods;  /* their list could not be read to its end */
 	cJSON *secrets;         /* those that `client app` and `client prometheus` wrote: an array, secret */
 	struct strv copied_cas; /* each PEM text once */
 
