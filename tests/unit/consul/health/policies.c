@@ -95,6 +95,7 @@ Test(policies, names_each_direction_of_the_agents)
 	    report("[" ALLOW(SERVERS) "]", FINDING_POLICY_BLOCKS_AGENTS),
 	    "daemonset/a: NetworkPolicy allow denies 8300/TCP, 8301/TCP and 8301/UDP from its agents to the "
 	    "servers, and 8301/TCP and 8301/UDP between its agents");
+	cr_expect_str_eq(sample_finding(&assessment, "policy-blocks-agents")->workload, "daemonset/a");
 	cr_expect_str_empty(report("[" ALLOW("{podSelector: {}}") "]", FINDING_POLICY_BLOCKS_AGENTS));
 	json_set(agents->template, "spec", parse("{hostNetwork: true}"));
 	cr_expect_str_empty(report("[" ALLOW(SERVERS) "]", FINDING_POLICY_BLOCKS_AGENTS));
