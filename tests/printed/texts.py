@@ -32,7 +32,7 @@ PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|RELEASE|CONTAINER|POD|NODE|C
 NUMBER = re.compile(r"(?<=scale )N\b|(?<=replicas=)N\b")
 EXAMPLES = {
     "restore FILE": "restore consul.snap", "CA-KEY-FILE": "ca-key.pem", "CA-FILE": "ca.pem",
-    f"client machine {NAME}": "client machine vm1",
+    f"client machine {NAME}": "client machine vm1", f"client app {NAME}": "client app web",
 }
 
 # The rest of these pipelines reads what only a real cluster returns, so only their first command runs here.
@@ -78,7 +78,6 @@ ARGUMENTS = {
     "kubectl consul health --from %s {set}": [(f"{NAME}/pod/{NAME}",)],
     "kubectl get secret %s -o %s": [(NAME, "'go-template={{base64decode .data.token}}'")],
     "kubectl get %s %s {namespace} -o %s": [("secret", NAME, "'go-template={{index .data \"token\" | base64decode}}'")],
-    "use --app NAMESPACE/%s": [("web", "web", NAME)],
     "kubectl set serviceaccount %s": [("deployment/" + NAME, NAME)],
     "kubectl create secret generic %s %s": [(NAME, "--from-file=ca.crt=ca.pem")],
     "kubectl patch %s -p %s": [("deployment/" + NAME, "'{}'")],
