@@ -107,6 +107,7 @@ lost_quorum() {
 	screen recover 'recover -n consul --save backup --yes'
 }
 
+# A follower adds a prefix to the error. The application removes it, so that the screen does not depend on the server.
 start_application() {
 	kubectl -n "$shop" create -f - <<END && kubectl -n "$shop" rollout status statefulset/web --timeout=5m
 apiVersion: apps/v1
@@ -122,7 +123,7 @@ spec:
       containers:
       - name: app
         image: $E2E_IMAGE
-        command: [sh, -c, 'while :; do consul catalog services >/dev/null; sleep 3; done']
+        command: [sh, -c, 'while :; do consul catalog services 2>&1 >/dev/null | sed "s/rpc error making call: //"; sleep 3; done']
         envFrom: [{secretRef: {name: consul-app-web}}]
         volumeMounts: [{name: ca, mountPath: /etc/consul-ca}]
       volumes: [{name: ca, secret: {secretName: consul-app-web, items: [{key: ca.crt, path: ca.crt}]}}]
