@@ -58,8 +58,8 @@ before=$(servers)
 # --------------------------------------------------------------------- values without a namespaceSelector
 
 check 'the webhook rejects pods without the label' webhook_rejects
-plugin_until 0 health -n "$namespace"
-expect 'health warns of the deadlock' 0 "CON539 .*$webhook" 'kubectl consul client helm'
+plugin_until 0 health -n "$namespace" -o wide # advice is only counted during a fault, and no injector serves this webhook
+expect 'health warns of the deadlock' 0 "fault CON612 .*$webhook" "CON539 .*$webhook" 'kubectl consul client helm'
 plugin restart -n "$namespace" --yes
 expect 'restart stops no server, and prints the fix' 4 "webhook \"$webhook\" of HashiCorp" 'kubectl patch statefulset consul'
 
