@@ -449,7 +449,8 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, b
 	    pod_references_finish(&needs, state, err) < 0)
 		return -1;
 	check_tls(&batch, next_set, state);
-	input.conflicts = conflicts = find_conflicts(&facts, &input, state);
+	conflicts = find_conflicts(&facts, &input, state);
+	input.conflicts = conflicts;
 	judge(&facts, &input, state);
 	check_policies(policies, &input, plan, state);
 	return check_answered(&facts, policies, &input.test, &needs, err);

@@ -148,8 +148,9 @@ void judge_pod(const struct judge *judge)
 	const struct app *app = judge->app;
 	const struct kube_pod *pod = &app->status;
 	const int count = cJSON_GetArraySize(app->pods);
+	const bool is_rejected = app_lacks_pods(app) && str_equal(app->event.reason, "FailedCreate");
 
-	if (!app->has_pod && (app_lacks_pods(app) || app->event.message))
+	if (app->has_pod ? pod->ready && is_rejected : app_lacks_pods(app) || app->event.message)
 		judge_missing_pods(judge);
 	else if (!app->has_pod)
 		step_set(judge, APP_NOT_CHECKED, "there is no pod, so the pod template is checked");
@@ -157,8 +158,6 @@ void judge_pod(const struct judge *judge)
 		step_set(judge, APP_OK, "%s has completed", pod->name);
 	else if (!pod->ready)
 		judge_unready_pod(judge);
-	else if (app_lacks_pods(app) && str_equal(app->event.reason, "FailedCreate"))
-		judge_missing_pods(judge);
 	else if (count > 1)
 		step_set(judge, APP_OK, "%s is ready (one of %d pods)", pod->name, count);
 	else

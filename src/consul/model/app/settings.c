@@ -72,9 +72,9 @@ static const struct library libraries[] = {
 			[ADDRESS] = "--spring.cloud.consul.host SPRING_CLOUD_CONSUL_HOST spring.cloud.consul.host",
 			[PORT] = "--spring.cloud.consul.port SPRING_CLOUD_CONSUL_PORT spring.cloud.consul.port",
 			[SCHEME] = "--spring.cloud.consul.scheme SPRING_CLOUD_CONSUL_SCHEME spring.cloud.consul.scheme",
-			[TOKEN] = "SPRING_CLOUD_CONSUL_DISCOVERY_ACL_TOKEN SPRING_CLOUD_CONSUL_DISCOVERY_ACLTOKEN "
+			[TOKEN] = ("SPRING_CLOUD_CONSUL_DISCOVERY_ACL_TOKEN SPRING_CLOUD_CONSUL_DISCOVERY_ACLTOKEN "
 				  "SPRING_CLOUD_CONSUL_CONFIG_ACL_TOKEN SPRING_CLOUD_CONSUL_TOKEN CONSUL_TOKEN "
-				  "spring.cloud.consul.discovery.acl-token spring.cloud.consul.config.acl-token",
+				  "spring.cloud.consul.discovery.acl-token spring.cloud.consul.config.acl-token"),
 			[SERVICE] = "SPRING_APPLICATION_NAME spring.application.name",
 		},
 		.default_port = PORT_HTTP,
@@ -94,16 +94,16 @@ static const struct library libraries[] = {
 	},
 	{ /* Traefik */
 		.names = {
-			[ADDRESS] = "--providers.consulcatalog.endpoint.address TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_ADDRESS "
-				    "providers.consulCatalog.endpoint.address",
-			[SCHEME] = "--providers.consulcatalog.endpoint.scheme TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_SCHEME "
-				   "providers.consulCatalog.endpoint.scheme",
-			[CA_FILE] = "--providers.consulcatalog.endpoint.tls.ca TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_TLS_CA "
-				    "providers.consulCatalog.endpoint.tls.ca",
-			[SKIP_VERIFY] = "--providers.consulcatalog.endpoint.tls.insecureskipverify "
-					"providers.consulCatalog.endpoint.tls.insecureSkipVerify",
-			[TOKEN] = "--providers.consulcatalog.endpoint.token TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_TOKEN "
-				  "providers.consulCatalog.endpoint.token",
+			[ADDRESS] = ("--providers.consulcatalog.endpoint.address TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_ADDRESS "
+				    "providers.consulCatalog.endpoint.address"),
+			[SCHEME] = ("--providers.consulcatalog.endpoint.scheme TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_SCHEME "
+				   "providers.consulCatalog.endpoint.scheme"),
+			[CA_FILE] = ("--providers.consulcatalog.endpoint.tls.ca TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_TLS_CA "
+				    "providers.consulCatalog.endpoint.tls.ca"),
+			[SKIP_VERIFY] = ("--providers.consulcatalog.endpoint.tls.insecureskipverify "
+					"providers.consulCatalog.endpoint.tls.insecureSkipVerify"),
+			[TOKEN] = ("--providers.consulcatalog.endpoint.token TRAEFIK_PROVIDERS_CONSULCATALOG_ENDPOINT_TOKEN "
+				  "providers.consulCatalog.endpoint.token"),
 		},
 		.uses_go_client = true,
 	},

@@ -253,16 +253,15 @@ static void judge_process(const struct judge *judge, const struct inventory_work
 
 	if (workload->is_ours || workload->credentials.ca.kind == CREDENTIAL_COPIED || !holds_ca(workload))
 		return;
-	if (holders->goal == CA_GOAL_FUTURE) {
+	/* An injector that has copied an outdated CA into a pod has that CA itself. */
+	if (holders->goal == CA_GOAL_FUTURE ||
+	    (workload->component == COMPONENT_INJECTOR && started_before(workload, injected_at))) {
 		holder->has_old_process = true;
 		return;
 	}
-	/* An injector that has copied an outdated CA into a pod has that CA itself. */
-	if (workload->component == COMPONENT_INJECTOR && started_before(workload, injected_at))
-		holder->has_old_process = true;
-	else if (!connects_to_servers(judge, workload) || !started_before(workload, available_since(judge, workload)))
+	if (!connects_to_servers(judge, workload) || !started_before(workload, available_since(judge, workload)))
 		return;
-	else if (holders->has_new_key)
+	if (holders->has_new_key)
 		holder->has_old_process = true;
 	else
 		holder->may_be_old = !statefulset_is_ours(&judge->state->set);
