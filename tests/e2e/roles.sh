@@ -81,10 +81,11 @@ run_report() {
 }
 
 # What the page says under "Optional cluster-wide permissions".
+other_namespaces='(not checked: |, | and )((the Secrets of applications|agents and controllers) in other namespaces|mesh pods) \(permission denied\)'
 cluster_wide=(
 	'not fully checked whether new pods can start: no permission to (list nodes|list storageclasses|get persistentvolumes|, | and )+$'
 	'(nodes|persistentvolumes) "[^"]+" is forbidden'
-	'not checked: (the Secrets of applications in other namespaces|agents and controllers in other namespaces|mesh pods) \(permission denied\)'
+	"$other_namespaces"
 )
 
 # ------------------------------------------------------------------------------------------------------ state
@@ -174,7 +175,7 @@ test_read_only() {
 	local announced=(
 		'not fully checked whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
-		'not checked: room on volumes and in memory \(you may not exec into the pods\) and certificate authorities \(you may not get secret/consul-tls\)'
+		'not checked: room on volumes and in memory \(you may not exec into the pods\)( and|,) certificate authorities \(you may not get secret/consul-tls\)'
 		'to hide its values in logs: secrets "[^"]+" is forbidden'
 		"not checked whether the servers' certificate is due for renewal: you may not get its Secret"
 		'Not checked: its defaults, admission'
