@@ -152,7 +152,9 @@ static char *expand_item(const struct app_container *scope, const cJSON *item, i
 	_cleanup_buf_ struct buf out = { .max = BUF_TEXT_MAX, .secret = true };
 	const char *text = json_string_at(item, "value"), *start;
 
-	for (int count = 0; text && (start = strstr(text, "$(")) && strchr(start, ')'); count++) {
+	if (!text)
+		return xstrdup("");
+	for (int count = 0; (start = strstr(text, "$(")) && strchr(start, ')'); count++) {
 		const char *end = strchr(start, ')') + 1;
 		_cleanup_free_ char *name = xstrndup(start + 2, (size_t)(end - start) - 3);
 		_cleanup_value_ struct app_value value = { 0 };
@@ -166,7 +168,7 @@ static char *expand_item(const struct app_container *scope, const cJSON *item, i
 		buf_adds(&out, value.text ? value.text : "");
 		text = end;
 	}
-	buf_adds(&out, text ? text : "");
+	buf_adds(&out, text);
 	return buf_detach(&out);
 }
 

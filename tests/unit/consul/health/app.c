@@ -2,6 +2,8 @@
  * consul/health/app/report.h and consul/model/app/: each step of `health --from`, from a pod's spec to the result.
  * The responses of Consul are written by hand. tests/e2e/health_from.sh has real ones.
  */
+#include <assert.h>
+
 #include <criterion/criterion.h>
 
 #include "consul/health/app/report.h"
@@ -61,6 +63,7 @@ static cJSON *parse(const char *text)
 	_cleanup_err_ struct err err = ERR_INIT;
 	cJSON *json = NULL;
 
+	assert(text);
 	cr_assert_eq(yaml_parse_first(text, strlen(text), &json, &err), 0, "%s: %s", text, err.message);
 	return json;
 }
