@@ -278,7 +278,8 @@ Test(installation, blames_a_daemonset_without_nodes_rather_than_its_service)
 	};
 
 	apiserver_add(cluster_api(cluster), services, NULL, NULL);
-	expect_fault("Service consul-agent has no endpoints");
+	expect_no_fault(NULL);
+	cli_assert_says(&result, "warning CON601 Service consul-agent has no endpoints");
 	script.workloads = WORKLOADS({ .name = "agents", .component = "client" });
 	expect_fault("no node matches the DaemonSet's node selector");
 	cr_assert_null(strstr(result.output, "CON601"), "%s", result.output);

@@ -142,6 +142,7 @@ static void check_services(struct diagnosis *diagnosis)
 			continue;
 		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL, "Service %s has no endpoints",
 		                        service->name);
+		finding->is_advisory = true; /* It may be left over, and have no clients. */
 		finding_set_cause(finding, "no pod has the labels %s; the servers have %s", service->selector,
 		                  state->set.selector);
 		advise_edit(diagnosis, service, finding);
