@@ -524,7 +524,7 @@ Test(app, judges_the_token_and_its_age)
 		{ WRITTEN("me", "09:00:00"), "No cluster leader", "", 500, APP_NOT_CHECKED, "status 500" },
 		{ WRITTEN("me", "09:00:00"), "{AccessorID: a}", "", 200, APP_FAILED, "no permissions" },
 		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "Permission denied", 200, APP_WARNING,
-		  "acl policy list" },
+		  "acl policy read -name p" },
 		{ WRITTEN("me", "11:00:00"), TOKEN("11:00:00"), "", 200, APP_FAILED,
 		  "kubectl rollout restart deployment/shop -n shop" },
 		{ WRITTEN("me", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_WARNING, "may still use" },
