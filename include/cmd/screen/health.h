@@ -31,8 +31,8 @@ void health_screen_clients(const struct assessment *assessment, const struct ter
 /*
  * The findings, and how to read more about them; nothing if there are none. Consequences stand under their cause. Unless wide,
  * findings of severity info are only counted, and so are standing warnings during an outage or a client fault; findings of the
- * same kind with the same cause are one. A command that is wider than the terminal goes on after a backslash, so that it can be
- * pasted.
+ * same kind with the same cause are merged. A command that is wider than the terminal continues after a backslash, so that it
+ * can be pasted.
  */
 void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
 			    const struct term *term, struct buf *out);

@@ -141,8 +141,8 @@ struct client_access {
 
 /* The input of consul/model/traffic.h. */
 struct network_policies {
-	cJSON *items;   /* those of the servers' namespace; NULL if they were not read */
-	cJSON *foreign; /* those of the other namespaces that have client agents; NULL if they were not read */
+	cJSON *items;   /* the policies in the servers' namespace; NULL if they were not read */
+	cJSON *foreign; /* the policies in other namespaces that have client agents; NULL if they were not read */
 	cJSON *servers; /* the servers' pod template */
 	bool has_own;   /* the values that deploy has stored ask for its NetworkPolicies */
 	struct err err, foreign_err;

@@ -41,7 +41,7 @@ struct app_route {
 	/* Set by route_choose. */
 	size_t selected, ready; /* the pods to which the address leads, and how many of them receive traffic */
 	const cJSON *pod;       /* one of the selected pods, if possible a ready one; borrowed */
-	int64_t target_port;    /* in that pod; 0 if the pod lacks the named port */
+	int64_t target_port;    /* the port in that pod; 0 if the pod has no port with that name */
 };
 
 /* Returns the namespace that a DNS name would have as the name of a Service, or NULL. A new string. */

@@ -16,7 +16,7 @@ enum ca_goal {
 	CA_GOAL_FUTURE,  /* a CA that no client has yet */
 };
 
-/* What a workload lacks. Several flags can be set. */
+/* The ways in which a workload is out of date after a CA change. Several flags can be set. */
 struct ca_holder {
 	bool has_old_source;  /* the Secret or ConfigMap from which it gets the CA is outdated */
 	bool has_old_spec;    /* the CA that is copied into the spec of a pod is outdated */

@@ -1,5 +1,5 @@
 /*
- * consul/model/inventory/ca_steps.h - the steps and commands that give the servers' CA to the holders that lack it. Pure.
+ * consul/model/inventory/ca_steps.h - the steps and commands that give the servers' current CA to outdated clients. Pure.
  *
  * Objects come before restarts, because a restarted pod reads its CA and its certificate from those objects.
  */

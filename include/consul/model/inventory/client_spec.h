@@ -2,8 +2,8 @@
  * consul/model/inventory/client_spec.h - reads the flags, the server addresses and the node name of a Consul client from
  * the spec of its pod. Pure.
  *
- * The variables and flags are those of the Consul agent and CLI, consul-dataplane, and consul-k8s 1.0.9. Configuration files
- * are not read.
+ * This module recognizes the variables and flags of the Consul agent and CLI, consul-dataplane, and consul-k8s 1.0.9. It does
+ * not read configuration files.
  */
 #ifndef CONSUL_MODEL_CLIENT_SPEC_H
 #define CONSUL_MODEL_CLIENT_SPEC_H

@@ -1,7 +1,7 @@
 /*
  * consul/model/inventory/credentials.h - which CA and which ACL token a client holds, according to the spec of its pod. Pure.
  *
- * The variables and flags are those of the Consul CLI, consul-dataplane, consul-k8s 1.0.9 and Patroni.
+ * This module recognizes the variables and flags of the Consul CLI, consul-dataplane, consul-k8s 1.0.9 and Patroni.
  */
 #ifndef CONSUL_MODEL_CREDENTIALS_H
 #define CONSUL_MODEL_CREDENTIALS_H
