@@ -1,9 +1,10 @@
 /*
- * cmd/cli/complete.h - completion: what can stand under the cursor. From the tables of commands and options alone.
+ * cmd/cli/complete.h - shell completion. The candidates are derived from the tables of commands and options.
  *
- * kubectl (1.26 and newer) runs `kubectl_complete-consul WORD…` with the words after "consul", the last one being under
- * the cursor, perhaps "". The answer is one candidate a line, "value<TAB>description", hints for people as
- * "_activeHelp_ TEXT", and ":DIRECTIVE" as the last line. The shell reads it: control characters never get in.
+ * kubectl (1.26 and newer) runs `kubectl_complete-consul WORD…` with the words that follow "consul". The last word is
+ * the one under the cursor, and can be empty. The output has one candidate per line, as "value<TAB>description". Hints
+ * for the user are printed as "_activeHelp_ TEXT", and the last line is ":DIRECTIVE". The output never contains control
+ * characters other than these separators, because the shell reads it.
  *
  * Source: kubectl pkg/cmd/plugin/plugin_completion.go; cobra's ShellCompDirective.
  */
@@ -15,53 +16,59 @@
 #include "cmd/cmd.h"
 #include "util/str.h"
 
-/* The last line: what else the shell may do. */
+/* The directive is the last line of the output. It tells the shell whether to also complete file or directory names. */
 enum complete_directive {
 	COMPLETE_SHELL_FILES = 0,
 	COMPLETE_SHELL_NOTHING = 4,
 	COMPLETE_SHELL_DIRECTORIES = 16,
 };
 
-/* Most candidates that are printed. */
+/* At most this many candidates are printed. */
 #define COMPLETE_CANDIDATES_MAX ((size_t)1000)
 
-/* One answer, and what is still to be found for it. */
+/* This struct holds the result of one completion request, and the kind of candidates that must still be looked up. */
 struct completion {
-	enum complete kind;            /* to be looked up (complete_lookup.c); COMPLETE_NOTHING: nothing is */
-	const struct command *command; /* borrowed; NULL: none is named before the cursor */
-	char *typed;                   /* the part of the candidate that stands there already */
-	struct strv before;            /* the words before the cursor, without the command's name: for option_parse */
-	struct strv used;              /* operands that stand there already: no candidates any more */
-	struct strv values;            /* candidates … */
-	struct strv descriptions;      /* … and as many descriptions, "" for none */
+	enum complete kind;            /* The kind that complete_lookup.c must look up, or COMPLETE_NOTHING. */
+	const struct command *command; /* Borrowed. NULL if no command name precedes the cursor. */
+	char *typed;                   /* The part of the candidate that the user has already typed. */
+	struct strv before;            /* The words before the cursor, except the command name. */
+	struct strv used;              /* The operands already typed, which are not offered again. */
+	struct strv values;            /* The candidates. */
+	struct strv descriptions;      /* One description for each candidate, or "" if it has none. */
 	struct strv hints;
 	enum complete_directive directive;
 };
 
 #define COMPLETION_INIT { .directive = COMPLETE_SHELL_NOTHING }
 
-/* What can be told without looking anything up: fills an initialised completion. words is ended by NULL. Pure. */
+/*
+ * Fills an initialized completion with the candidates that need no lookup in the kubeconfig or the cluster. `words` is
+ * a NULL-terminated array. This function sends no requests.
+ */
 void complete_words(const struct program *program, char *const *words, struct completion *ret_completion);
 
 /*
- * Adds a candidate, if it begins with what is typed, is not used yet, and can be shown as it is. description may be NULL;
- * it is made fit for one line.
+ * Adds a candidate if it starts with the typed text, is not already on the command line, and contains only printable
+ * characters. `description` may be NULL. Control characters in the description are replaced, so that it stays on one
+ * line.
  */
 void complete_add(struct completion *completion, const char *value, const char *description);
 void complete_hint(struct completion *completion, const char *text);
 
-/* The answer as kubectl reads it. */
+/* Appends the completion to `out` in the format that kubectl reads. */
 void complete_render(const struct completion *completion, struct buf *out);
 
 void completion_release(struct completion *completion);
 
-/* How long completion waits for the API server, as far as it can be interrupted. */
+/*
+ * Completion waits at most this long for the API server. The limit applies only to operations that can be interrupted.
+ */
 #define COMPLETE_LOOKUP_MS 800
 
 /*
- * The whole program under its other name, COMPLETE_FILE_NAME. context as for cmd_dispatch. Always 0: anything else makes
- * kubectl throw the answer away. The process leaves its terminal, ends by itself when it takes longer than
- * COMPLETE_GIVE_UP_MS, and takes what plugins left behind with it.
+ * Runs the plugin when it is invoked under the name COMPLETE_FILE_NAME. `context` is set up as for cmd_dispatch. Always
+ * returns 0, because kubectl discards the output after any other exit code. The process detaches from its terminal,
+ * exits if it runs longer than COMPLETE_GIVE_UP_MS, and terminates any processes that credential plugins left running.
  */
 #define COMPLETE_FILE_NAME  "kubectl_complete-consul"
 #define COMPLETE_GIVE_UP_MS 950

@@ -1,5 +1,6 @@
 /*
- * cmd/cli/global_options.h - the options every command has: kubectl's own, and where the servers are.
+ * cmd/cli/global_options.h - the options that every command accepts: kubectl's standard options, and the options that
+ * select and access the Consul servers.
  */
 #ifndef CMD_CLI_GLOBAL_OPTIONS_H
 #define CMD_CLI_GLOBAL_OPTIONS_H
@@ -12,9 +13,9 @@
 #include "kube/config/config.h"
 #include "util/option.h"
 
-/* Strings are borrowed from argv; NULL: not given. */
+/* The strings are borrowed from argv. A string is NULL if its option was not specified. */
 struct global_options {
-	/* kubectl's */
+	/* These are kubectl's standard options. */
 	const char *kubeconfig;
 	const char *context;
 	const char *cluster;
@@ -33,29 +34,35 @@ struct global_options {
 	const char *as_uid;
 	struct strv as_groups;
 	struct strv as_user_extra;
-	const char *cache_dir;      /* taken for kubectl's sake: nothing is cached on disk */
+	const char *cache_dir;      /* Accepted for compatibility with kubectl, but ignored. */
 	bool disable_compression;
-	int64_t request_timeout_ms; /* 0: none */
+	int64_t request_timeout_ms; /* 0 means no timeout. */
 	int64_t verbosity;
 
-	/* ours */
-	const char *name;   /* of the StatefulSet; "consul" unless given */
-	const char *token_file; /* with an ACL token of Consul's; "token" is the API server's */
-	enum agent_via via; /* VIA_NONE: auto, tunnel first */
-	int64_t timeout_ms; /* 0: not given, the command's own default (global_timeout_ms) */
+	/* These options are specific to the plugin. */
+	const char *name;   /* The name of the StatefulSet. The default is "consul". */
+	const char *token_file; /* A file with a Consul ACL token. (`token` is for the API server.) */
+	enum agent_via via; /* VIA_NONE means "auto", which tries the tunnel first. */
+	int64_t timeout_ms; /* 0 means the command's default (see global_timeout_ms). */
 };
 
 #define GLOBAL_OPTIONS_INIT { 0 }
 
 extern const struct option global_option_table[];
 
-/* The name of a workload that may be given as "statefulset.apps/consul": what kubectl prints. Borrowed. */
+/*
+ * Returns a workload's name without a kind prefix. For example, "statefulset.apps/consul", as kubectl prints it,
+ * becomes "consul". The result is borrowed from `name`.
+ */
 const char *global_plain_name(const char *name);
 
-/* --timeout, or otherwise when it was not given (or 0). */
+/* Returns the value of --timeout, or `otherwise_ms` if the option was omitted or is 0. */
 int64_t global_timeout_ms(const struct global_options *global, int64_t otherwise_ms);
 
-/* What decides about the API server and the user, for kube_config_load. Borrows from both. */
+/*
+ * Fills the inputs from which kube_config_load selects the API server and the credentials. The result borrows from
+ * `global` and `environment`.
+ */
 void global_config_inputs(const struct global_options *global, const struct cmd_environment *environment,
 			  struct kube_config_inputs *ret_inputs);
 

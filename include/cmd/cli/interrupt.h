@@ -1,9 +1,10 @@
 /*
- * cmd/cli/interrupt.h - Ctrl-C, SIGTERM and SIGHUP as a readable descriptor.
+ * cmd/cli/interrupt.h - reports Ctrl-C, SIGTERM and SIGHUP through a file descriptor.
  *
- * The first signal makes the descriptor readable and nothing else, so that the command can end in order
- * (loop_set_interrupt); it stays readable. A second one, except SIGHUP, ends the process at once. A signal that was
- * ignored when the program started (nohup, a background job) stays ignored.
+ * The first signal only makes the descriptor readable, so that the command can shut down cleanly (see
+ * loop_set_interrupt). The descriptor then stays readable. A second signal, other than SIGHUP, terminates the process
+ * immediately. A signal that was ignored when the plugin started, for example under nohup or in a background job,
+ * remains ignored.
  */
 #ifndef CMD_CLI_INTERRUPT_H
 #define CMD_CLI_INTERRUPT_H
@@ -12,13 +13,14 @@
 
 #include "util/err.h"
 
-/* Call once. ret_fd stays open until the process ends. */
+/* Installs the signal handlers. Call this function only once. *ret_fd stays open until the process exits. */
 int interrupt_install(int *ret_fd, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For a program that runs in our place, and decides what these signals and SIGQUIT mean. interrupt_hold delays them while it
- * starts. After interrupt_pass_on they go to pid, except those of the terminal's keys, which it gets itself; with pid -1 they
- * do nothing.
+ * These functions let a child process decide how to handle SIGINT, SIGTERM, SIGHUP and SIGQUIT. interrupt_hold blocks
+ * the signals while the child starts. After interrupt_pass_on, the signals are forwarded to `pid`. Signals from the
+ * keyboard are not forwarded, because the terminal also sends them to the child. If `pid` is -1, the signals have no
+ * effect.
  */
 void interrupt_hold(void);
 void interrupt_pass_on(pid_t pid);

@@ -1,5 +1,6 @@
 /*
- * cmd/cli/manual.h - the manual: the pages src/manual/NAME.md, which the build puts into the program. Pure.
+ * cmd/cli/manual.h - formats the manual pages src/manual/NAME.md, which the build embeds in the plugin. This module
+ * sends no requests.
  *
  * The pages use only the following Markdown, so that a terminal and man(1) can also show them:
  *
@@ -8,11 +9,11 @@
  *     ### Subsection
  *     a paragraph               up to the next empty line
  *     **emphasis**              in a paragraph or an item; shown without the asterisks
- *     - item, 1. item           its further lines are indented
- *         code                  indented by four spaces; kept as it is
- *     | a | table |             with a header, and a line of dashes below that
- *     [scale](scale.md)         another page: shown as the command that prints it
- *     [text](scale.md#section)  a section of another page: shown as the text and that command
+ *     - item, 1. item           continuation lines are indented
+ *         code                  indented by four spaces; shown unchanged
+ *     | a | table |             with a header, and a line of dashes below the header
+ *     [scale](scale.md)         another page; shown as the command that prints the page
+ *     [text](scale.md#section)  a section of another page; shown as the text and that command
  */
 #ifndef CMD_CLI_MANUAL_H
 #define CMD_CLI_MANUAL_H
@@ -26,23 +27,28 @@
 
 struct manual_page {
 	const char *name; /* "scale" */
-	const char *text; /* Markdown */
+	const char *text; /* The page's Markdown source. */
 };
 
-/* By name, ended by a row whose name is NULL. Made by src/manual/pages.awk. */
+/*
+ * This array lists the pages, sorted by name. The last row has a NULL name. src/manual/pages.awk generates the array.
+ */
 extern const struct manual_page manual_pages[];
 
-/* The files of src/cmd/client/texts, likewise; and one of them with its gaps filled (util/template.h). */
+/*
+ * client_texts lists the files in src/cmd/client/texts, in the same format as manual_pages. manual_print_text prints
+ * one of these texts, with its placeholders replaced by `values` (see util/template.h).
+ */
 extern const struct manual_page client_texts[];
 void manual_print_text(FILE *output, const char *name, const cJSON *values, const char *indent);
 
-/* In any case; NULL when there is none. */
+/* Returns the page with this name, ignoring case, or NULL if there is no such page. */
 const struct manual_page *manual_find(const char *name);
 
-/* The first line without its mark. New string. */
+/* Returns the page's title, which is its first line without the leading "# ", as a new string. */
 char *manual_title(const struct manual_page *page) __attribute__((warn_unused_result));
 
-/* The page for a terminal. */
+/* Appends the page to `out`, formatted for a terminal. */
 void manual_show(const struct manual_page *page, const struct term *term, struct buf *out);
 
 /* ------------------------------------------------------------------------------- for other forms */
@@ -59,10 +65,10 @@ enum manual_kind {
 
 struct manual_part {
 	enum manual_kind kind;
-	char *text; /* one line without its mark (an item has it); of code and tables lines, each ended */
+	char *text; /* One line, without a heading's "#" marks. Code and tables keep their newlines. */
 };
 
-/* The next part of text, which moves on behind it; false at the end. */
+/* Parses the next part of *text and advances *text past that part. Returns false at the end of the text. */
 bool manual_next(const char **text, struct manual_part *ret_part);
 void manual_part_release(struct manual_part *part);
 
@@ -74,10 +80,10 @@ void manual_part_release(struct manual_part *part);
 char *manual_linked(const struct manual_page *page, const char *before, const char *after)
     __attribute__((warn_unused_result));
 
-/* A section's title as terminals and man pages have it: in capitals. New string. */
+/* Returns `text` in uppercase as a new string. Terminals and man pages show section titles in uppercase. */
 char *manual_capitals(const char *text) __attribute__((warn_unused_result));
 
-/* A table in columns; the last one is wrapped so that lines fit width. */
+/* Appends a Markdown table as aligned columns. The last column is wrapped so that the lines fit in `width`. */
 void manual_add_table(const char *text, size_t width, struct buf *out);
 
 #endif

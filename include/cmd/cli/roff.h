@@ -1,9 +1,9 @@
 /*
- * cmd/cli/roff.h - the man pages: kubectl-consul(1), made from the tables of commands and options, and
- * kubectl-consul-PAGE(7) for each page of the manual. Pure.
+ * cmd/cli/roff.h - generates the man pages. kubectl-consul(1) is generated from the tables of commands and options, and
+ * there is one kubectl-consul-PAGE(7) for each page of the manual. This module sends no requests.
  *
- * Language: roff with man(7) macros that groff and mandoc both know; 7-bit. The build's own tool prints it (src/man.c); the
- * program does not hold it.
+ * The output is 7-bit roff that uses only the man(7) macros supported by both groff and mandoc. A build tool
+ * (src/man.c) prints the pages. The plugin itself does not contain this code.
  */
 #ifndef CMD_CLI_ROFF_H
 #define CMD_CLI_ROFF_H
@@ -12,15 +12,18 @@
 #include "cmd/cmd.h"
 #include "util/buf.h"
 
-/* Columns that man(1) leaves for text that is not wrapped, of 80. */
+/* On an 80-column terminal, man(1) leaves this many columns for text that is not wrapped. */
 #define MAN_WIDTH ((size_t)73)
 
-/* date: "2026-11-23", of the release; version: "0.1.0". */
+/*
+ * man_page appends kubectl-consul(1) to `out`, and man_topic appends the man page for one page of the manual. `version`
+ * has the form "0.1.0". `date` is the release date, in the form "2026-11-23".
+ */
 void man_page(const struct program *program, const char *version, const char *date, struct buf *out);
 
 void man_topic(const struct manual_page *page, const char *version, const char *date, struct buf *out);
 
-/* Appends text so that roff shows it as it stands. */
+/* Appends `text` with the escapes that roff needs to show it literally. */
 void man_text(const char *text, struct buf *out);
 
 #endif

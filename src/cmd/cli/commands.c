@@ -1,7 +1,7 @@
-/* The table of commands, also for help, completion and the man page. */
+/* This file lists all commands. Dispatch, help, completion and the man page use this list. */
 #include "cmd/cmd.h"
 
-/* In the order of the overview. */
+/* The commands are listed in the order in which the help overview shows them. */
 /* clang-format off */
 #define COMMANDS(each) \
 	each(deploy) each(diff) \

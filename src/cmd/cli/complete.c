@@ -1,4 +1,4 @@
-/* What is wanted at the cursor, and what can be told of it without looking anything up. */
+/* This file determines what is being completed at the cursor, and adds the candidates that need no lookup. */
 #include "cmd/cli/complete.h"
 
 #include "cmd/cli/manual.h"
@@ -7,7 +7,10 @@
 
 #define ACTIVE_HELP "_activeHelp_ "
 
-/* The tables that are in force: those of a command, or, before one is named, of the program. */
+/*
+ * This struct holds the option tables that apply at the cursor: the global tables, and the command's table once a
+ * command has been typed.
+ */
 struct tables {
 	struct option_set sets[3];
 	size_t count;
@@ -51,7 +54,7 @@ void complete_hint(struct completion *completion, const char *text)
 	strv_take(&completion->hints, str_visible(text, 0));
 }
 
-/* The first sentence of a help text. New string. */
+/* Returns the first sentence of a help text as a new string. */
 static char *first_sentence(const char *help)
 {
 	size_t length = 0;
@@ -62,7 +65,7 @@ static char *first_sentence(const char *help)
 	return xstrndup(help, length);
 }
 
-/* Those of a group; NULL: of the program. */
+/* Adds the subcommands of `group` as candidates, or the top-level commands if `group` is NULL. */
 static void add_commands(const struct program *program, const struct command *group, struct completion *completion)
 {
 	for (size_t i = 0; program->commands[i]; i++) {
@@ -94,7 +97,10 @@ static void add_topics(struct completion *completion)
 		complete_add(completion, word->name, word->title);
 }
 
-/* Even ones are left out: they tolerate no more than the odd one below. */
+/*
+ * Adds the usual numbers of servers. Even numbers are omitted, because they tolerate no more failures than the next
+ * lower odd number.
+ */
 static void add_sizes(struct completion *completion)
 {
 	complete_add(completion, "1", "tolerates no failure");
@@ -103,7 +109,9 @@ static void add_sizes(struct completion *completion)
 	complete_add(completion, "7", "tolerates 3 failures");
 }
 
-/* What needs no look-up is added, the rest is noted. */
+/*
+ * Adds the candidates of `kind` if they need no lookup. Otherwise, records `kind` in the completion for a later lookup.
+ */
 static void want(const struct program *program, enum complete kind, struct completion *completion)
 {
 	switch (kind) {
@@ -156,7 +164,7 @@ static void want_value(const struct program *program, const struct option *optio
 	}
 }
 
-/* "--flag=v" and "-f=v": the shell wants candidates for what is behind "=". */
+/* Completes the value in "--flag=v" or "-f=v". The shell expects candidates for only the part after "=". */
 static void want_attached_value(const struct program *program, const struct tables *tables, const char *word,
                                 const char *equal, struct completion *completion)
 {
@@ -170,7 +178,7 @@ static void want_attached_value(const struct program *program, const struct tabl
 		want_value(program, option, completion);
 }
 
-/* Whether the option stands in the words already, and may not stand there twice. */
+/* Returns whether the option is already in `words` and cannot be repeated. */
 static bool is_used_up(const struct option *option, const struct strv *words)
 {
 	_cleanup_free_ char *name = xasprintf("--%s", option->name);
@@ -208,7 +216,7 @@ static void want_option(const struct program *program, const struct tables *tabl
 		want_attached_value(program, tables, word, equal, completion);
 		return;
 	}
-	/* the command's own options come first */
+	/* Iterate backward, so that the command's own options are listed first. */
 	for (size_t i = tables->count; i > 0; i--)
 		for (const struct option *option = tables->sets[i - 1].options; option->name; option++)
 			if (!option->hidden || option == cmd_help_option_table)
@@ -217,10 +225,10 @@ static void want_option(const struct program *program, const struct tables *tabl
 
 /* ---------------------------------------------------------------------------------------- the words */
 
-/* What the words before the cursor come to. */
+/* This struct holds the parser state after the words that precede the cursor. */
 struct walk {
-	const struct option *wanting; /* the last word is an option that wants the next as its value */
-	bool only_operands;           /* "--" stands there */
+	const struct option *wanting; /* The last word's option if it still needs its value, or NULL. */
+	bool only_operands;           /* True if "--" was seen. */
 };
 
 static struct walk walk_words(const struct tables *tables, const struct strv *words, struct strv *operands)
@@ -260,7 +268,7 @@ static void want_operand(const struct program *program, struct completion *compl
 		want(program, command->operand, completion);
 }
 
-/* The index of the command's name, or of the word that completes it, in the words before the cursor; -1: none. */
+/* Returns the index of the next command or subcommand name in the words before the cursor, or -1 if there is none. */
 static int find_name(const struct strv *before)
 {
 	const struct tables tables = tables_of(NULL);
@@ -275,7 +283,10 @@ static void drop_word(struct strv *words, size_t index)
 	words->count--;
 }
 
-/* Takes the command's name out of the words before the cursor. False: it is a name that is none. */
+/*
+ * Sets completion->command and removes the command's name from the words before the cursor. Returns false if the name
+ * is not a known command.
+ */
 static bool find_command(const struct program *program, struct completion *completion)
 {
 	int index;
@@ -308,7 +319,7 @@ void complete_words(const struct program *program, char *const *words, struct co
 	tables = tables_of(ret_completion->command);
 	walk = walk_words(&tables, &ret_completion->before, &ret_completion->used);
 	if (walk.wanting) {
-		strv_release(&ret_completion->used); /* those are operands, this is none */
+		strv_release(&ret_completion->used); /* Operands do not exclude any value of an option. */
 		want_value(program, walk.wanting, ret_completion);
 	} else if (*word == '-' && !walk.only_operands) {
 		want_option(program, &tables, word, ret_completion);

@@ -1,4 +1,4 @@
-/* Candidates from the kubeconfig and the API server. */
+/* This file looks up completion candidates in the kubeconfig and on the API server. */
 #include "cmd/cli/complete.h"
 
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* In the audit log of the API server. */
+/* This title identifies completion requests in the API server's audit log. */
 #define TITLE                "kubectl consul __complete"
 #define NAMESPACES_PATH      "/api/v1/namespaces?limit=500"
 #define STORAGE_CLASSES_PATH "/apis/storage.k8s.io/v1/storageclasses?limit=500"
@@ -53,7 +53,9 @@ static void add_from_kubeconfig(const struct lookup *lookup)
 
 /* --------------------------------------------------------------------------------------- API server */
 
-/* The items of the list at path; NULL when they cannot be had. Borrowed from *ret_list. */
+/*
+ * Returns the items of the list at `path`, or NULL if the list cannot be read. The result is borrowed from *ret_list.
+ */
 static const cJSON *get_items(struct lookup *lookup, const char *path, cJSON **ret_list)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -175,7 +177,7 @@ static void add_servers(const struct cluster_state *state, struct completion *co
 			                             : NULL);
 }
 
-/* What `reap --prune` would do something about, and what. */
+/* Adds the objects that `reap --prune` would act on. Each description is the step that the command would take. */
 static void add_remains(struct cluster_state *state, struct completion *completion)
 {
 	const struct goal goal = { .kind = GOAL_REAP, .prune = true };
@@ -203,7 +205,7 @@ static void add_observed(struct lookup *lookup)
 		add_remains(&state, lookup->completion);
 }
 
-/* Without standard input: nothing can ask the user. */
+/* Looks up candidates on the API server. Standard input is /dev/null at this point, so nothing can prompt the user. */
 static void add_from_cluster(struct lookup *lookup)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -224,7 +226,10 @@ static void add_from_cluster(struct lookup *lookup)
 	connect_free(lookup->context, TAKE(lookup->context->connection));
 }
 
-/* Adds what completion->kind asks for: from the kubeconfig, or from the API server. Whatever fails adds nothing. */
+/*
+ * Adds the candidates of completion->kind from the kubeconfig or from the API server. A failed lookup adds no
+ * candidates and reports no error.
+ */
 static void add_candidates(struct cmd_context *context, struct completion *completion)
 {
 	struct lookup lookup = { .context = context,
@@ -240,18 +245,21 @@ static void add_candidates(struct cmd_context *context, struct completion *compl
 
 /* ---------------------------------------------------------------------------------------- the program */
 
-static volatile sig_atomic_t is_alone; /* leads a new session */
+static volatile sig_atomic_t is_alone; /* True if this process is the leader of its own session. */
 
 /*
- * A credential plugin that opens /dev/tty would ask for a password in the user's command line. In a new session it has
- * no terminal, and its processes can be ended.
+ * Starts a new session. Otherwise, a credential plugin that opens /dev/tty could prompt for a password in the middle of
+ * the user's command line. In a new session, the credential plugin has no terminal, and its processes can be terminated
+ * as a group.
  */
 static void leave_terminal(void)
 {
 	is_alone = setsid() > 0 || getsid(0) == getpid();
 }
 
-/* Ends the processes that plugins have left. Safe in a signal handler. */
+/*
+ * Terminates any processes that credential plugins left running. This function is safe to call from a signal handler.
+ */
 static void end_others(void)
 {
 	if (!is_alone)
@@ -260,7 +268,10 @@ static void end_others(void)
 	kill(0, SIGTERM);
 }
 
-/* A kubeconfig that is a pipe, a name server that is silent, a directory that has gone away: whatever blocks. */
+/*
+ * Handles SIGALRM by printing an empty result and exiting. This covers any call that blocks, for example because the
+ * kubeconfig is a pipe, a DNS server does not respond, or a directory has become unavailable.
+ */
 static void give_up(int signal_number)
 {
 	static const char nothing[] = ":4\n";
@@ -272,12 +283,12 @@ static void give_up(int signal_number)
 	_exit(0);
 }
 
-/* 0: no longer. */
+/* Schedules give_up to run after `milliseconds`. A value of 0 cancels the timer. */
 static void give_up_after(int milliseconds)
 {
 	const struct itimerval timer = { .it_value.tv_usec = milliseconds * 1000 };
 	struct sigaction action = { .sa_handler = give_up };
-	sigset_t mask; /* of who started us: the alarm may be blocked */
+	sigset_t mask; /* The parent process may have blocked SIGALRM. */
 
 	sigemptyset(&mask);
 	sigaddset(&mask, SIGALRM);
@@ -286,7 +297,10 @@ static void give_up_after(int milliseconds)
 	setitimer(ITIMER_REAL, &timer, NULL);
 }
 
-/* Only the answer may appear in the user's command line, whatever a credential plugin prints. */
+/*
+ * Redirects standard input and standard error to /dev/null, so that messages from a credential plugin do not appear in
+ * the user's command line.
+ */
 static void silence(struct cmd_context *context)
 {
 	int null = open("/dev/null", O_RDWR);
@@ -301,7 +315,10 @@ static void silence(struct cmd_context *context)
 	context->interrupt_fd = -1;
 }
 
-/* The options that stand before the cursor are in force; what cannot be parsed, and what comes after it, is not. */
+/*
+ * Looks up the candidates, using the options that precede the cursor. If a word cannot be parsed, that word and all
+ * later words are ignored.
+ */
 static void look_up(struct cmd_context *context, struct completion *completion)
 {
 	const struct command *command = completion->command;

@@ -1,4 +1,4 @@
-/* Finds the command, parses its options, runs it. */
+/* This file finds the command, parses its options and runs it. */
 #include "cmd/cmd.h"
 
 #include "cmd/common/connect.h"
@@ -16,7 +16,7 @@ struct root_options {
 	bool version;
 };
 
-/* Every command has the first row; the second is for the program alone. */
+/* Every command accepts --help. The --version option in the next table is accepted only without a command. */
 const struct option cmd_help_option_table[] = {
 	OPTION(struct root_options, help, OPTION_FLAG, "help", .letter = 'h', .hidden = true,
 	       .help = "Print the help."),
@@ -110,8 +110,10 @@ static int check_operands(const struct command *command, const struct strv *oper
 	return err_set(err, ERR_USAGE, "extra arguments: [%s]", list);
 }
 
-/* A copy of words in which "--" ends the options before the first operand. Free it; NULL: there is none, or it does
- * already. */
+/*
+ * Returns a copy of `words` with "--" inserted before the first operand. The caller frees the array. Returns NULL if
+ * there is no operand, or if "--" already precedes the first operand.
+ */
 static char **words_that_end(const struct option_set *sets, size_t set_count, char *const *words)
 {
 	static char end_of_options[] = "--";
@@ -137,7 +139,7 @@ static void warn_of_repeated(const struct cmd_context *context, const struct opt
 		           words->repeated.items[i]);
 }
 
-/* Parses words (without the command's name) for context->command and runs it. */
+/* Parses `words`, which exclude the command's name, and runs context->command. */
 static int run_command(struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
 {
 	const struct command *command = context->command;
@@ -174,7 +176,7 @@ static int run_command(struct cmd_context *context, char *const *words, int *ret
 	return result;
 }
 
-/* Without a command: the overview, or the version. */
+/* Handles a command line that has no command, by printing the overview or the version. */
 static int run_program(struct cmd_context *context, char *const *words, struct err *err)
 {
 	struct root_options root = { 0 };
@@ -198,7 +200,7 @@ static int run_program(struct cmd_context *context, char *const *words, struct e
 	return 0;
 }
 
-/* The index of the command's name in words; -1 when there is none. */
+/* Returns the index of the command's name in `words`, or -1 if there is none. */
 static int find_name(char *const *words)
 {
 	struct root_options root;
@@ -208,7 +210,9 @@ static int find_name(char *const *words)
 	return option_first_operand(sets, ARRAY_SIZE(sets), words);
 }
 
-/* A copy of words without the one at skip; the strings are borrowed. Free it. */
+/*
+ * Returns a copy of `words` without the word at index `skip`. The caller frees the array, but the strings are borrowed.
+ */
 static char **words_without(char *const *words, size_t skip)
 {
 	size_t count = 0, kept = 0;
@@ -223,7 +227,10 @@ static char **words_without(char *const *words, size_t skip)
 	return copy;
 }
 
-/* Sets context->command. A copy of words without the command's own, to be freed; NULL: there is no such command. */
+/*
+ * Sets context->command, and returns a copy of `words` without the command's name. The caller frees the array. Returns
+ * NULL and sets `err` if the command is unknown.
+ */
 static char **find_command(struct cmd_context *context, char *const *words, int index, struct err *err)
 {
 	const struct program *program = context->program;

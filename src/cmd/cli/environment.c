@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* The first of two that is not empty. */
+/* Returns the value of the variable `name`, or the value of `other` if `name` is unset or empty. */
 static const char *either(const char *name, const char *other)
 {
 	const char *value = getenv(name);

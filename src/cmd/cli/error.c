@@ -1,15 +1,16 @@
-/* Errors and other lines for the user. */
+/* This file formats errors and other messages for the user. */
 #include "cmd/cmd.h"
 
 #include "util/mem.h"
 #include "util/str.h"
 
 #define HINT_LABEL  "hint:"
-#define HINT_INDENT "      " /* as wide as the label and a blank */
+#define HINT_INDENT "      " /* As wide as HINT_LABEL plus one space. */
 
 /*
- * A line that begins after columns. A terminal gets it wrapped between words, with indent; but a command stays on one
- * line, so that it can be copied.
+ * Appends a line of which the first `columns` columns are already printed. On a terminal, the text is wrapped between
+ * words, and continuation lines start with `indent`. A line that contains a command is not wrapped, so that it can be
+ * copied.
  */
 static void add_line(struct buf *out, const struct term *term, size_t columns, const char *text, const char *indent)
 {
@@ -49,7 +50,7 @@ void cmd_end_line(const struct cmd_context *context, const struct err *err)
 		fputc('\n', context->messages);
 }
 
-/* The label is coloured. */
+/* Appends the error's message, with its label (such as "error:") in red. */
 static void add_message(const struct err *err, const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *text = err_text(err);

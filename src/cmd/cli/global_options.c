@@ -7,12 +7,12 @@
 #define SERVICE_ACCOUNT_DIR "/var/run/secrets/kubernetes.io/serviceaccount"
 #define VERBOSITY_MAX       10
 
-/* In the order of enum agent_via. */
+/* The choices are in the order of enum agent_via. */
 static const char *const via_choices[] = { "auto", "tunnel", "exec", NULL };
 
 #define GLOBAL(member_, kind_, name_, ...) OPTION(struct global_options, member_, kind_, name_, __VA_ARGS__)
 
-/* By name, as kubectl lists them. The texts are kubectl's where the option is. */
+/* The options are sorted by name, as in kubectl. Options that kubectl also has use kubectl's help texts. */
 const struct option global_option_table[] = {
 	GLOBAL(as, OPTION_STRING, "as", .value_name = "USER",
 	       .help =
@@ -95,7 +95,7 @@ const char *global_plain_name(const char *name)
 
 	if (!kind)
 		return name;
-	kind[strcspn(kind, ".")] = '\0'; /* "statefulset.apps" */
+	kind[strcspn(kind, ".")] = '\0'; /* Remove the API group, as in "statefulset.apps". */
 	return str_is_one_of(kind, kinds) ? slash + 1 : name;
 }
 

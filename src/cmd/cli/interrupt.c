@@ -10,14 +10,14 @@
 #include "util/system.h"
 
 static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
-static bool is_handled[ARRAY_SIZE(signals)]; /* false: it was ignored, and stays so */
+static bool is_handled[ARRAY_SIZE(signals)]; /* False if the signal was ignored at startup. */
 static int write_end = -1;
 static const int passed_on[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 static volatile sig_atomic_t receiver;
 
 /*
- * The first signal restores the default actions: the second one ends the process. Not so SIGHUP, which comes twice when
- * a terminal closes: from the shell, and from the kernel.
+ * Handles the first signal, and restores the default actions so that a second signal terminates the process. SIGHUP
+ * keeps this handler, because it arrives twice when a terminal closes: once from the shell and once from the kernel.
  */
 static void on_signal(int signal_number)
 {
@@ -56,7 +56,10 @@ int interrupt_install(int *ret_fd, struct err *err)
 	return 0;
 }
 
-/* A second SIGINT would make Terraform stop without saving its state. */
+/*
+ * Forwards a signal to the child, unless the signal came from the keyboard. The child has already received such a
+ * signal, and a second SIGINT would make Terraform stop without saving its state.
+ */
 static void pass_on(int signal_number, siginfo_t *info, void *unused)
 {
 	const bool is_of_key =

@@ -9,9 +9,11 @@
 #define CODE_INDENT "    "
 #define COLUMN_GAP  3
 #define COLUMNS_MAX 8
-/* What the last column of a table has at least, however narrow the terminal is. */
+/* The last column of a table is at least this wide, even on a narrow terminal. */
 #define LAST_COLUMN_MIN 20
-/* Stands for a blank at which no line may end: one column wide, and in no page. */
+/*
+ * This character replaces a space at which a line must not be wrapped. It is one column wide, and no page contains it.
+ */
 #define HELD_BLANK '\x7f'
 
 void manual_print_text(FILE *output, const char *name, const cJSON *values, const char *indent)
@@ -83,7 +85,7 @@ char *manual_linked(const struct manual_page *page, const char *before, const ch
 
 /* ------------------------------------------------------------------------------------------- parts */
 
-/* The length of an item's mark, "- " or "12. "; 0: text begins with none. */
+/* Returns the length of the list marker at the start of `text`, such as "- " or "12. ", or 0 if there is no marker. */
 static size_t mark_length(const char *text)
 {
 	size_t digits = strspn(text, "0123456789");
@@ -108,7 +110,7 @@ static enum manual_kind kind_of(const char *text)
 	return mark_length(text) > 0 ? MANUAL_ITEM : MANUAL_PARAGRAPH;
 }
 
-/* Whether the line at text belongs to the part that was begun. */
+/* Returns whether the line at `text` continues the current part, which has the given kind. */
 static bool goes_on(enum manual_kind kind, const char *text)
 {
 	switch (kind) {
@@ -116,7 +118,7 @@ static bool goes_on(enum manual_kind kind, const char *text)
 	case MANUAL_SECTION:
 	case MANUAL_SUBSECTION:
 		return false;
-	case MANUAL_CODE: /* with empty lines between two of code */
+	case MANUAL_CODE: /* A code block can contain empty lines. */
 		return str_starts_with(text + strspn(text, "\n"), CODE_INDENT);
 	case MANUAL_TABLE:
 		return *text == '|';
@@ -180,7 +182,9 @@ void manual_part_release(struct manual_part *part)
 
 /* --------------------------------------------------------------------------------------- wrapping */
 
-/* Holds the blanks between backquotes: a command stays on one line when text is wrapped. */
+/*
+ * Replaces the spaces between backquotes with HELD_BLANK, so that a command stays on one line when the text is wrapped.
+ */
 static void hold_blanks(char *text)
 {
 	bool is_quoted = false;
@@ -225,7 +229,7 @@ static void split_row(const char *line, size_t length, struct strv *cells)
 	}
 }
 
-/* The widths of all columns but the last, and what is left for that one. */
+/* Appends one table row. `widths` has the widths of all columns except the last, which is wrapped at `last_width`. */
 static void add_row(const struct strv *cells, const size_t *widths, size_t last_width, struct buf *out)
 {
 	_cleanup_buf_ struct buf last = BUF_TEXT;

@@ -8,10 +8,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Of the lines of the source, which roff joins. */
+/* Lines of the roff source are wrapped at this width. roff joins them again when it formats the page. */
 #define ROFF_WIDTH 80
 
-/* A name and what it means. */
+/* This struct is one entry of a definition list, such as an exit code and its description. */
 struct meaning {
 	const char *name;
 	const char *text;
@@ -55,7 +55,10 @@ static const struct meaning files[] = {
 
 /* -------------------------------------------------------------------------------------------- text */
 
-/* What roff would take for something else: ASCII that it sets as typographic characters, too. */
+/*
+ * This table has the escapes for ASCII characters that roff would interpret, or would replace with typographic
+ * characters.
+ */
 static const char *const escapes[0x80] = {
 	['\\'] = "\\e",  ['-'] = "\\-",   ['\''] = "\\(aq", ['`'] = "\\(ga",
 	['^'] = "\\(ha", ['~'] = "\\(ti", ['"'] = "\\(dq",
@@ -63,13 +66,13 @@ static const char *const escapes[0x80] = {
 
 void man_text(const char *text, struct buf *out)
 {
-	bool word_begins = true; /* the word may come to the beginning of a line */
+	bool word_begins = true; /* After wrapping, any word can start a line, where "." is a request. */
 
 	while (*text) {
 		uint32_t code = 0;
 		size_t length = str_decode_utf8(text, &code);
 
-		assert(length > 0); /* the text is our own, and valid */
+		assert(length > 0); /* The text is part of the plugin, so it is valid UTF-8. */
 		if (word_begins && *text == '.')
 			buf_adds(out, "\\&");
 		if (code >= ARRAY_SIZE(escapes))
@@ -83,7 +86,7 @@ void man_text(const char *text, struct buf *out)
 	}
 }
 
-/* A macro and its one argument, which is text. */
+/* Appends a macro call with `text` as its only argument. */
 static void add_macro(const char *macro, const char *text, struct buf *out)
 {
 	buf_addf(out, ".%s \"", macro);
@@ -91,7 +94,7 @@ static void add_macro(const char *macro, const char *text, struct buf *out)
 	buf_adds(out, "\"\n");
 }
 
-/* Prose, in lines that roff's own checkers do not find too long, even where much had to be escaped. */
+/* Appends prose. The text is wrapped after it is escaped, so that roff linters do not report long lines. */
 static void add_prose(const char *text, struct buf *out)
 {
 	_cleanup_buf_ struct buf roff = BUF_TEXT;
@@ -101,7 +104,7 @@ static void add_prose(const char *text, struct buf *out)
 	buf_addc(out, '\n');
 }
 
-/* Paragraphs, separated by line ends; lines that are indented stand as they are. */
+/* Appends each nonempty line of `text` as a paragraph. The roff request `between` separates the paragraphs. */
 static void add_paragraphs(const char *text, const char *between, struct buf *out)
 {
 	bool first = true;
@@ -118,7 +121,7 @@ static void add_paragraphs(const char *text, const char *between, struct buf *ou
 	}
 }
 
-/* For a part that roff does not fill. */
+/* Appends `text` line by line, for a section in which roff's line filling is disabled. */
 static void add_unfilled(const char *text, struct buf *out)
 {
 	while (*text) {
@@ -179,7 +182,7 @@ static void add_synopsis(const struct program *program, struct buf *out)
 		buf_addf(out, ".B %s %s\n", program->name, command->name);
 		if (command->operands) {
 			man_text(command->operands, out);
-			buf_adds(out, "\\&\n"); /* "..." ends no sentence */
+			buf_adds(out, "\\&\n"); /* Prevent roff from treating "..." as the end of a sentence. */
 		}
 		if (command->group || command->options)
 			buf_adds(out, "[options]\n");
@@ -256,7 +259,9 @@ static void add_lines(const char *text, struct buf *out)
 	buf_adds(out, ".fi\n");
 }
 
-/* What the program prints on a terminal needs all its columns: no indent but its own. */
+/*
+ * Appends a code block. Example terminal output needs all 80 columns, so the man page's left margin is removed for it.
+ */
 static void add_code(const char *text, struct buf *out)
 {
 	bool is_screen = str_starts_with(text, "    $ ");
@@ -266,7 +271,7 @@ static void add_code(const char *text, struct buf *out)
 	buf_adds(out, is_screen ? ".in\n" : "");
 }
 
-/* begins: nothing but a title stands before it. */
+/* Appends one part of a page. `begins` is true if the part directly follows a heading. */
 static void add_part(const struct manual_part *part, bool begins, struct buf *out)
 {
 	_cleanup_free_ char *capitals = manual_capitals(part->text);

@@ -1,4 +1,4 @@
-/* "Did you mean this?" */
+/* This file finds the suggestions for "Did you mean this?". */
 #include "cmd/cmd.h"
 
 #include "util/format.h"
@@ -8,7 +8,7 @@
 #define DISTANCE_MAX    2
 #define SUGGESTIONS_MAX 3
 
-/* How far word is from candidate; the beginning of it counts as near. */
+/* Returns the edit distance between `word` and `candidate`. A prefix of the candidate has the distance 1. */
 static size_t likeness(const char *word, const char *candidate)
 {
 	if (*word && str_starts_with(candidate, word))
@@ -25,7 +25,7 @@ void cmd_suggest(const char *word, const char *const *candidates, struct strv *l
 			if (likeness(word, candidates[i]) == distance)
 				strv_add(list, candidates[i]);
 		if (list->count > before)
-			return; /* what is less alike would only distract */
+			return; /* Less similar candidates would only distract the user. */
 	}
 }
 
