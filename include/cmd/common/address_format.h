@@ -5,8 +5,9 @@
 #include "util/option.h"
 
 /*
- * Scripts that pass the variable to an HTTP client need a URL, so that format is the default. python-consul accepts only
- * HOST:PORT, and takes the scheme from CONSUL_HTTP_SSL. Consul's Go library accepts both formats.
+ * This enum lists the address formats. Scripts that pass the variable to an HTTP client need a URL, so that format is
+ * the default. python-consul accepts only HOST:PORT, and takes the scheme from CONSUL_HTTP_SSL. Consul's Go library
+ * accepts both formats.
  */
 enum address_format { ADDRESS_FORMAT_UNSET, ADDRESS_FORMAT_URL, ADDRESS_FORMAT_HOST_PORT };
 

@@ -1,13 +1,17 @@
-/* cmd/common/app_token.h - reads the ACL token that `client app` stored for an application. RBAC: get on that Secret. */
+/*
+ * cmd/common/app_token.h - reads the ACL token that `client app` stored in a Secret for an application. The user needs
+ * the RBAC verb "get" on that Secret.
+ */
 #ifndef CMD_COMMON_APP_TOKEN_H
 #define CMD_COMMON_APP_TOKEN_H
 
 #include "cmd/common/connect.h"
 
 /*
- * Reads the token of application, which is "NAME" or "NAMESPACE/NAME". The caller frees *ret_token with free_secret. The token is
- * empty if the Secret has none and server does not report ACLs. Fails with ERR_USAGE for an invalid name, with ERR_NOT_FOUND if
- * the Secret or its token is missing, and with ERR_REFUSED if the Secret belongs to another application or cluster. Blocks.
+ * Reads the token of `application`, which is "NAME" or "NAMESPACE/NAME". The caller frees *ret_token with free_secret.
+ * The token is empty if the Secret has no token and `server` does not report that ACLs are enabled. Fails with
+ * ERR_USAGE for an invalid name, with ERR_NOT_FOUND if the Secret or its token is missing, and with ERR_REFUSED if the
+ * Secret belongs to another application or cluster. This function blocks.
  */
 int app_token_read(struct consul_cluster *cluster, const struct server *server, const char *application, char **ret_token,
 		   struct err *err) __attribute__((warn_unused_result));

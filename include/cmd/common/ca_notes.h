@@ -5,7 +5,7 @@
 #include "cmd/cmd.h"
 #include "consul/observe/cluster.h"
 
-/* What an observation needs for consul/model/inventory/ca_holders.h. */
+/* Pass these flags to cluster_observe to read the data that consul/model/inventory/ca_holders.h needs. */
 #define CA_NOTES_WANTS (OBSERVE_HOLDERS | OBSERVE_DIAGNOSTICS)
 
 /* Prints a warning for each part of the installation that could not be read. */

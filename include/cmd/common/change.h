@@ -1,17 +1,18 @@
 /*
- * cmd/common/change.h - how `scale`, `reap` and `deploy` change a cluster: observe, plan, ask, lock, carry out, report.
+ * cmd/common/change.h - the procedure that commands such as `scale`, `reap` and `deploy` follow to change a cluster.
  *
- * Each step only if the one before succeeded:
+ * Each step runs only if the previous step succeeded:
  *
- *  1. observe the cluster and make the whole plan (consul/plan/plan.h); print it on context->output
- *  2. stop here if the plan is refused or empty, and with --dry-run
- *  3. ask for confirmation (cmd/common/confirm.h), unless --yes was given
- *  4. save a snapshot of Consul's data, if --snapshot was given
- *  5. take the Lease "SET-kubectl-consul", so that no other run changes the cluster
- *  6. observe again: change nothing if the plan has other steps than the user agreed to. (Who agrees to a plan that ends in
- *     a wait agrees to the steps after it.)
- *  7. carry the plan out (consul/run/reconcile.h), with progress on context->messages; give the Lease back
- *  8. report the state of the cluster; after a failure also the steps that were done or started, and the command to continue
+ *  1. Observe the cluster, compute the whole plan (consul/plan/plan.h), and print it on context->output.
+ *  2. Stop if the plan is refused or empty, or if --dry-run was specified.
+ *  3. Ask for confirmation (cmd/common/confirm.h), unless --yes was specified.
+ *  4. Acquire the Lease "SET-kubectl-consul", so that no other run can change the cluster.
+ *  5. Observe again. If the plan now has steps that the user did not confirm, show it and ask again. If the confirmed
+ *     plan ended in a wait, the confirmation also covers the steps after that wait, except the deletion of a PVC.
+ *  6. Save a snapshot of Consul's data, if --snapshot was specified.
+ *  7. Execute the plan (consul/run/reconcile.h), print progress on context->messages, and release the Lease.
+ *  8. Report the state of the cluster. After a failure, also print the finished and started steps, and the command to
+ *     resume.
  */
 #ifndef CMD_COMMON_CHANGE_H
 #define CMD_COMMON_CHANGE_H
@@ -27,70 +28,76 @@
 #include "util/err.h"
 #include "util/term.h"
 
-/* What to do, and how. Borrowed. */
+/* This struct describes a change and its options. All pointers are borrowed. */
 struct change {
 	struct goal goal;
-	const char *label;         /* "scale 5": other users see it as the reason for the Lease */
-	const char *again;         /* all words of the command that resumes; NULL: use cmd/common/resume.h */
-	int64_t older_than_s;      /* the --older-than of that command, so that it skips finished servers; 0: none */
-	const char *snapshot_path; /* for the snapshot; NULL: none */
-	bool yes;                  /* do not ask */
+	const char *label;         /* For example "scale 5". Other users see it in the Lease. */
+	const char *again;         /* The arguments that resume the command, or NULL to derive them. */
+	int64_t older_than_s;      /* The --older-than time for resuming, or 0. It skips finished servers. */
+	const char *snapshot_path; /* The file for the snapshot, or NULL to save no snapshot. */
+	bool yes;                  /* Do not ask for confirmation. */
 	bool dry_run;
-	int64_t timeout_ms;        /* for the question, and once more for everything after it */
+	int64_t timeout_ms;        /* Applies to the prompt, and again to everything after it. */
 
-	/* With the Lease held, repeats the checks that the command has made itself. May be NULL. */
+	/* This callback repeats the command's own checks after the Lease has been acquired. It may be NULL. */
 	int (*check)(void *context, struct err *err);
 	void *check_context;
 
-	bool continues;                 /* the command may have changed something before this */
-	bool brief;                     /* the caller shows the health afterwards: no verdict at the end */
-	struct consul_cluster *cluster; /* whose Lease the caller may hold; NULL: that of connect_open */
+	bool continues;                 /* The command may already have changed something. */
+	bool brief;                     /* Omit the final verdict, because the caller prints it. */
+	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };
 
 /*
- * 0: the goal is reached, there was nothing to do, or it was a dry run. Errors of consul/run/reconcile.h and
- * cmd/common/confirm.h.
+ * Runs the procedure described above. Returns 0 if the goal was reached, if there was nothing to do, or after a dry
+ * run. Fails with the errors of consul/run/reconcile.h and cmd/common/confirm.h.
  */
 int change_run(const struct cmd_context *context, const struct change *change, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- parts, for `recover` */
 
-/* One run of change_run, `recover`, `failover` or `uninstall`. */
+/* This struct holds the state of one run of change_run, `recover`, `failover` or `uninstall`. */
 struct change_run {
 	const struct cmd_context *context;
 	const struct change *change;
 	struct consul_cluster *cluster;
-	bool is_confirmed;      /* the user agreed to the current plan, or gave --yes */
-	bool has_locked;        /* this run took the Lease, not its caller */
+	bool is_confirmed;      /* The user confirmed the current plan, or specified --yes. */
+	bool has_locked;        /* This run, rather than its caller, acquired the Lease. */
 	struct cluster_ops ops;
-	struct term_live live;  /* on context->messages */
-	char *title;            /* "scale 5 in namespace consul": first line of the live block */
-	bool saved;             /* change->snapshot_path was written */
-	bool has_changed;       /* the plan that the user has agreed to no longer holds: it is shown again */
-	int64_t replicas;       /* before the first step; 0: not known */
-	struct strv copied;     /* servers whose registrations the plan copies */
-	struct strv services;   /* that return, by the plan (consul/plan/applications.h) */
-	int64_t started_ms;     /* of the current part: before or after the question */
+	struct term_live live;  /* The progress display on context->messages. */
+	char *title;            /* The display's first line: "scale 5 in namespace consul". */
+	bool saved;             /* The snapshot was saved to change->snapshot_path. */
+	bool has_changed;       /* The confirmed plan is out of date, and must be shown again. */
+	int64_t replicas;       /* The replica count before the first step, or 0 if unknown. */
+	struct strv copied;     /* The servers whose service registrations the plan copies. */
+	struct strv services;   /* The services expected to be registered again after the change. */
+	int64_t started_ms;     /* The time of the last call to change_begin_clock. */
 	int64_t deadline_ms;
 };
 
 #define CHANGE_RUN_INIT(context_, change_) { .context = (context_), .change = (change_) }
 
-/* Prepares what a run needs: cluster, ops and live lines. Sends no request. Always call change_end afterwards. */
+/*
+ * Sets up the run's cluster handle, operations and progress display. Sends no requests. Always call change_end
+ * afterward.
+ */
 int change_begin(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_end(struct change_run *run);
 
-/* Starts the time limit, once before the question and once after it. */
+/* Starts the run's timeout. It is called once before the confirmation prompt and once after it. */
 void change_begin_clock(struct change_run *run);
 
-/* Whether the user has given --timeout: then that is the only limit. */
+/* Returns whether the user specified --timeout. If so, no other time limit applies. */
 bool change_has_timeout(const struct change_run *run);
 
-/* Without --timeout: the default limit begins again, with more_ms on top. For each part whose time grows with the data. */
+/*
+ * Restarts the default timeout and extends it by `more_ms`. Does nothing if the user specified --timeout. Call this
+ * function for each phase whose duration depends on the amount of data.
+ */
 void change_renew_clock(struct change_run *run, int64_t more_ms);
 
-/* Both do nothing if the caller holds the Lease. */
+/* These functions acquire and release the Lease. Both do nothing if the caller of the run already holds the Lease. */
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);
 
@@ -98,51 +105,68 @@ void change_give_lease_back(struct change_run *run);
 typedef int change_read_again(struct change_run *run, void *context, struct err *err);
 
 /*
- * Call this function after showing a plan. It asks for confirmation unless change->yes is set, restarts the time limit, takes the
- * Lease, and calls read_again, which is NULL if the command checks each step itself. If run->has_changed is set afterwards, the
- * Lease was given back, and the caller shows the new plan and calls this function again. Otherwise the caller gives the Lease
- * back, even after a failure. run->is_confirmed distinguishes a failure of the confirmation from a later failure.
+ * Call this function after showing a plan. It asks for confirmation unless change->yes is set, restarts the timeout,
+ * acquires the Lease, and calls read_again. Pass NULL for read_again if the command checks each step itself.
+ *
+ * If run->has_changed is set afterward, the Lease has been released, and the caller must show the new plan and call
+ * this function again. Otherwise, the caller releases the Lease, even after a failure. run->is_confirmed distinguishes
+ * a failed confirmation from a later failure.
  */
 int change_approve(struct change_run *run, change_read_again *read_again, void *context, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* If the time was up before anything could begin, the hint is to look at the cluster's health. Returns -1. */
+/* Adds a hint to run `health` if `err` is a timeout. Use it for failures before the first change. Always returns -1. */
 int change_hint_health(const struct change_run *run, struct err *err);
 
-/* For a command that has no goal: reads the registrations of state, and adds what fate costs for these pods (NULL: all). */
+/*
+ * Reads the servers' service registrations into `state`, and adds notes that describe what applications lose if `fate`
+ * happens to the agents in `pods`. If `pods` is NULL, `fate` applies to all servers. This function is for commands that
+ * have no goal.
+ */
 int change_note_applications(const struct change_run *run, struct cluster_state *state, const struct strv *pods,
 			     enum agent_fate fate, struct strv *notes, struct err *err) __attribute__((warn_unused_result));
 
-/* What the live block shows. */
+/* This struct holds the text of the progress display. */
 struct change_output {
 	struct change_run *run;
-	char *step; /* the line of the current step */
+	char *step; /* The line that describes the current step. */
 	char *waiting;
 };
 
 /*
- * An reconcile_notify whose context is a struct change_output. A terminal shows the current step in a block, and keeps a
- * line for each step that is done; elsewhere each event is a line.
+ * Displays a progress event. This is a reconcile_notify callback whose context is a struct change_output. On a
+ * terminal, the current step is redrawn in place, and each finished step leaves one line. Otherwise, each event is
+ * printed as a line.
  */
 void change_notify(void *context, const struct reconcile_event *event);
 
-/* Before the first observation, which takes seconds if a server hangs. */
+/* Shows "checking all servers". Call it before the first observation, which takes several seconds if a server hangs. */
 void change_notify_observing(struct change_output *output);
 void change_output_release(struct change_output *output);
 
-/* The verdict, and the findings if it is not HEALTHY, as `health` prints them. On context->output. */
+/*
+ * Prints the verdict on context->output, in the format of `health`. Also prints the findings unless the verdict is
+ * HEALTHY.
+ */
 void change_print_outcome(const struct cmd_context *context, const struct cluster_state *state);
 
-/* Carries the plan out with the Lease held. After a failure prints the steps that were done or started. */
+/* Executes the plan. The Lease must be held. After a failure, prints the steps that were finished or started. */
 int change_reconcile(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------------------------ options */
 
-/* The value of --older-than, a time or an age, in seconds; text NULL: all that exists at now_s is older. ERR_USAGE. */
+/*
+ * Parses the value of --older-than, which is a timestamp or an age, into a cutoff time in Unix seconds. If `text` is
+ * NULL, every object that exists at `now_s` is older than the cutoff. Fails with ERR_USAGE if the value is invalid or
+ * in the future.
+ */
 int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_s, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Rows for --yes and --dry-run; the members are a bool and an enum change_dry_run. */
+/*
+ * These macros define the rows of shared options. The member for --yes is a bool, and the member for --dry-run is an
+ * enum change_dry_run.
+ */
 enum change_dry_run { CHANGE_DRY_RUN_NONE, CHANGE_DRY_RUN_CLIENT };
 extern const char *const change_dry_run_choices[]; /* "none", "client" */
 

@@ -1,6 +1,4 @@
-/*
- * cmd/common/choose_server.h - one server that answers, for commands that can do with any.
- */
+/* cmd/common/choose_server.h - selects a responding server, for commands that can use any server. */
 #ifndef CMD_COMMON_CHOOSE_SERVER_H
 #define CMD_COMMON_CHOOSE_SERVER_H
 
@@ -9,26 +7,32 @@
 #include "util/err.h"
 
 /*
- * Observes the cluster of connect_open, and gives the server named pod (NULL: the leader, else the first that answers;
- * one whose pod is being deleted comes last),
- * borrowed from ret_state (CLUSTER_STATE_INIT), which the caller releases in either case. ERR_NOT_FOUND: there is no such
- * pod; ERR_UNAVAILABLE: no server answers, and why. Blocks, at the latest for --timeout, else 15 s.
+ * Observes the cluster of connect_open, and selects the server named `pod`. If `pod` is NULL, selects the leader, or
+ * otherwise the first server that responds. A server whose pod is terminating is the last choice.
+ *
+ * *ret_server is borrowed from *ret_state. The caller initializes the state with CLUSTER_STATE_INIT, and releases it
+ * even after a failure. Fails with ERR_NOT_FOUND if there is no such pod, and with ERR_UNAVAILABLE if no server
+ * responds. Blocks for at most --timeout, or 15 seconds by default.
  */
 int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
 		  const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * The same where the user talks to the server, perhaps with a token that we do not know: a server that refuses our
- * questions, because of its ACLs, will do if no other answers.
+ * Works like choose_server, but if no server responds successfully, also accepts a server whose ACLs deny the plugin's
+ * queries. Use it when the user sends the requests, possibly with a token that the plugin does not have.
  */
 int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
 			   const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
-/* Like choose_server_for_user without a pod, but the state also has what wants (enum observe_wants) selects. */
+/*
+ * Works like choose_server_for_user without a pod, and also reads the data that `wants` (enum observe_wants) selects.
+ */
 int choose_server_observing(const struct cmd_context *context, unsigned wants, struct cluster_state *ret_state,
 			    const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
-/* ERR_NOT_FOUND: no server is named pod; the hint names those there are. Returns -1. */
+/*
+ * Sets ERR_NOT_FOUND because no server is named `pod`, with a hint that lists the existing servers. Always returns -1.
+ */
 int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err);
 
 #endif

@@ -1,6 +1,4 @@
-/*
- * cmd/common/confirm.h - the question before the first change.
- */
+/* cmd/common/confirm.h - the confirmation prompt before the first change. */
 #ifndef CMD_COMMON_CONFIRM_H
 #define CMD_COMMON_CONFIRM_H
 
@@ -10,13 +8,16 @@
 #include "cmd/cmd.h"
 #include "util/err.h"
 
-/* Whether the user can be asked: context->input_fd and context->messages are terminals. */
+/*
+ * Returns whether the user can be prompted, which requires that context->input_fd and context->messages are terminals.
+ */
 bool confirm_is_possible(const struct cmd_context *context);
 
 /*
- * Asks on context->messages whether to continue, in kubectl's words, and reads one line. 0: the answer is y or yes, in upper or
- * lower case. Any other answer and the end of input are ERR_FAILED without a label ("nothing was changed"); without a
- * terminal it is ERR_FAILED with a hint to --yes. Also ERR_INTERRUPTED, and ERR_TIMEOUT at deadline_ms.
+ * Prints kubectl's confirmation prompt on context->messages, and reads one line. Returns 0 if the answer is "y" or
+ * "yes", ignoring case. After any other answer or the end of input, fails with ERR_FAILED and the unlabeled message
+ * "nothing was changed". Without a terminal, fails with ERR_FAILED and a hint to use --yes. Can also fail with
+ * ERR_INTERRUPTED, or with ERR_TIMEOUT at `deadline_ms`.
  */
 int confirm(const struct cmd_context *context, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

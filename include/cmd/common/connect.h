@@ -1,7 +1,8 @@
 /*
- * cmd/common/connect.h - from the user's options to the cluster (consul/observe/cluster.h) that a command works on.
+ * cmd/common/connect.h - creates the cluster handle (consul/observe/cluster.h) for a command from the user's options.
  *
- * Clusters belong to the run: they live until the command has returned, and then give their Leases back.
+ * The handles belong to context->connection. They are freed after the command returns, which also releases their
+ * Leases.
  */
 #ifndef CMD_COMMON_CONNECT_H
 #define CMD_COMMON_CONNECT_H
@@ -12,33 +13,41 @@
 #include "util/term.h"
 
 /*
- * The cluster for -n and --name. The first call reads the kubeconfig and the user's ACL token, and sends no request.
- * Without --name the first observation finds the servers.
+ * Returns the handle for the cluster that -n and --name select. The first call reads the kubeconfig and the user's ACL
+ * token, but sends no requests. Without --name, the first observation discovers the servers.
  */
 int connect_open(const struct cmd_context *context, struct consul_cluster **ret_cluster, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* After connect_open: the cluster for exactly this StatefulSet of the namespace, the same one each time. */
+/*
+ * Returns the handle for the StatefulSet `set_name` in the same namespace. Repeated calls return the same handle. Call
+ * connect_open first.
+ */
 struct consul_cluster *connect_set(const struct cmd_context *context, const char *set_name);
 
 /*
- * Names the workload on context->messages, if it was found without --name and is not the default one; and the Secret of a
- * chart, if its token is used. Once in a run.
+ * Prints the workload's name on context->messages if the workload was discovered without --name and is not the default
+ * StatefulSet. Also prints the name of a Helm chart's Secret if the ACL token comes from that Secret. Only the first
+ * call in a run prints anything.
  */
 void connect_notify_found(const struct cmd_context *context, const struct cluster_state *state);
 
 /*
- * cluster_lock for this user; other users see label, "scale 5", as the reason. live shows who holds the Lease meanwhile;
- * NULL: a separate block on context->messages.
+ * Acquires the Lease with cluster_lock on behalf of the current user. Other users see `label`, such as "scale 5", as
+ * the reason. While this function waits, `live` shows who holds the Lease. If `live` is NULL, a separate progress
+ * display on context->messages is used.
  */
 int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
 		 struct term_live *live, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* For the caller of a command: context->connection. Freeing prints the API server's warnings on context->messages. */
+/*
+ * The code that runs a command uses these functions to create and free context->connection. connect_free prints the API
+ * server's warnings on context->messages.
+ */
 struct connection *connect_new(void);
 void connect_free(const struct cmd_context *context, struct connection *connection);
 
-/* For a printed command: adds " --NAME VALUE", quoted for a shell, unless value is NULL. */
+/* Appends " --NAME VALUE" to a printed command, with the value quoted for a shell. Does nothing if `value` is NULL. */
 void connect_add_option(struct buf *out, const char *name, const char *value);
 
 #endif

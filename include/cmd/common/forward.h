@@ -1,7 +1,9 @@
 /*
- * cmd/common/forward.h - a port at 127.0.0.1 that leads to the HTTP API of a server, and to another server when that one goes.
+ * cmd/common/forward.h - forwards a port on 127.0.0.1 to a server's HTTP API, and switches to another server if that
+ * server stops.
  *
- * RBAC: as kube/stream/local_port.h; optional: get on pods, to leave a server before it has stopped.
+ * The required RBAC permissions are listed in kube/stream/local_port.h. With the optional permission to get pods, the
+ * port switches away from a terminating server before the server stops.
  */
 #ifndef CMD_COMMON_FORWARD_H
 #define CMD_COMMON_FORWARD_H
@@ -10,38 +12,38 @@
 #include "consul/agent/http.h"
 #include "kube/stream/local_port.h"
 
-/* It must not move once it is open. */
+/* This struct holds the state of one forwarded port. It must not be moved or copied after forward_open. */
 struct forward {
 	const struct cmd_context *context;
-	const char *pod; /* the only server to use; NULL: any */
+	const char *pod; /* The only server to use, or NULL to use any server. */
 
-	/* forward_choose */
+	/* forward_choose sets these fields. */
 	struct consul_cluster *cluster;
 	struct agent_endpoint endpoint;
 	char *server;
 
-	/* forward_open */
+	/* forward_open sets these fields. */
 	struct kube_local_port *port;
-	bool has_failed; /* a connection has: the server may have gone */
+	bool has_failed; /* A connection failed, so the server may have stopped. */
 };
 
 /*
- * Chooses a server as choose_server_for_user does, and the endpoint at which it answers call, which is sent without a token.
- * Plain HTTP comes first, where the agent has it inside the pod: no local program knows the cluster's authority, and the
- * connection to the API server encrypts the way.
+ * Selects a server as choose_server_for_user does, and finds the endpoint at which the server responds to `call`. The
+ * call is sent without a token. Plain HTTP is preferred if the agent offers it inside the pod, because local programs
+ * do not trust the cluster's CA, and the connection to the API server is already encrypted.
  */
 int forward_choose(struct forward *forward, struct agent_call *call, struct cluster_state *ret_state,
 		   const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
-/* local_port 0: any free port. Fails as kube_local_port_open. */
+/* Opens the local port, or any free port if `local_port` is 0. Fails with the errors of kube_local_port_open. */
 int forward_open(struct forward *forward, uint16_t local_port, struct err *err) __attribute__((warn_unused_result));
 
-/* "http://127.0.0.1:41234"; a new string. */
+/* Returns the local address as a new string, for example "http://127.0.0.1:41234". */
 char *forward_address(const struct forward *forward) __attribute__((warn_unused_result));
 
 /*
- * Serves the port until the loop or a login is interrupted, which err then says. It may be called again. Changes of the server
- * go to context->messages.
+ * Forwards connections until the event loop or a login is interrupted, and then returns with the reason in `err`. It
+ * can be called again afterward. Each switch to another server is reported on context->messages.
  */
 void forward_serve(struct forward *forward, struct err *err);
 

@@ -1,8 +1,9 @@
 /*
- * cmd/common/live_progress.h - a command's progress: a block that is redrawn in place, also when the terminal is resized;
- * elsewhere lines with the time of day.
+ * cmd/common/live_progress.h - displays a command's progress. On a terminal, the display is a block of lines that is
+ * redrawn in place. Otherwise, progress is printed as lines with a timestamp.
  *
- * A resized block is redrawn while the event loop runs, or else at the next live_show.
+ * After the terminal is resized, the block is redrawn immediately if the event loop is running, or otherwise at the
+ * next live_show.
  */
 #ifndef CMD_COMMON_LIVE_PROGRESS_H
 #define CMD_COMMON_LIVE_PROGRESS_H
@@ -13,21 +14,27 @@
 #include "consul/run/progress.h"
 #include "util/term.h"
 
-/* One at a time. live stays where it is until live_end. */
+/* Starts a progress display. Only one display can be active at a time. `live` must not be moved until live_end. */
 void live_begin(struct term_live *live, const struct consul_cluster *cluster, FILE *file, const struct term *term);
 
-/* term_live_show and term_live_log (util/term.h), with the current time. */
+/* These functions call term_live_show and term_live_log (util/term.h) with the current time of day. */
 void live_show(struct term_live *live, const char *block, const char *summary);
 void live_log(struct term_live *live, const char *line);
 
-/* For a change of this cluster: its lines go to live_log, or without a block to cmd_notify. */
+/*
+ * These functions return the struct progress for a change to `cluster`. live_progress prints its lines with live_log,
+ * and plain_progress prints them with cmd_notify.
+ */
 struct progress live_progress(struct term_live *live, struct consul_cluster *cluster);
 struct progress plain_progress(const struct cmd_context *context, struct consul_cluster *cluster);
 
-/* Leaves the block on the screen as it is. */
+/* Ends the display, and leaves the last block on the screen. */
 void live_end(struct term_live *live, const struct consul_cluster *cluster);
 
-/* Readable after the terminal's window has changed (read it empty); stays open. -1: that cannot be told. */
+/*
+ * Returns a descriptor that becomes readable when the terminal is resized, or -1 if resizes cannot be detected. The
+ * caller must drain the descriptor, and must not close it.
+ */
 int live_resizes(void);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * cmd/common/log_lines.h - the logs of several servers as one, by time. Pure.
+ * cmd/common/log_lines.h - merges the logs of several servers in chronological order. This module sends no requests.
  *
- * Each line of a log as Kubernetes gives it (timestamps=true) begins with its time, RFC 3339 with up to nine digits of a
- * second's fraction.
+ * With timestamps=true, Kubernetes starts each log line with an RFC 3339 timestamp that has up to nine fractional
+ * digits.
  */
 #ifndef CMD_COMMON_LOG_LINES_H
 #define CMD_COMMON_LOG_LINES_H
@@ -11,10 +11,10 @@
 #include <stdint.h>
 
 struct log_line {
-	int64_t second;     /* since 1970 */
+	int64_t second;     /* Unix time. */
 	int32_t nanosecond;
-	size_t server;      /* whose it is: an index of the caller's */
-	char *text;         /* without the time; fit to be shown */
+	size_t server;      /* The caller's index for the server that logged the line. */
+	char *text;         /* The line without its timestamp, with control characters replaced. */
 };
 
 struct log_lines {
@@ -25,15 +25,15 @@ struct log_lines {
 #define LOG_LINES_INIT { 0 }
 
 /*
- * Adds the lines of text, one server's log, that are later than after (NULL: all of them). Lines without a
- * time are left out.
+ * Adds the lines in `text`, which is one server's log, that are later than `after`. If `after` is NULL, adds all lines.
+ * Lines without a timestamp are skipped.
  */
 void log_lines_add(struct log_lines *lines, const char *text, size_t server, const struct log_line *after);
 
-/* By time; lines of the same time stay in the order in which they were added. */
+/* Sorts the lines by time. Lines with equal times keep the order in which they were added. */
 void log_lines_sort(struct log_lines *lines);
 
-/* A copy, owned by the caller. */
+/* Returns a copy of the line. The caller frees the copy's text. */
 struct log_line log_line_copy(const struct log_line *line);
 
 void log_lines_release(struct log_lines *lines);

@@ -1,6 +1,7 @@
 /*
- * cmd/common/owner_notes.h - what commands do for a cluster that Helm, Argo CD or Flux owns (consul/model/owners/owner.h), or
- * whose update a partition holds back. The words are those of consul/model/owners/owner_advice.h.
+ * cmd/common/owner_notes.h - handles clusters that have an owner (Helm, Argo CD or Flux; see
+ * consul/model/owners/owner.h), and clusters whose rolling update is held back by a partition. The texts come from
+ * consul/model/owners/owner_advice.h.
  */
 #ifndef CMD_COMMON_OWNER_NOTES_H
 #define CMD_COMMON_OWNER_NOTES_H
@@ -13,34 +14,49 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* Adds what the user must know of the owner before this goal is pursued. Reads Helm's release; fails only when interrupted. */
+/*
+ * Adds the notes about the owner that the user should read before confirming a change with this goal. May read the Helm
+ * release. Fails if it is interrupted, or if the cluster cannot be observed.
+ */
 int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
 		struct strv *lines, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After a change, whether it was done or has failed: gives the owner its fields back (consul/run/partition_override.h), and
- * adds what is left for the user to do. Fails only if a partition cannot be put back, or when interrupted. Blocks for an
- * observation.
+ * Returns the fields that the change took over to their owner (consul/run/partition_override.h), and adds notes about
+ * what the user must still do. Call it after a change, whether the change succeeded or failed. Blocks while it observes
+ * the cluster. Fails if that observation fails, if a partition cannot be restored, or if it is interrupted.
  */
 int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct strv *lines, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Each as "note: LINE"; commands are not wrapped. */
+/* Prints each line as "note: LINE". Commands are not wrapped. */
 void owner_print(const struct strv *lines, FILE *file, const struct term *term);
 
-/* The servers have an owner, and deploy did not make them: `upgrade` and `rotate` can only print the owner's way. */
+/*
+ * Returns whether the servers have an owner and were not created by `deploy`. For such servers, `upgrade` and `rotate`
+ * only print instructions for making the change through the owner.
+ */
 bool owner_is_other(const struct cluster_state *state);
 
-/* For objects of deploy that an owner applies: it will set a change back. Nothing without an owner. */
+/*
+ * Warns that the owner will revert a change to objects that `deploy` generated and the owner applies. Prints nothing if
+ * there is no owner.
+ */
 void owner_warn(const struct cmd_context *context, const struct owner *owner);
 
-/* The refusal of such a command, with the way as its hint. what: "an upgrade". Returns -1. */
+/*
+ * Sets the error with which `upgrade` or `rotate` refuses to change servers that have an owner. `what` describes the
+ * change, for example "an upgrade". The instructions in `way` become the hint. Always returns -1.
+ */
 int owner_refuse(const struct cluster_state *state, const char *what, const struct strv *way, struct err *err);
 
 /*
- * Fills ret_owner, which has zeros, if deploy made the cluster and it has an owner by now. If deploy is about to create one
- * without --name, the user most likely means an owner's servers in the same namespace: names them, and if may_ask, asks on a
- * terminal. Blocks for one request.
+ * Checks for owners before `deploy` runs. If `deploy` created the cluster and the cluster now has an owner, fills
+ * *ret_owner, which must be zero-initialized.
+ *
+ * If `deploy` is about to create a cluster without --name, and the namespace already has servers with an owner, the
+ * user probably meant those servers. In that case, prints a warning, and asks for confirmation on a terminal if
+ * `may_ask` is true. Blocks for one request.
  */
 int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct owner *ret_owner, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,9 +1,11 @@
 /*
- * cmd/common/resume.h - the command that resumes a run, built from the run's parsed command line. Pure.
+ * cmd/common/resume.h - builds the command that resumes a run from the run's parsed command line. This module sends no
+ * requests.
  *
- * The options come from the command's own table, so a new option needs no code here. A command's own options must therefore
- * name a file or a Secret instead of taking a secret value. Global options, which include --token and --password, are never
- * returned: printed_command (kube/config/printed_command.h) adds the global options that select the cluster.
+ * The options come from the command's own table, so a new option needs no code here. Because the options are printed, a
+ * command's own options must refer to a file or a Secret instead of accepting a secret value. Global options, which
+ * include --token and --password, are never returned. printed_command (kube/config/printed_command.h) adds the global
+ * options that select the cluster.
  */
 #ifndef CMD_COMMON_RESUME_H
 #define CMD_COMMON_RESUME_H
@@ -17,7 +19,7 @@
  */
 char *resume_arguments(const struct cmd_context *context, const char *const *omitted) __attribute__((warn_unused_result));
 
-/* Like resume_arguments, with further options at the end. added is already quoted for a shell, or is NULL. */
+/* Works like resume_arguments, and appends the options in `added`, which is already quoted for a shell, or is NULL. */
 char *resume_arguments_with(const struct cmd_context *context, const char *const *omitted, const char *added)
 	__attribute__((warn_unused_result));
 

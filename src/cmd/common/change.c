@@ -30,12 +30,12 @@ int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_
 	_cleanup_err_ struct err no_age = ERR_INIT;
 	int64_t age_ms = 0;
 
-	/* One second more: objects of this very second count as well. */
+	/* Add one second, so that objects created in the current second are included. */
 	*ret_before_s = now_s + 1;
 	if (!text)
 		return 0;
 	if (clock_parse_rfc3339(text, ret_before_s) == 0) {
-		/* New objects would be too old, too, and be replaced again and again. */
+		/* With a future cutoff, new objects would also be too old, and would be replaced endlessly. */
 		if (*ret_before_s > now_s + 1)
 			return err_set(err, ERR_USAGE, "--older-than \"%s\" is in the future", text);
 		*ret_before_s = *ret_before_s > 0 ? *ret_before_s : 1;
@@ -47,10 +47,10 @@ int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_
 	return 0;
 }
 
-/* The observed cluster, and the plan for it. */
+/* This struct holds the observed cluster and the plan for it. */
 struct preview {
-	struct cluster_state state;   /* the current state; after make_plan: the state after the plan */
-	struct assessment assessment; /* of the current state: valid until make_plan */
+	struct cluster_state state;   /* The current state. make_plan advances it to the predicted state. */
+	struct assessment assessment; /* The assessment of the current state, valid until make_plan. */
 	struct strv notes;
 	struct strv application_notes;
 	struct strv owner_notes;
@@ -170,7 +170,9 @@ static bool has_work(const struct preview *preview)
 	return preview->steps.count > 0 || preview->steps.waits_for || preview->last.kind == DECISION_WAIT;
 }
 
-/* Keeps what the plan will announce for applications, to hold the run to it. */
+/*
+ * Reads the service registrations, and records which ones the plan promises to keep, so that the run can verify them.
+ */
 static int read_registrations(struct change_run *run, struct cluster_state *state, struct err *err)
 {
 	if (run->ops.read_registrations(run->ops.context, &run->change->goal, state, err) < 0)
@@ -186,7 +188,10 @@ static int read_registrations(struct change_run *run, struct cluster_state *stat
 
 static int make_plan(struct change_run *run, struct preview *preview, struct err *err)
 {
-	/* The partition is not lifted yet; a dry run of deploy has not applied the new template. */
+	/*
+	 * Adjust the state for changes that have not happened yet: the partition has not been overridden, and a dry run
+	 * of `deploy` has not applied the new pod template.
+	 */
 	if (run->change->goal.held_revision)
 		replace_string(&preview->state.set.update_strategy, xstrdup("OnDelete"));
 	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before &&
@@ -220,7 +225,10 @@ static void print(const struct change_run *run, FILE *file, const struct term *t
 	fflush(file);
 }
 
-/* The user must see the plan before the question, even if standard output is redirected. */
+/*
+ * Prints the plan. If standard output is redirected and a prompt follows, the plan goes to context->messages instead,
+ * because the user must see the plan before confirming it.
+ */
 static void print_plan(const struct change_run *run, const struct preview *preview, const char *head)
 {
 	const struct cmd_context *context = run->context;
@@ -232,7 +240,7 @@ static void print_plan(const struct change_run *run, const struct preview *previ
 		print(run, context->output, &context->output_term, preview, head);
 }
 
-/* Whether there is a block that is redrawn. */
+/* Returns whether progress is shown in a block of lines that is redrawn in place. */
 static bool is_live(const struct change_run *run)
 {
 	return run->live.term.is_tty && !run->live.term.dumb;
@@ -246,7 +254,7 @@ void change_output_release(struct change_output *output)
 	free(output->waiting);
 }
 
-/* Draws the block on a terminal; does nothing elsewhere. */
+/* Redraws the progress block. Does nothing if the output is not a terminal. */
 static void redraw(struct change_output *output)
 {
 	struct change_run *run = output->run;
@@ -314,7 +322,7 @@ static struct reconcile_options options_of(struct change_output *output)
 
 /* ------------------------------------------------------------------------------------------- the end */
 
-/* The verdict, and with_findings what it comes from where it is not HEALTHY. */
+/* Prints the verdict. If `with_findings` is true and the verdict is not HEALTHY, also prints the findings. */
 static void print_verdict(const struct cmd_context *context, const struct cluster_state *state, FILE *file,
                           const struct term *term, bool with_findings)
 {
@@ -359,7 +367,10 @@ static int observe_first(struct change_run *run, struct cluster_state *ret_state
 	return 0;
 }
 
-/* A server was added that does not start: the way back to the servers that the run began with. */
+/*
+ * If scaling up failed after a server was added, adds a hint with the command that restores the original number of
+ * servers.
+ */
 static void hint_to_scale_back(const struct change_run *run, const struct reconcile_result *result, struct err *err)
 {
 	int64_t size = cluster_state_size_with(&result->last, run->replicas);
@@ -386,7 +397,7 @@ int change_reconcile(struct change_run *run, struct err *err)
 		options.step_ms = run->change->timeout_ms;
 	} else {
 		options.idle_ms = run->change->timeout_ms;
-		run->cluster->deadline_ms = 0; /* reconcile has its own, which moves */
+		run->cluster->deadline_ms = 0; /* reconcile has its own deadline, which progress extends. */
 	}
 	status = reconcile(&run->ops, &options, &result, err);
 	change_renew_clock(run, 0);
@@ -399,7 +410,10 @@ int change_reconcile(struct change_run *run, struct err *err)
 	return status;
 }
 
-/* An application may have removed its service itself, so this is only a warning. */
+/*
+ * Warns about expected services that are missing from the catalog after the change. This is not an error, because an
+ * application may have deregistered its own service.
+ */
 static int check_services(const struct change_run *run, struct cluster_state *state, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
@@ -429,7 +443,7 @@ static int report(struct change_run *run, struct err *err)
 	const struct progress progress = plain_progress(context, run->cluster);
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	/* The result is reported even if the time is up. */
+	/* Clear the deadline, so that the result is reported even after the timeout has expired. */
 	run->cluster->deadline_ms = 0;
 	if (run->ops.observe(run->ops.context, &state, err) < 0 || check_services(run, &state, err) < 0)
 		return err_wrap(err, "%s is done, but the last check failed", run->change->label);
@@ -457,7 +471,7 @@ static int save_snapshot(struct change_run *run, struct err *err)
 
 static bool was_agreed(const struct preview *agreed, const struct step *step)
 {
-	if (step->kind == STEP_TRANSFER_LEADER) /* the leader may change at any time */
+	if (step->kind == STEP_TRANSFER_LEADER) /* The leader can change at any time. */
 		return true;
 	for (size_t i = 0; i < agreed->steps.count; i++)
 		if (step_equal(&agreed->steps.items[i], step))
@@ -465,7 +479,10 @@ static bool was_agreed(const struct preview *agreed, const struct step *step)
 	return false;
 }
 
-/* Ages in a note grow while the user reads it. */
+/*
+ * Returns whether the confirmed plan had this note. Numbers are ignored, because ages in a note increase while the user
+ * reads the plan.
+ */
 static bool was_noted(const struct preview *agreed, const char *note)
 {
 	_cleanup_free_ char *pattern = log_words_pattern(note);
@@ -479,7 +496,10 @@ static bool was_noted(const struct preview *agreed, const char *note)
 	return false;
 }
 
-/* The user agreed to the steps and the notes of that plan, and to no others. Sets run->has_changed. */
+/*
+ * Plans again, and sets run->has_changed if the new plan has steps or notes that the user did not confirm. `context` is
+ * the confirmed preview.
+ */
 static int check_agreed(struct change_run *run, void *context, struct err *err)
 {
 	const struct preview *agreed = context;
@@ -493,13 +513,18 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 	if (make_plan(run, &now, err) < 0)
 		return -1;
 	run->has_changed |= now.last.kind == DECISION_REFUSE || run->copied.count < copied;
-	/* A plan that ended in a wait could not show all steps. */
+	/*
+	 * A plan that ended in a wait could not show all of its steps, so only the deletion of a PVC needs a new
+	 * confirmation.
+	 */
 	for (size_t i = 0; i < now.steps.count; i++)
 		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)
 			run->has_changed |= !was_agreed(agreed, &now.steps.items[i]);
 	for (size_t i = 0; i < now.notes.count; i++)
 		run->has_changed |= !was_noted(agreed, now.notes.items[i]);
-	/* Sessions and services come and go all the time: other names are no reason to ask again, but more notes are.
+	/*
+	 * Sessions and services change constantly. Therefore, ask again only if there are more notes about
+	 * applications, not if the names in the notes differ.
 	 */
 	run->has_changed |= now.application_notes.count > agreed->application_notes.count;
 	return 0;
@@ -507,7 +532,10 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 
 /* ------------------------------------------------------------------------------------------ the lease */
 
-/* Before the question: names the user who is changing the cluster. */
+/*
+ * Adds a note that identifies the holder of the Lease, if another run is changing the cluster. The note is shown before
+ * the prompt.
+ */
 static int note_other(const struct change_run *run, struct strv *notes, struct err *err)
 {
 	_cleanup_free_ char *who = NULL;
@@ -535,7 +563,7 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- the run */
 
-/* What must be ready before the first change. */
+/* Runs the command's checks, saves the snapshot and overrides the partition, as far as the change requires them. */
 static int prepare(struct change_run *run, struct err *err)
 {
 	const struct change *change = run->change;
@@ -547,7 +575,10 @@ static int prepare(struct change_run *run, struct err *err)
 	return revision ? partition_override(run->cluster, revision, err) : 0;
 }
 
-/* Gives back what was taken from the owner, even if the time is up. status is the run's, and a failure stays one. */
+/*
+ * Returns the fields that the run took over to the StatefulSet's owner (such as Helm), even after the timeout has
+ * expired. `status` is the result of the run so far. If it is a failure, this function also returns a failure.
+ */
 static int finish(struct change_run *run, const struct preview *agreed, int status, struct strv *notes, struct err *err)
 {
 	const struct owner *owner = &agreed->state.owner;
@@ -566,7 +597,7 @@ static int finish(struct change_run *run, const struct preview *agreed, int stat
 	return owner_finish(run->cluster, goal, notes, status < 0 ? &second : err) < 0 ? -1 : status;
 }
 
-/* The confirmation, and everything after it. */
+/* Asks for confirmation, executes the plan and reports the result. */
 static int carry_out(struct change_run *run, struct preview *agreed, struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -591,7 +622,10 @@ static int carry_out(struct change_run *run, struct preview *agreed, struct err 
 	return status;
 }
 
-/* The servers need no change, but an earlier run may have left the owner's fields taken. */
+/*
+ * Finishes a run in which the servers need no change. An earlier run may have taken over fields that must still be
+ * returned to the StatefulSet's owner.
+ */
 static int finish_only(struct change_run *run, const struct preview *preview, struct err *err)
 {
 	_cleanup_strv_ struct strv notes = STRV_INIT;
@@ -619,7 +653,10 @@ static int decide(struct change_run *run, struct preview *preview, const char *h
 	return carry_out(run, preview, err);
 }
 
-/* reap also takes names that only Consul knows. */
+/*
+ * Checks that the servers specified for a rollout belong to this StatefulSet. Other goals are not checked, because
+ * `reap` also accepts names that exist only in Consul.
+ */
 static int check_names(const struct goal *goal, const struct cluster_state *state, struct err *err)
 {
 	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && goal->servers && i < goal->servers->count; i++) {
@@ -661,7 +698,10 @@ static int observe_and_decide(struct change_run *run, struct err *err)
 	return decide(run, &preview, buf_text(&head), err);
 }
 
-/* Users who may scale need not have the right to write it: uninstall and the next deploy do that, too. */
+/*
+ * Saves the record of the cluster's size. Errors are ignored, because a user who can scale might not have permission to
+ * write the record. `uninstall` and the next `deploy` also save it.
+ */
 static void record_size(const struct consul_cluster *cluster)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;

@@ -9,10 +9,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Longest answer that is kept; a longer one is not a yes. */
+/* An answer that is longer than this is treated as "no". */
 #define ANSWER_MAX 16
 
-/* As kubectl asks. */
+/* The prompt has the same text as in kubectl. */
 #define QUESTION    "Do you want to continue? (y/N): "
 #define NOT_CHANGED "nothing was changed"
 
@@ -26,7 +26,7 @@ static bool is_blank(char byte)
 	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
 }
 
-/* Waits for input; -1 after Ctrl-C and at the deadline. */
+/* Waits until input is available. Returns -1 after Ctrl-C or at the deadline. */
 static int wait_for_input(const struct cmd_context *context, int64_t deadline_ms, struct err *err)
 {
 	struct pollfd fds[] = {
@@ -50,7 +50,10 @@ static int wait_for_input(const struct cmd_context *context, int64_t deadline_ms
 	}
 }
 
-/* One line into answer, without its end and the blanks around it; one longer than ANSWER_MAX is empty. */
+/*
+ * Reads one line into `answer`, without the surrounding whitespace. A line longer than ANSWER_MAX results in an empty
+ * string. Sets *ret_ended at the end of input.
+ */
 static int read_answer(const struct cmd_context *context, int64_t deadline_ms, char answer[ANSWER_MAX + 1],
                        bool *ret_ended, struct err *err)
 {
@@ -96,7 +99,7 @@ int confirm(const struct cmd_context *context, int64_t deadline_ms, struct err *
 	fflush(context->messages);
 	status = read_answer(context, deadline_ms, answer, &ended, err);
 	if (status < 0 || ended)
-		fputc('\n', context->messages); /* the user did not press Return */
+		fputc('\n', context->messages); /* The user did not press Return, so end the line. */
 	if (status < 0)
 		return -1;
 	if (!ended && (str_equal_nocase(answer, "y") || str_equal_nocase(answer, "yes")))

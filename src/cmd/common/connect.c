@@ -11,20 +11,20 @@
 
 #define HOST_NAME_BYTES 256
 
-/* A larger file does not hold a token. */
+/* A file that is larger than this cannot be a token file. */
 #define TOKEN_FILE_MAX ((size_t)64 * 1024)
 
-/* What the clusters of a run share. */
+/* This struct holds the resources that all cluster handles of a run share. */
 struct connection {
 	struct kube_config config;
 	struct kube_client_options client_options;
-	char *options, *as_options, *plugin_options, *helm_options; /* of client_options.reach */
-	char *token;                                                /* the user's; secret */
+	char *options, *as_options, *plugin_options, *helm_options; /* The strings in client_options.connection. */
+	char *token;                                                /* The user's ACL token, which is a secret. */
 	struct loop *loop;
-	struct kube_client *client; /* NULL: not open */
+	struct kube_client *client; /* NULL until the connection is opened. */
 	struct consul_cluster **clusters;
 	size_t cluster_count;
-	bool has_told; /* connect_notify_found */
+	bool has_told; /* True after connect_notify_found has run. */
 };
 
 /* ------------------------------------------------------------------------------------------ the token */
@@ -42,7 +42,7 @@ static int read_token(const char *path, char **ret_token, struct err *err)
 	return 0;
 }
 
-/* The user's token; the command line counts before the environment. */
+/* Reads the user's ACL token. --token-file takes precedence over the environment variables. */
 static int take_token(const struct cmd_context *context, struct connection *connection, struct err *err)
 {
 	const char *option = context->global->token_file, *text = context->environment->consul_token;
@@ -69,7 +69,7 @@ void connect_add_option(struct buf *out, const char *name, const char *value)
 		buf_addf(out, " --%s %s", name, word);
 }
 
-/* NULL if url is. */
+/* Returns a copy of `url` without the user name and password, or NULL if `url` is NULL. */
 static char *without_password(const char *url)
 {
 	const char *scheme_end = url ? strstr(url, "://") : NULL, *at = url ? strrchr(url, '@') : NULL;
@@ -78,7 +78,10 @@ static char *without_password(const char *url)
 	return at ? xasprintf("%.*s%s", kept, url, at + 1) : xstrdup_null(url);
 }
 
-/* All that chooses the API server and the user, except --token, --username, --password, and as_options. */
+/*
+ * Returns the options that select the API server and the user, for printed commands. The result excludes --token,
+ * --username, --password and the impersonation options.
+ */
 static char *kubectl_options(const struct global_options *global)
 {
 	_cleanup_free_ char *server = without_password(global->server);
@@ -111,7 +114,10 @@ static char *as_options(const struct global_options *global)
 	return buf_detach(&out);
 }
 
-/* Helm has no words for --cluster, --user and a client certificate. */
+/*
+ * Returns the connection options in Helm's syntax. Helm has no equivalent of --cluster, --user or the client
+ * certificate options.
+ */
 static char *helm_options(const struct global_options *global)
 {
 	_cleanup_free_ char *server = without_password(global->server);

@@ -5,11 +5,16 @@
 #include "consul/observe/inventory.h"
 #include "util/clock.h"
 
-/* After a failure: for the servers' answers, and for all. */
+/*
+ * These timeouts apply to examine_after_failure: ANSWERS_MS to the servers' responses, and ALL_MS to the whole check.
+ */
 #define ANSWERS_MS ((int64_t)3 * 1000)
 #define ALL_MS     ((int64_t)12 * 1000)
 
-/* A container that has restarted changes no verdict, but has a reason. */
+/*
+ * Returns whether the servers need further investigation. A restarted container does not change the verdict, but its
+ * cause is worth finding.
+ */
 static bool is_wrong(const struct assessment *assessment)
 {
 	for (size_t i = 0; i < assessment->findings.count; i++)
@@ -18,7 +23,11 @@ static bool is_wrong(const struct assessment *assessment)
 	return assessment->verdict != VERDICT_HEALTHY;
 }
 
-/* False: there is none. A note costs further requests only in a deep check, or if a health check fails. */
+/*
+ * Fills `questions` with the further lookups about clients that the findings need, and returns false if there are none.
+ * An informational finding causes lookups only in a deep check, or if it concerns a failing health check or an
+ * unregistered service.
+ */
 static bool find_questions(const struct cluster_state *state, const struct findings *findings,
                            struct client_questions *questions)
 {

@@ -7,7 +7,10 @@
 #include "util/json.h"
 
 #define ASK_TIMEOUT_MS ((int64_t)10 * 1000)
-/* Between two reads of the pod, and two attempts to find another server. A server that leaves answers for 5 s more. */
+/*
+ * This is the interval for polling the pod and for trying to find another server. A server that is leaving keeps
+ * responding for 5 more seconds.
+ */
 #define INTERVAL_MS ((int64_t)1000)
 
 static int ask(struct forward *forward, const struct server *server, const struct agent_settings *agent,
@@ -78,7 +81,7 @@ static bool is_going(const struct forward *forward)
 	return json_at(pod, "metadata.deletionTimestamp") != NULL;
 }
 
-/* If no server answers, has_failed stays. */
+/* Selects a server again and points the port at it. If no server responds, has_failed is left unchanged. */
 static void find_another(struct forward *forward)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;

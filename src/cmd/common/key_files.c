@@ -11,7 +11,7 @@ int key_files_read_text(const char *option, const char *path, bool secret, char 
 
 	if (file_read(path, &text, err) < 0)
 		return err_wrap(err, "--%s", option);
-	/* A certificate that is not a text has another error. */
+	/* Ignore an encoding error here, because the parser later reports a binary certificate with its own error. */
 	if (encoding_to_utf8(&text, &binary) < 0)
 		err_release(&binary);
 	*ret_text = buf_detach(&text);

@@ -8,12 +8,12 @@
 #include "util/mem.h"
 #include "util/system.h"
 
-static int resize_pipe[2] = { -1, -1 }; /* made by the first block, and open until the process ends */
+static int resize_pipe[2] = { -1, -1 }; /* Created on first use, and open until the process exits. */
 
 static void on_signal(int signal_number)
 {
 	int saved_errno = errno;
-	ssize_t written = write(resize_pipe[1], "", 1); /* a full pipe says it already */
+	ssize_t written = write(resize_pipe[1], "", 1); /* If the pipe is full, it is already readable. */
 
 	(void)signal_number;
 	(void)written;

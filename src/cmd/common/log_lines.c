@@ -8,10 +8,10 @@
 #include "util/str.h"
 
 #define FRACTION_DIGITS 9
-/* Consul writes no longer ones; a panic's are shorter. */
+/* Longer lines are truncated. Consul's log lines, including those in a panic, are shorter than this limit. */
 #define LINE_SHOWN ((size_t)16 * 1024)
 
-/* ".123456789" in nanoseconds; 0 where there is none. */
+/* Returns the fractional part of a timestamp in nanoseconds, or 0 if the timestamp has none. */
 static int32_t read_fraction(const char *time)
 {
 	const char *at = strchr(time, '.');
@@ -62,7 +62,7 @@ void log_lines_add(struct log_lines *lines, const char *text, size_t server, con
 
 /* ---------------------------------------------------------------------------------------------- order */
 
-/* Merge sort keeps lines of the same time in their order, which qsort need not. */
+/* Sorts with merge sort, because lines with equal times must keep their order, and qsort is not stable. */
 static void sort(struct log_line *items, struct log_line *scratch, size_t count)
 {
 	size_t half = count / 2, left = 0, right = half;

@@ -18,7 +18,10 @@
 
 /* ------------------------------------------------------------------------------------------ a change */
 
-/* The advice for a new number of servers names the chart's client agents. */
+/*
+ * Reads the inventory into `state` for a Helm chart, because the advice about scaling mentions the chart's client
+ * agents.
+ */
 static int add_inventory(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state other = CLUSTER_STATE_INIT;
@@ -51,9 +54,10 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 }
 
 /*
- * Below a partition a pod that is recreated gets the old template, and an older Consul may not read the data of a newer
- * one. So the partition returns when all servers have the update; or none works with it, and the user has to correct it
- * at its source.
+ * Returns whether the partition can be restored safely. Below a partition, a recreated pod gets the old template, and
+ * an older Consul version might be unable to read a newer version's data. Therefore, the partition is restored only if
+ * all servers have the update, or if no server works with the update. In the second case, the user must correct the
+ * update at its source.
  */
 static bool may_hold_again(const struct cluster_state *state)
 {
@@ -142,7 +146,10 @@ int owner_refuse(const struct cluster_state *state, const char *what, const stru
 	return err_label(err, "refused");
 }
 
-/* False: the object runs no servers, or has no owner. */
+/*
+ * Warns that `object` already runs Consul servers and has an owner. Returns false and prints nothing if it does not run
+ * servers or has no owner.
+ */
 static bool notify_other_owner(const struct cmd_context *context, const struct consul_cluster *cluster,
                                const cJSON *object)
 {

@@ -7,7 +7,7 @@
 #include "consul/snapshot/save.h"
 #include "util/clock.h"
 
-/* How long to wait for an election. */
+/* save_from_leader waits this long for a leader to be elected. */
 #define LEADER_GRACE_MS ((int64_t)15 * 1000)
 #define INTERVAL_MS     ((int64_t)1000)
 
