@@ -1,4 +1,4 @@
-/* cmd/screen/app.h - the screen of `health --from`. Pure. */
+/* cmd/screen/app.h - formats the output of `health --from`. This module sends no requests. */
 #ifndef CMD_SCREEN_APP_H
 #define CMD_SCREEN_APP_H
 

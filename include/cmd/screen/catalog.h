@@ -1,5 +1,6 @@
 /*
- * cmd/screen/catalog.h - the plan and the result of `reap --services`, `--agents` and `--tokens`. Pure.
+ * cmd/screen/catalog.h - formats the plan and the result of `reap --services`, `--agents` and `--tokens`. This module
+ * sends no requests.
  */
 #ifndef CMD_SCREEN_CATALOG_H
 #define CMD_SCREEN_CATALOG_H
@@ -8,19 +9,26 @@
 #include "util/buf.h"
 #include "util/term.h"
 
-/* The entries of the kinds that the user has asked for. Borrowed. */
+/* This struct lists the catalog entries of the kinds that the user selected. The entries are borrowed. */
 struct entry_list {
 	struct catalog_entry **items;
 	size_t count;
 };
 
-/* "4 service instances and 1 login token", of those with this outcome; "" if there are none. New string. */
+/*
+ * Counts the entries that have this outcome, and returns a new string such as "4 service instances and 1 login token".
+ * The string is empty if there are no such entries.
+ */
 char *catalog_screen_counts(const struct entry_list *list, enum entry_outcome outcome) __attribute__((warn_unused_result));
 
-/* A few rows for the services and auth methods with entries that are not alive, or one for each entry; then the reasons. */
+/*
+ * Adds a table of entries, followed by the reasons why entries are dead or unknown. With `is_wide`, the table has one
+ * row for each entry. Otherwise, it summarizes the services and auth methods that have dead or unknown entries in a few
+ * rows.
+ */
 void catalog_screen_plan(const struct entry_list *list, bool is_wide, const struct term *term, struct buf *out);
 
-/* For -o json; the caller owns it. */
+/* Returns the entry as a JSON object for -o json. The caller frees the object. */
 cJSON *catalog_screen_json(const struct catalog_entry *entry) __attribute__((warn_unused_result));
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * cmd/screen/change.h - texts for a plan and its progress: the table of steps, events, the result. Pure.
+ * cmd/screen/change.h - formats a plan and its progress: the table of steps, the events and the result. This module
+ * sends no requests.
  *
- * Names from the cluster are made visible; no table is wider than the terminal.
+ * Control characters in names from the cluster are replaced, and tables are no wider than the terminal.
  */
 #ifndef CMD_CHANGE_SCREEN_H
 #define CMD_CHANGE_SCREEN_H
@@ -14,52 +15,71 @@
 #include "util/buf.h"
 #include "util/term.h"
 
-/* A line of prose, wrapped between words if the terminal is narrower; further lines begin with indent. */
+/* Appends a line of prose, wrapped between words at the terminal's width. Continuation lines start with `indent`. */
 void change_screen_line(struct buf *out, const struct term *term, const char *text, const char *indent);
 
-/* The same for a formatted text, whose further lines begin with four spaces. */
+/* Works like change_screen_line with a printf format. Continuation lines start with four spaces. */
 void change_screen_linef(struct buf *out, const struct term *term, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* A line "note: …" for each. */
+/* Appends each note as a line that starts with "note: ". */
 void change_screen_notes(const struct strv *notes, const struct term *term, struct buf *out);
 
-/* "consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure": the state before the plan. */
+/*
+ * Appends the cluster's state before the plan, for example "consul/consul  3/3 voters · leader consul-0 · tolerates 1
+ * failure".
+ */
 void change_screen_head(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
 			struct buf *out);
 
 /*
- * The numbered steps, with voters, quorum and tolerance before and after each; then what last waits for or refuses, and the
- * notes. Wrapped at the terminal's width.
+ * Appends the numbered steps, with the voters, quorum and failure tolerance before and after each step. If the plan's
+ * final decision `last` is a wait or a refusal, its reason follows. The notes come last. The text is wrapped at the
+ * terminal's width.
  */
 void change_screen_plan(const struct steps *steps, const struct decision *last, const struct strv *notes,
 			const struct term *term, struct buf *out);
 
-/* "consul/consul has 5 servers, all voting", or that nothing (is left) to reap; then ": nothing to do". */
+/*
+ * Appends a line that reports that the goal is reached, for example "consul/consul has 5 servers, all voting". With
+ * `nothing_to_do`, the line also says that no change was needed.
+ */
 void change_screen_goal(const struct cluster_state *state, const struct goal *goal, bool nothing_to_do,
 			const struct term *term, struct buf *out);
 
-/* Claims without a server, and the command to delete them; nothing if there are none. */
+/*
+ * Appends a note about the PVCs of removed servers, with the command that deletes them. Appends nothing if there are no
+ * such PVCs.
+ */
 void change_screen_claims(const struct cluster_state *state, const struct term *term, struct buf *out);
 
-/* One line for an event, without the time: "step 1: replicas 3 -> 4: consul-3 joins (voters 3 -> 4, …)". New string. */
+/*
+ * Returns the line for an event as a new string without a timestamp, for example "step 1: replicas 3 -> 4: consul-3
+ * joins (voters 3 -> 4, …)".
+ */
 char *change_screen_event(const struct reconcile_event *event);
 
-/* The same for a step that is done, with its text, for a terminal. New string. */
+/*
+ * Returns the line for a finished step as a new string. The line repeats the step's text, because a terminal does not
+ * keep the line that announced the step.
+ */
 char *change_screen_done(const struct reconcile_event *event);
 
-/* The current step and wait, as a block of lines that fit the terminal. */
+/* This struct holds the current step and wait, which change_screen_now formats as the progress block. */
 struct change_now {
-	const char *title;   /* "scale 5 of consul/consul" */
-	const char *step;    /* change_screen_event of the step; NULL: none has started */
-	const char *waiting; /* change_screen_event of the wait; NULL: for nothing yet */
+	const char *title;   /* For example "scale 5 in namespace consul". */
+	const char *step;    /* The step's line from change_screen_event, or NULL if no step is running. */
+	const char *waiting; /* The wait's line from change_screen_event, or NULL if there is no wait. */
 	int64_t passed_ms;
 	int64_t allowed_ms;
 };
 
 void change_screen_now(const struct change_now *now, const struct term *term, struct buf *out);
 
-/* After a failure: the steps that were done or started, and the last wait. continues: as in struct change. */
+/*
+ * Appends a summary after a failure: the steps that were finished or started, and the last wait. `continues` is true if
+ * the command may have changed something earlier (see struct change).
+ */
 void change_screen_left(const struct reconcile_result *result, bool continues, const struct term *term, struct buf *out);
 
 #endif

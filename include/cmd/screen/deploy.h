@@ -1,4 +1,7 @@
-/* cmd/screen/deploy.h - what `deploy` shows before it changes anything: a preflight, the stages, a difference. Pure. */
+/*
+ * cmd/screen/deploy.h - formats what `deploy` shows before it changes anything: the preflight checks, the stages and
+ * the diff. This module sends no requests.
+ */
 #ifndef CMD_SCREEN_DEPLOY_H
 #define CMD_SCREEN_DEPLOY_H
 
@@ -8,18 +11,22 @@
 #include "util/term.h"
 
 /*
- * "ok       namespace        "consul" exists" and so on, wrapped if the terminal is too narrow; then the hints, and the
- * commands to paste, which are neither indented nor wrapped.
+ * Appends one row for each preflight check, with its outcome, name and text. The text is wrapped at the terminal's
+ * width. The hints follow, with any commands for the user to paste. These commands are neither indented nor wrapped.
  */
 void preflight_screen(const struct preflight *preflight, bool only_problems, const struct term *term, struct buf *out);
 
-/* Adds the numbered stages that are not routine, each with its writes, its restarts and what applications lose. */
+/*
+ * Appends the numbered stages, except routine stages. Each stage lists its writes, its restarts and what applications
+ * lose.
+ */
 void stages_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out);
 
 /*
- * Adds text, the unified difference of util/diff.h with its two lines of names, line by line: removed lines red, added
- * ones green, names bold, places ("@@ …") dim. Control characters and what turns the direction of writing are made
- * visible, whether there are colours or not. Lines are neither cut nor wrapped: they may be copied.
+ * Appends `text`, a unified diff from util/diff.h that includes its two header lines. Removed lines are red, added
+ * lines are green, headers are bold, and hunk headers ("@@ …") are dim. Control characters and bidirectional text
+ * controls are always made visible, even without colors. Lines are neither truncated nor wrapped, so that they can be
+ * copied.
  */
 void difference_screen_add(const char *text, const struct term *term, struct buf *out);
 

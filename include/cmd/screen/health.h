@@ -1,5 +1,6 @@
 /*
- * cmd/screen/health.h - a cluster's health as a person reads it: verdict line, server table, findings. Pure.
+ * cmd/screen/health.h - formats a cluster's health for people: the verdict line, the server table and the findings.
+ * This module sends no requests.
  */
 #ifndef CMD_HEALTH_SCREEN_H
 #define CMD_HEALTH_SCREEN_H
@@ -12,16 +13,18 @@
 #include "util/term.h"
 
 struct health_screen_options {
-	bool wide;           /* more columns, notes, and every finding in full */
+	bool wide;           /* Show more columns, and show every finding in full. */
 	bool no_headers;
-	bool only_faults;    /* no notes and standing warnings: for the end of another command */
-	enum finding_id omitted; /* a finding that the command reports by itself */
+	bool only_faults;    /* Omit notes and standing warnings (used after other commands). */
+	enum finding_id omitted; /* A finding to omit, because the command reports it separately. */
 	const char *program; /* "kubectl consul" */
 };
 
 enum term_style health_screen_style(enum verdict verdict);
 
-/* "HEALTHY  consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure", with a newline. */
+/*
+ * Appends the verdict line, for example "HEALTHY  consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure".
+ */
 void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
 			   struct buf *out);
 
@@ -29,30 +32,39 @@ void health_screen_verdict(const struct cluster_state *state, const struct asses
 void health_screen_clients(const struct assessment *assessment, const struct term *term, struct buf *out);
 
 /*
- * The findings, and how to read more about them; nothing if there are none. Consequences stand under their cause. Unless wide,
- * findings of severity info are only counted, and so are standing warnings during an outage or a client fault; findings of the
- * same kind with the same cause are merged. A command that is wider than the terminal continues after a backslash, so that it
- * can be pasted.
+ * Appends the findings, and the command that explains them. Appends nothing if there are no findings. Consequences are
+ * listed below their cause. A command that is wider than the terminal is continued with a backslash, so that it can be
+ * pasted.
+ *
+ * Unless options->wide is set, findings of the same kind with the same cause are merged, and informational findings are
+ * only counted. During an outage or a client fault, standing warnings (CLASS_STANDING) are also only counted.
  */
 void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
 			    const struct term *term, struct buf *out);
 
-/* The same with only so many warnings in full, and the others by their titles. */
+/*
+ * Works like health_screen_findings, but shows at most `warnings_in_full` warnings in full, and only the titles of the
+ * others.
+ */
 void health_screen_some_findings(const struct assessment *assessment, size_t warnings_in_full,
 				 const struct health_screen_options *options, const struct term *term, struct buf *out);
 
 /*
- * Verdict, table, encryption and findings. On a terminal with few rows, warnings that do not fit are only counted, with their
- * titles. If the screen is still too small, the verdict comes again at the end.
+ * Appends the verdict, the server table, the encryption status and the findings. If the terminal has too few rows,
+ * warnings that do not fit are reduced to their titles. If the output still does not fit, the verdict is repeated at
+ * the end.
  */
 void health_screen(const struct cluster_state *state, const struct assessment *assessment,
 		   const struct health_screen_options *options, const struct term *term, struct buf *out);
 
-/* The member table of `consul members` once, the servers that have another one, and "cluster is healthy" if it is. */
+/*
+ * Appends one member table in the format of `consul members`, followed by the servers whose member lists differ from
+ * it. Ends with "cluster is healthy" if the verdict is HEALTHY.
+ */
 void health_screen_members(const struct cluster_state *state, const struct assessment *assessment,
 			   const struct health_screen_options *options, const struct term *term, struct buf *out);
 
-/* The exit code (enum cmd_exit) of a command that ends with this verdict. */
+/* Returns the exit code (enum cmd_exit) for a verdict. */
 int health_exit_code(enum verdict verdict);
 
 #endif

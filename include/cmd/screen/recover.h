@@ -1,7 +1,9 @@
 /*
- * cmd/screen/recover.h - what users see of a recovery before it begins: servers, steps, notes, commands. Pure.
+ * cmd/screen/recover.h - formats the plan for a recovery: the servers, steps, notes and commands. This module sends no
+ * requests.
  *
- * Names from the cluster are made visible; no table is wider than the terminal; commands are never wrapped.
+ * Control characters in names from the cluster are replaced, tables are no wider than the terminal, and commands are
+ * never wrapped.
  */
 #ifndef CMD_RECOVER_SCREEN_H
 #define CMD_RECOVER_SCREEN_H
@@ -10,14 +12,20 @@
 #include "util/buf.h"
 #include "util/term.h"
 
-/* Each server with its raft state, its role, and the reason for it. Nothing if there is a leader. */
+/*
+ * Appends each server's Raft state, its role in the recovery, and the reason for that role. Appends nothing if the
+ * cluster has a leader.
+ */
 void recover_screen_servers(const struct recovery_observation *observation, const struct term *term, struct buf *out);
 
-/* RECOVERY_GO and RECOVERY_TIDY: the steps and notes. directory: of the copy; NULL: no copy. */
+/*
+ * Appends the steps and notes of a RECOVERY_GO or RECOVERY_TIDY plan. `directory` is where the copy of the Raft data is
+ * saved, or NULL if no copy is made.
+ */
 void recover_screen_plan(const struct recovery_observation *observation, const char *directory, const struct term *term,
 			 struct buf *out);
 
-/* The commands for the user, if there are any. */
+/* Appends the commands that the user must run manually, if there are any. */
 void recover_screen_commands(const struct recovery *recovery, const struct term *term, struct buf *out);
 
 #endif

@@ -1,7 +1,7 @@
 #include "cmd/screen/app.h"
 
-#define DETAIL_INDENT "                       " /* as wide as the first two columns */
-#define LABEL_INDENT  "           "             /* as wide as "    cause  " */
+#define DETAIL_INDENT "                       " /* As wide as the first two columns. */
+#define LABEL_INDENT  "           "             /* As wide as the label "cause" with its padding. */
 
 static enum term_style style_of(enum app_result result)
 {
@@ -53,7 +53,7 @@ static void add_row(enum app_step_id id, const struct app_step *step, const stru
 	add_wrapped(out, term, prefix, step->detail, DETAIL_INDENT);
 }
 
-/* A command is never wrapped, so that it can be copied. */
+/* Adds a step's cause and the suggested commands. A command is never wrapped, so that it can be copied. */
 static void add_advice(enum app_step_id id, const struct app_step *step, const struct term *term, struct buf *out)
 {
 	if (!step->cause && step->next.count == 0)

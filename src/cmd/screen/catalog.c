@@ -42,7 +42,7 @@ char *catalog_screen_counts(const struct entry_list *list, enum entry_outcome ou
 struct row {
 	const struct catalog_entry *first;
 	size_t of[ENTRY_VERDICTS];
-	size_t passing; /* of the dead ones */
+	size_t passing; /* The number of dead instances that are not marked critical. */
 };
 
 static int compare_groups(const void *a, const void *b)
@@ -52,7 +52,10 @@ static int compare_groups(const void *a, const void *b)
 	return left->kind != right->kind ? (int)left->kind - (int)right->kind : strcmp(left->group, right->group);
 }
 
-/* The most harmful first. */
+/*
+ * Orders the most harmful rows first: by the number of dead instances that still pass their checks, then by the number
+ * of dead entries.
+ */
 static int compare_rows(const void *a, const void *b)
 {
 	const struct row *left = a, *right = b;
@@ -71,7 +74,10 @@ static void add_up(struct row *sum, const struct row *row)
 	sum->passing += row->passing;
 }
 
-/* rows has room for each entry. Returns how many groups have entries that are not alive. */
+/*
+ * Fills `rows` with one row for each group that has dead or unknown entries, and returns the number of rows. `rows`
+ * must be zero-initialized and have one element for each entry.
+ */
 static size_t make_rows(const struct entry_list *list, struct row *rows)
 {
 	size_t count = 0;

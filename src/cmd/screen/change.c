@@ -45,7 +45,10 @@ static bool same_arithmetic(const struct quorum *a, const struct quorum *b)
 	return a->known == b->known && a->voters == b->voters && a->quorum == b->quorum && a->tolerance == b->tolerance;
 }
 
-/* "3 -> 4"; "3" when nothing of the arithmetic changes; "?" for what is not known. New string. */
+/*
+ * Returns a table cell such as "3 -> 4" as a new string. The cell is "3" if the step changes none of the quorum
+ * figures, and "?" if the figures are unknown.
+ */
 static char *change_of(const struct step *step, int64_t before, int64_t after)
 {
 	if (!step->before.known || !step->after.known)
@@ -55,7 +58,7 @@ static char *change_of(const struct step *step, int64_t before, int64_t after)
 	return xasprintf("%" PRId64 " -> %" PRId64, before, after);
 }
 
-/* For a sentence: "voters 3 -> 4", or "voters 3" if the number stays. */
+/* Appends a figure for use in a sentence: "voters 3 -> 4", or "voters 3" if the number does not change. */
 static void add_change(struct buf *out, const char *word, int64_t before, int64_t after)
 {
 	buf_addf(out, "%s %" PRId64, word, before);
@@ -70,11 +73,13 @@ static const struct table_column step_columns[] = {
 	{ .title = "QUORUM" }, { .title = "TOLERATES" },
 };
 
-/* The smallest useful width of a text, and the gaps between five columns. */
+/*
+ * ACTION_MIN is the minimum width of the ACTION column. GAPS is the total width of the gaps between the five columns.
+ */
 #define ACTION_MIN 20
 #define GAPS       12
 
-/* The width that is left for the texts; 0: not limited. */
+/* Returns the width available for the ACTION column, or 0 if the width is unlimited. */
 static size_t action_width(const struct steps *steps, const struct term *term)
 {
 	size_t widths[] = { strlen("STEP"), strlen("VOTERS"), strlen("QUORUM"), strlen("TOLERATES") };
@@ -98,7 +103,7 @@ static size_t action_width(const struct steps *steps, const struct term *term)
 	return term->width > taken + ACTION_MIN ? term->width - taken : ACTION_MIN;
 }
 
-/* The first line of a step's text gets the numbers; the others stand below it. */
+/* Adds the rows for one step. If the step's text is wrapped, only the first row has the numbers. */
 static void add_step(struct table *table, const struct step *step, size_t number, const struct term *term, size_t width)
 {
 	_cleanup_free_ char *text = term_visible(term, step->text);
@@ -123,7 +128,7 @@ static void add_step(struct table *table, const struct step *step, size_t number
 	}
 }
 
-/* The table without the blanks that empty cells leave at the ends of lines. */
+/* Appends the rendered table without the trailing spaces that empty cells leave. */
 static void add_trimmed(struct buf *out, const char *text)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -190,7 +195,7 @@ void change_screen_goal(const struct cluster_state *state, const struct goal *go
 		change_screen_linef(out, term, "%s: all servers %s%s", name,
 		                    goal->old_claims ? "have the data and vote" : "are updated and voting", end);
 		break;
-	case GOAL_UNBLOCK: /* deploy goes on waiting */
+	case GOAL_UNBLOCK: /* `deploy` continues to wait, so there is nothing to report. */
 		break;
 	}
 }
@@ -221,7 +226,10 @@ void change_screen_claims(const struct cluster_state *state, const struct term *
 
 /* ----------------------------------------------------------------------------------------- events */
 
-/* " (voters 3 -> 4, quorum 2 -> 3, tolerates 1)", or nothing for a step that changes none of it. */
+/*
+ * Appends text such as " (voters 3 -> 4, quorum 2 -> 3, tolerates 1)". Appends nothing if the step changes none of
+ * these figures.
+ */
 static void add_arithmetic(struct buf *out, const struct step *step)
 {
 	const struct quorum *before = &step->before, *after = &step->after;
@@ -234,7 +242,7 @@ static void add_arithmetic(struct buf *out, const struct step *step)
 	buf_addc(out, ')');
 }
 
-/* "0.4s", "23s", "3m12s". */
+/* Returns a duration such as "0.4s", "23s" or "3m12s" as a new string. */
 static char *duration(int64_t milliseconds)
 {
 	if (milliseconds < 10000)
@@ -286,7 +294,7 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 	_cleanup_free_ char *allowed = clock_format_age(now->allowed_ms / 1000);
 	_cleanup_free_ char *title = str_visible(now->title, 0);
 
-	/* Progress moves the default limit. */
+	/* Progress extends the default timeout, so the elapsed time can exceed it. In that case, omit the timeout. */
 	if (now->passed_ms / 1000 > now->allowed_ms / 1000)
 		buf_addf(out, "%s: %s\n", title, passed);
 	else
@@ -299,7 +307,7 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 
 /* ------------------------------------------------------------------------------------------- end */
 
-/* All wanted pods run, and there are no others. */
+/* Returns whether all desired pods are running and no other server pods exist. */
 static bool kubernetes_is_done(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
@@ -312,7 +320,7 @@ static bool kubernetes_is_done(const struct cluster_state *state)
 	return true;
 }
 
-/* Who continues the step that was started. */
+/* Returns a phrase that tells the user what happens to the step that was started but not finished. */
 static const char *goes_on(const struct reconcile_result *result)
 {
 	switch (result->pending->kind) {
@@ -338,7 +346,10 @@ static const char *goes_on(const struct reconcile_result *result)
 	return "Consul continues it, if it received the order";
 }
 
-/* Whether the last step is complete. Replicas and pods show before there is a server. */
+/*
+ * Returns whether the pending step has taken effect. Scaling and restart steps never count as complete here, because
+ * the replica count and the pod change before the server is running.
+ */
 static bool last_is_done(const struct reconcile_result *result)
 {
 	return result->pending && result->seen && result->pending->kind != STEP_REPLICAS &&

@@ -8,10 +8,13 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Columns of the outcome and of the check's name, with the blanks behind them. */
+/*
+ * The widths of the outcome and name columns include their padding. Below NARROW columns, the text moves to its own
+ * line.
+ */
 enum { OUTCOME_WIDTH = 9, NAME_WIDTH = 17, NARROW = 60 };
 
-/* Indents of the second line of a check and of a hint. */
+/* These strings indent the continuation lines of a check and of a hint. */
 static const char text_indent[OUTCOME_WIDTH + NAME_WIDTH + 1] = "                          ";
 static const char narrow_indent[] = "    ";
 static const char hint_indent[] = "           ";
@@ -28,7 +31,10 @@ static enum term_style outcome_style(enum preflight_outcome outcome)
 	return styles[outcome];
 }
 
-/* text behind prefix, which takes so many columns; wrapped at width (0: not), its further lines after indent. */
+/*
+ * Appends `prefix`, which is `columns` wide, followed by `text`. The text is wrapped at `width` unless `width` is 0.
+ * Continuation lines start with `indent`.
+ */
 static void add_beside(struct buf *out, const char *prefix, size_t columns, const char *text, size_t width,
                        const char *indent)
 {
@@ -69,7 +75,10 @@ static void add_hint(const char *hint, const struct term *term, struct buf *out)
 	}
 }
 
-/* Line by line, since a line break is part of it; neither wrapped nor indented. */
+/*
+ * Appends text for the user to paste, without wrapping or indenting it. Each line is sanitized separately, to preserve
+ * the newlines.
+ */
 static void add_paste(const char *paste, const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -104,23 +113,29 @@ void preflight_screen(const struct preflight *preflight, bool only_problems, con
 
 /* --------------------------------------------------------------------------------------------- a difference */
 
-/* Lines of both texts that are left in this hunk; 0 between hunks. */
+/*
+ * This struct counts the lines of the old and new text that remain in the current hunk. Both counts are 0 between
+ * hunks.
+ */
 struct hunk {
 	size_t removed, added;
 };
 
-/* "@@ -1,7 +1,6 @@"; one line goes without its number of lines. */
+/* Parses a hunk header such as "@@ -1,7 +1,6 @@". A range without a count has one line. */
 static void begin_hunk(struct hunk *hunk, const char *line)
 {
 	const char *added = strchr(line, '+');
 
 	*hunk = (struct hunk){ 1, 1 };
-	/* Where sscanf finds nothing, what was there stays. */
+	/* If sscanf finds no count, the default of 1 remains. */
 	(void)sscanf(line, "@@ -%*u,%zu", &hunk->removed);
 	(void)sscanf(added ? added : "", "+%*u,%zu", &hunk->added);
 }
 
-/* Only between hunks "--- " and "+++ " name the texts: within one, "-- " may be what is removed. */
+/*
+ * Returns the style of a diff line. "--- " and "+++ " are headers only between hunks. Inside a hunk, "--- " can be the
+ * removal of a line that starts with "-- ".
+ */
 static enum term_style style_of(struct hunk *hunk, const char *line)
 {
 	bool inside = hunk->removed > 0 || hunk->added > 0;
@@ -159,7 +174,10 @@ static void add_detail(const char *label, const char *text, const struct term *t
 		cmd_add_linef(out, term, "       ", "     %s %s", label, text);
 }
 
-/* Returns a new string. If the order is unknown, the names are sorted, so that they suggest none. */
+/*
+ * Returns the servers that a stage restarts as a new string. If the order is unknown, the names are sorted, so that the
+ * list does not imply an order.
+ */
 static char *restarts_text(const struct deploy_stage *stage)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;

@@ -8,7 +8,7 @@
 #include "util/str.h"
 #include "util/table.h"
 
-/* The events, for a table. */
+/* These are the short event names for tables. */
 static const char *const events[DRILL_MARKS] = {
 	[DRILL_DOWN] = "down",
 	[DRILL_LEADER_LOST] = "leader lost",
@@ -86,7 +86,7 @@ void failover_screen_now(const struct drill *drill, const struct term *term, str
 
 /* ---------------------------------------------------------------------------------------------------- after */
 
-/* The times of one event in several rounds. */
+/* This struct holds the times of one event across several rounds. */
 struct spread {
 	int64_t *times;
 	size_t count;
@@ -147,7 +147,7 @@ static void add_spreads(struct table *table, const struct drill_round *rounds, s
 	free(spread.times);
 }
 
-/* The same for one round. "<": the event happened between two observations. */
+/* Adds the event times of a single round. A "<" marks an event that happened between two observations. */
 static void add_times(struct table *table, const struct drill *drill)
 {
 	for (size_t i = 0; i < DRILL_MARKS; i++) {
@@ -166,7 +166,7 @@ static void add_times(struct table *table, const struct drill *drill)
 	}
 }
 
-/* How exact the times are. */
+/* Adds a line that reports the accuracy of the times. */
 static void add_resolution(const struct drill_round *rounds, size_t count, const struct term *term, struct buf *out)
 {
 	int64_t observations = 0, longest_ms = 0;

@@ -1,4 +1,7 @@
-/* The findings of cmd/screen/health.h: each cause first, with its evidence, its consequences, and the next command. */
+/*
+ * This file formats the findings for cmd/screen/health.h. Each root cause is shown with its evidence, its consequences
+ * and the command to run next.
+ */
 #include "cmd/screen/health.h"
 
 #include <string.h>
@@ -8,11 +11,11 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* The column of the text after "cause" and "next". */
+/* The text after a label such as "cause" or "next" starts in this column. */
 #define LABEL_WIDTH 11
 static const char label_indent[LABEL_WIDTH + 1] = "           ";
 
-/* Lines of evidence for one finding, unless wide. */
+/* Without -o wide, at most this many lines of evidence are shown for each finding. */
 #define EVIDENCE_SHOWN ((size_t)3)
 
 enum form { FORM_FULL, FORM_UNDER_OTHER, FORM_CODE, FORM_TITLE, FORM_NOTE, FORM_NONE };
@@ -21,7 +24,7 @@ struct findings_screen {
 	const struct findings *findings;
 	const struct health_screen_options *options;
 	const struct term *term;
-	enum form *forms; /* of each finding; FORM_NONE once it is printed */
+	enum form *forms; /* How to show each finding. FORM_NONE after it has been printed. */
 	struct buf *out;
 };
 
@@ -40,7 +43,7 @@ static void add_labelled(const struct findings_screen *screen, const char *label
 	memcpy(screen->out->data + start + 4, label, strlen(label));
 }
 
-/* The next word of a shell, with the spaces before it. A quoted part belongs to its word. */
+/* Returns the length of the next shell word, including its leading spaces. Quoted spaces do not end the word. */
 static size_t word_length(const char *text)
 {
 	size_t length = strspn(text, " ");
@@ -68,7 +71,7 @@ static void add_command(struct buf *out, const struct term *term, const char *te
 			buf_addf(out, " \\\n%s", label_indent);
 			used = 0;
 		}
-		spaces = used > 0 ? 0 : spaces; /* not at the start of a line */
+		spaces = used > 0 ? 0 : spaces; /* Omit the spaces at the start of a line. */
 		buf_addf(out, "%.*s", (int)(length - spaces), word + spaces);
 		used += length - spaces;
 	}
@@ -92,7 +95,10 @@ static void add_headline(const struct findings_screen *screen, const struct find
 	add_wrapped(screen, buf_text(&line), "    ");
 }
 
-/* Quotes differ in times and addresses. */
+/*
+ * Returns whether two texts are equal except for details such as timestamps and addresses, which differ between quoted
+ * log lines.
+ */
 static bool says_the_same(const char *a, const char *b)
 {
 	_cleanup_free_ char *first = a ? log_words_pattern(a) : NULL, *second = b ? log_words_pattern(b) : NULL;
@@ -105,7 +111,7 @@ static bool is_repeated(const struct finding *finding, const struct finding *oth
 	if (finding->kind != other->kind || !finding->server || !other->server ||
 	    !(finding->evidence_count > 0 ? says_the_same : str_equal)(finding->cause, other->cause))
 		return false;
-	/* A cause that was seen is the evidence that matters. */
+	/* If both findings have the same observed cause, differences in the remaining evidence do not matter. */
 	if (finding->cause && finding->basis == CAUSE_SEEN)
 		return true;
 	for (size_t i = 0; i < other->evidence_count; i++)
@@ -114,7 +120,7 @@ static bool is_repeated(const struct finding *finding, const struct finding *oth
 	return true;
 }
 
-/* Other servers with the same finding. */
+/* Adds an "also" line that lists the other servers with the same finding, and marks their findings as printed. */
 static void add_alike(struct findings_screen *screen, const struct finding *finding)
 {
 	_cleanup_strv_ struct strv also = STRV_INIT;
@@ -188,7 +194,10 @@ static void add_finding(struct findings_screen *screen, const struct finding *fi
 
 /* --------------------------------------------------------------------------------------- all findings */
 
-/* "2 warnings: TITLE; TITLE (see -o wide)": each title or code once. */
+/*
+ * Adds a summary of the findings that have this form, such as "2 warnings: TITLE; TITLE (see -o wide)". Each title or
+ * code appears once.
+ */
 static void add_counted(const struct findings_screen *screen, enum form form, const char *word)
 {
 	_cleanup_strv_ struct strv titles = STRV_INIT;
@@ -266,8 +275,8 @@ static bool shows_any(const struct findings_screen *screen)
 }
 
 /*
- * Prints the causes of the findings that pass the test, the worst first. Returns first or, if that is NULL, the first
- * finding that it printed.
+ * Adds the root causes of the findings for which is_due returns true, most severe first. Returns `first` if it is not
+ * NULL, and otherwise the first finding that was added.
  */
 static const struct finding *add_roots(struct findings_screen *screen, bool (*is_due)(const struct finding *finding),
                                        const struct finding *first)

@@ -61,7 +61,7 @@ static const struct table_column server_columns[] = {
 	{ .title = "ASKED BY", .wide_only = true, .priority = 9 },
 };
 
-/* The pod in one word: a problem, if it has one, else its phase. */
+/* Returns a one-word status for the pod: its problem if it has one, and otherwise its phase. */
 static const char *pod_word(const struct server *server)
 {
 	if (!server->has_pod)
@@ -167,7 +167,7 @@ static void add_encryption(const struct cluster_state *state, const struct term 
 	change_screen_line(out, term, line, "    ");
 }
 
-/* With the prompt below it. */
+/* Returns whether `text`, `more` and the shell prompt below them fit on the screen. */
 static bool fits(const struct term *term, const struct buf *text, const struct buf *more)
 {
 	size_t lines = 1;
@@ -179,7 +179,10 @@ static bool fits(const struct term *term, const struct buf *text, const struct b
 	return !term->is_tty || term->rows == 0 || lines <= term->rows;
 }
 
-/* All that is worse than a warning in full, and as many warnings as fit on the screen below the text. */
+/*
+ * Appends all findings that are more severe than a warning in full, and as many full warnings as fit on the screen
+ * below `text`.
+ */
 static void add_fitting_findings(const struct assessment *assessment, const struct health_screen_options *options,
                                  const struct term *term, struct buf *text)
 {
@@ -210,7 +213,7 @@ void health_screen(const struct cluster_state *state, const struct assessment *a
 	else
 		add_fitting_findings(assessment, options, term, &text);
 	if (!fits(term, &text, NULL)) {
-		/* The first line has left the screen. */
+		/* The verdict has scrolled off the screen, so repeat it. */
 		buf_addc(&text, '\n');
 		health_screen_verdict(state, assessment, term, &text);
 		health_screen_clients(assessment, term, &text);
@@ -230,7 +233,7 @@ static const struct table_column member_columns[] = {
 	{ .title = "DC", .priority = 3 },
 };
 
-/* The server with the list that is shown: the leader, else the first that has one. */
+/* Returns the server whose member list is shown: the leader, or otherwise the first server that reported a list. */
 static const struct server *members_source(const struct cluster_state *state, const struct assessment *assessment)
 {
 	if (assessment->leader && assessment->leader->view.members_known)
@@ -264,7 +267,7 @@ static void add_member_table(const struct agent_view *view, const struct health_
 		table_render(table, term, !options->no_headers, out);
 }
 
-/* One line for each member that differs between the server's list and the one that is shown. */
+/* Adds one line for each member that differs between this server's list and the displayed list. */
 static void add_differences(const struct server *server, const struct agent_view *list, const struct term *term,
                             struct buf *out)
 {
@@ -274,7 +277,7 @@ static void add_differences(const struct server *server, const struct agent_view
 		const struct member *other = agent_view_member_by_name(view, member->name);
 
 		if (other ? other->status == member->status : member->status == MEMBER_LEFT)
-			continue; /* a server that joined later does not know it */
+			continue; /* A server that joined later does not list members that have left. */
 		if (other)
 			change_screen_linef(out, term, "%s disagrees: it has %s as %s", server->name, member->name,
 			                    member_status_name(other->status));

@@ -9,7 +9,7 @@
 #include "util/str.h"
 #include "util/table.h"
 
-/* How much of a node id is shown, as in Consul's UI. */
+/* This many characters of a node ID are shown, as in Consul's UI. */
 #define ID_SHOWN 8
 
 static const struct table_column server_columns[] = {
@@ -118,7 +118,7 @@ static void add_step(struct buf *out, const struct term *term, int64_t *number, 
 	free(text);
 }
 
-/* The others have older data, and so no vote yet. */
+/* Returns whether only the best server can become the leader, because the other remaining servers have older data. */
 static bool leads_alone(const struct recovery *recovery)
 {
 	const struct recovery_server *next = recovery->remaining > 1 ? &recovery->servers[1] : NULL;
