@@ -1,11 +1,14 @@
 /*
- * consul/run/catalog_remove.h - removes entries of consul/model/catalog/catalog.h that a recent read has found dead.
+ * consul/run/catalog_remove.h - removes catalog entries (consul/model/catalog/catalog.h) that a recent read found to be
+ * dead.
  *
- * An instance is deleted by compare-and-set. At a live agent, which would register it again, there is none: its address and
- * pod are compared right before. A virtual node is deleted if it is empty right before. A failed agent is pruned.
+ * A service instance is deleted with compare-and-set. If the instance has a live agent, which would register it again,
+ * it is deregistered at that agent. The agent API has no compare-and-set, so the instance's address and pod are
+ * compared immediately before. A virtual node is deleted only if a read immediately before shows that it is empty. A
+ * failed agent is pruned.
  *
- * RBAC: as consul/agent/http.h; get on the pods of client agents. ACLs: write on the services and nodes; operator:write for
- * agents; acl:write for tokens.
+ * Required RBAC permissions: those in consul/agent/http.h, and get on the pods of client agents. Required ACL
+ * permissions: write on the services and nodes, operator:write for agents, and acl:write for tokens.
  */
 #ifndef CONSUL_RUN_CATALOG_REMOVE_H
 #define CONSUL_RUN_CATALOG_REMOVE_H
@@ -13,9 +16,9 @@
 #include "consul/observe/cluster.h"
 
 /*
- * Takes the first entries that go in one request or tunnel, *ret_taken of them, and sets the outcome of each. The first
- * reason for an OUTCOME_FAILED goes to refusal. Entries that are not done keep their outcome. Blocks; fails if the leader cannot
- * be asked.
+ * Removes as many entries from the start of `entries` as can be sent in one batch, and sets their outcomes. *ret_taken
+ * is the size of the batch. The reason for the first OUTCOME_FAILED is stored in `refusal`. Entries that were not
+ * processed keep their outcome. This function blocks, and fails if the leader cannot be reached.
  */
 int catalog_remove_some(const struct consul_cluster *cluster, const struct cluster_state *state, struct catalog_entry **entries,
 			size_t count, size_t *ret_taken, struct err *refusal, struct err *err) __attribute__((warn_unused_result));

@@ -1,6 +1,6 @@
 /*
- * consul/run/ops.h - everything that a change does to the outside: Kubernetes and Consul (consul/run/ops_kube.h), or the
- * simulated cluster of the tests.
+ * consul/run/ops.h - the interface through which a change accesses the cluster. consul/run/ops_kube.h implements it for
+ * Kubernetes and Consul, and the tests implement it for a simulated cluster.
  */
 #ifndef CONSUL_RUN_OPS_H
 #define CONSUL_RUN_OPS_H
@@ -14,60 +14,82 @@
 #include "util/err.h"
 
 /*
- * Each function blocks for at most its own time limit, and returns -1 with err. A change that fails with ERR_TIMEOUT,
- * ERR_UNREACHABLE, ERR_PROTOCOL or ERR_UNAVAILABLE may have been made all the same. ERR_INTERRUPTED ends every loop.
+ * Each function blocks for at most its own timeout, and returns -1 and sets `err` on failure. A change that fails with
+ * ERR_TIMEOUT, ERR_UNREACHABLE, ERR_PROTOCOL or ERR_UNAVAILABLE may still have taken effect. Callers never retry after
+ * ERR_INTERRUPTED.
  */
 struct cluster_ops {
 	void *context;
 
-	/* One observation, with autopilot's settings. The caller releases ret_state (CLUSTER_STATE_INIT) in either case. */
+	/*
+	 * Observes the cluster once, including autopilot's settings. The caller initializes *ret_state with
+	 * CLUSTER_STATE_INIT, and releases it even after a failure.
+	 */
 	int (*observe)(void *context, struct cluster_state *ret_state, struct err *err);
 
-	/* Fills seen->blockers (consul/startcheck/startcheck.h). May be NULL. */
+	/*
+	 * Checks whether new pods can start, and fills seen->blockers (consul/startcheck/startcheck.h). This member may
+	 * be NULL.
+	 */
 	int (*check_start)(void *context, struct cluster_state *seen, struct err *err);
 
-	/* Fills the servers' registrations in seen, as far as the goal needs them. May be NULL, together with the next one. */
+	/*
+	 * Reads the servers' service registrations into `seen`, as far as the goal needs them. This member may be NULL
+	 * if save_registrations is also NULL.
+	 */
 	int (*read_registrations)(void *context, const struct goal *goal, struct cluster_state *seen, struct err *err);
 
-	/* See registration_files_save (consul/run/registration_files.h). */
+	/* Saves a server's service registrations. See registration_files_save (consul/run/registration_files.h). */
 	int (*save_registrations)(void *context, const struct cluster_state *seen, const struct server *server,
 				  struct err *ret_unstored, struct err *err);
 
-	/* Checks the Lease: no other run may change this cluster. Called before every observation and every change. */
+	/*
+	 * Checks that this run still holds the Lease, so that no other run is changing the cluster. It is called before
+	 * every observation and every change.
+	 */
 	int (*check_lease)(void *context, struct err *err);
 
-	/* spec.replicas. ERR_CONFLICT: the StatefulSet has changed since it was observed; it is left as it is. */
+	/*
+	 * Sets the StatefulSet's spec.replicas. Fails with ERR_CONFLICT and changes nothing if the StatefulSet has
+	 * changed since it was observed.
+	 */
 	int (*set_replicas)(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err);
 
-	/* A step that an agent carries out: see consul/agent/operation.h for its errors. */
+	/* Sends a step to the Consul agent that performs it. The errors are described in consul/agent/operation.h. */
 	int (*send)(void *context, const struct cluster_state *seen, const struct step *step, struct err *err);
 
-	/* bootstrap_expect in the ConfigMap that deploy made. ERR_CONFLICT as for set_replicas. */
+	/*
+	 * Sets bootstrap_expect in the ConfigMap created by `deploy`. Fails with ERR_CONFLICT if the ConfigMap has
+	 * changed since it was observed.
+	 */
 	int (*set_expect)(void *context, const struct cluster_state *seen, int64_t expect, struct err *err);
 
-	/* Deletes the claim of this name, unless it has changed since it was observed. */
+	/* Deletes the named PVC, unless the PVC has changed since it was observed. */
 	int (*delete_claim)(void *context, const struct cluster_state *seen, const char *name, struct err *err);
 
-	/* Deletes the pod of this name, never by force, and unless it has changed since it was observed. */
+	/* Deletes the named pod, unless the pod has changed since it was observed. The pod is never force-deleted. */
 	int (*delete_pod)(void *context, const struct cluster_state *seen, const char *name, struct err *err);
 
 	/*
-	 * Ends the processes of these servers at once, all at the same time. A server whose order has a peers.json gets that
-	 * first. Nothing is retried. Errors: see consul/agent/crash.h. Use reconcile_crash (consul/run/reconcile.h), which
-	 * protects the data.
+	 * Kills the processes of these servers simultaneously. If a server's order includes a peers.json, that file is
+	 * written first. Nothing is retried. The errors are described in consul/agent/crash.h. Call this function
+	 * through reconcile_crash (consul/run/reconcile.h), which protects the data.
 	 */
 	int (*crash)(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count, struct err *err);
 
-	/* Removes a peers.json that waits in this server's data directory. */
+	/* Removes an unused peers.json from this server's data directory. */
 	int (*remove_peers)(void *context, const struct cluster_state *seen, const struct crash_order *order, struct err *err);
 
-	/* What is in the servers' data directories: see data_dir_read (consul/observe/data_dir.h). */
+	/* Reads the contents of the servers' data directories. See data_dir_read (consul/observe/data_dir.h). */
 	int (*inspect)(void *context, const struct cluster_state *seen, struct data_dir *ret_dirs, struct err *err);
 
-	/* Adds to plan->text what Kubernetes' events say about why this server does not start. May be NULL. */
+	/*
+	 * Appends to decision->text the reason why the server does not start, according to Kubernetes events. This
+	 * member may be NULL.
+	 */
 	int (*explain)(void *context, const struct cluster_state *seen, struct decision *decision, struct err *err);
 
-	int64_t (*now_ms)(void *context); /* monotonic */
+	int64_t (*now_ms)(void *context); /* Returns the monotonic time. */
 	int (*sleep)(void *context, int64_t milliseconds, struct err *err);
 };
 

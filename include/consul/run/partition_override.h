@@ -1,13 +1,16 @@
 /*
- * consul/run/partition_override.h - fields of the StatefulSet that a run takes from their manager, and gives back.
+ * consul/run/partition_override.h - temporarily takes over StatefulSet fields from their field manager, and returns
+ * them afterward.
  *
- * updateStrategy: below a partition Kubernetes recreates a pod with its old template. So `restart` changes to OnDelete, and
- * keeps what it found in the annotation OWNER_ANNOTATION_HELD, with which any later run can finish.
+ * updateStrategy: Kubernetes recreates a pod whose ordinal is below the partition with its old template. `restart`
+ * therefore switches to OnDelete, and saves the original strategy in the annotation OWNER_ANNOTATION_HELD, so that any
+ * later run can restore it.
  *
- * replicas: a scale makes this program their manager, and Helm 4 then fails with a conflict when it sets another number. That
- * protects the quorum while the numbers differ. When they agree, the owner gets the field back.
+ * replicas: Scaling makes the plugin the manager of this field, and Helm 4 then fails with a conflict if it sets a
+ * different number. This protects the quorum while the two numbers differ. Once they agree, the field is returned to
+ * the owner.
  *
- * RBAC: patch on statefulsets. Source: Kubernetes' documentation, "Server-Side Apply".
+ * Required RBAC permission: patch on statefulsets. Source: "Server-Side Apply" in the Kubernetes documentation.
  */
 #ifndef CONSUL_RUN_PARTITION_OVERRIDE_H
 #define CONSUL_RUN_PARTITION_OVERRIDE_H
@@ -19,13 +22,17 @@
 #include "consul/observe/cluster.h"
 #include "util/err.h"
 
-/* Lifts the partition, unless that is done. ERR_CONFLICT: the newest revision is not this one any more. Blocks. */
+/*
+ * Switches the StatefulSet to OnDelete, unless it already has that strategy. Fails with ERR_CONFLICT if `revision` is
+ * no longer the latest revision. This function blocks.
+ */
 int partition_override(const struct consul_cluster *cluster, const char *revision, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Gives back the replicas if the numbers agree, and with_strategy the updateStrategy. known: of a state with
- * OBSERVE_RELEASE. Changes no pod. Blocks.
+ * Returns the replicas field to its owner if the owner's number matches the current one. If `with_strategy` is true,
+ * also restores the updateStrategy. `known` must come from a state observed with OBSERVE_RELEASE. This function changes
+ * no pods, and blocks.
  */
 int partition_restore(const struct consul_cluster *cluster, const struct owner *known, bool with_strategy,
 		      struct err *err) __attribute__((warn_unused_result));

@@ -1,24 +1,26 @@
 /*
- * consul/run/poller.h - the one way to wait: observe, pause, and observe again. Blocks.
+ * consul/run/poller.h - the polling loop that all commands use to wait: observe, pause, and observe again. The
+ * functions block.
  *
- * The poller makes the pause, checks the Lease before each turn, knows the deadline and which errors may pass, and remembers
- * what the loop waits for. A turn may take long: a write checks the Lease again (consul/run/progress.h).
+ * The poller pauses between iterations, checks the Lease before each iteration, tracks the deadline, decides which
+ * errors to retry, and remembers what the loop is waiting for. Because an iteration can take a long time, the Lease
+ * must be checked again before each write (consul/run/progress.h).
  *
- *	struct poller poller = poller_on(cluster, 1000, deadline_ms);
+ *     struct poller poller = poller_on(cluster, 1000, deadline_ms);
+ *     while (poller_next(&poller, err)) {
+ *             if (count_pods(cluster, &count, err) < 0)
+ *                     return -1;
+ *             if (count == 0)
+ *                     return 0;
+ *             if (poller_is_late(&poller))
+ *                     return err_set(err, ERR_TIMEOUT, "%d pods are still running", count);
+ *     }
+ *     return -1;
  *
- *	while (poller_next(&poller, err)) {
- *		if (count_pods(cluster, &count, err) < 0)
- *			return -1;
- *		if (count == 0)
- *			return 0;
- *		if (poller_is_late(&poller))
- *			return err_set(err, ERR_TIMEOUT, "%d pods still run", count);
- *	}
- *	return -1;
- *
- * A change of several steps gives two functions to poller_run instead: look reads what is there, and act decides from
- * that alone what is next, and does it. So a run that was interrupted anywhere can be started again. scale, reap and rollout
- * (consul/run/reconcile.h), drills (consul/failover/drill.h) and recoveries (consul/recover/apply.h) are such changes.
+ * A change with several steps passes two functions to poller_run instead. `look` observes the cluster, and `act`
+ * chooses and performs the next step based only on that observation. As a result, a run can be restarted after an
+ * interruption at any point. Scaling, reaping and rollouts (consul/run/reconcile.h), failover tests
+ * (consul/failover/drill.h) and recoveries (consul/recover/apply.h) work this way.
  */
 #ifndef CONSUL_RUN_POLLER_H
 #define CONSUL_RUN_POLLER_H
@@ -32,66 +34,88 @@
 
 struct poller_clock {
 	void *context;
-	int64_t (*now_ms)(void *context); /* NULL: clock_monotonic_ms */
-	int (*sleep)(void *context, int64_t milliseconds, struct err *err); /* NULL: context is a struct kube_client */
+	int64_t (*now_ms)(void *context); /* If NULL, clock_monotonic_ms is used. */
+	/* If this callback is NULL, `context` must be a struct kube_client. */
+	int (*sleep)(void *context, int64_t milliseconds, struct err *err);
 };
 
-/* Times are of its clock. The loop may change any field of the first group. */
+/*
+ * This struct holds the state of one polling loop. All times refer to `clock`. The loop may change any field in the
+ * first group.
+ */
 struct poller {
 	struct poller_clock clock;
 	struct lease_check lease;
-	int64_t interval_ms; /* between two turns */
+	int64_t interval_ms; /* The pause between iterations. */
 	int64_t deadline_ms;
-	bool has_begun; /* there was a turn, so the next one begins with a pause */
-	bool at_once;   /* that pause is left out */
+	bool has_begun; /* An iteration has run, so the next one starts with a pause. */
+	bool at_once;   /* Skip the next pause. */
 
-	/* Shows what the loop waits for; again: as last time. May be NULL. */
+	/*
+	 * This callback shows what the loop is waiting for. `again` is true if the text has not changed. The callback
+	 * may be NULL.
+	 */
 	void (*wait)(void *context, const char *text, bool again);
-	void *context;    /* of wait, look and act */
-	int64_t grace_ms; /* how long poller_run repeats an observation with a transient error */
+	void *context;    /* Passed to `wait`, `look` and `act`. */
+	int64_t grace_ms; /* How long poller_run retries an observation after transient errors. */
 
-	/* Kept by the poller. */
-	bool blind; /* the last observation failed */
+	/* The poller maintains the remaining fields. */
+	bool blind; /* The last observation failed. */
 	int64_t blind_since_ms;
-	char *waiting_for; /* the last text of poller_wait; NULL: none. Owned */
+	char *waiting_for; /* The last text passed to poller_wait, or NULL. Owned by the poller. */
 };
 
-/* With the Lease of the cluster, whenever it is locked. */
+/* Returns a poller that checks the cluster's Lease whenever the Lease is held. */
 struct poller poller_on(struct consul_cluster *cluster, int64_t interval_ms, int64_t deadline_ms);
 
-/* Without a Lease. A pause waits for a login until deadline_ms at most (kube_client_sleep). */
+/*
+ * Returns a poller that checks no Lease. If a login is in progress, a pause waits for it, but not beyond `deadline_ms`
+ * (see kube_client_sleep).
+ */
 struct poller poller_on_client(struct kube_client *client, int64_t interval_ms, int64_t deadline_ms);
 
-/* With the clock and the Lease of ops, which may be simulated. */
+/* Returns a poller that uses the clock and the Lease of `ops`, which may be simulated. */
 struct poller poller_on_ops(const struct cluster_ops *ops, int64_t interval_ms, int64_t deadline_ms);
 
-/* Needed only after poller_wait or poller_run. */
+/* Frees the poller's resources. This is required only after poller_wait or poller_run. */
 void poller_release(struct poller *poller);
 
-/* Begins a turn: pauses, unless it is the first, and checks the Lease. False with err: interrupted, or the Lease is lost. */
+/*
+ * Starts an iteration. Pauses first, except in the first iteration, and then checks the Lease. Returns false and sets
+ * `err` if the run was interrupted or the Lease was lost.
+ */
 bool poller_next(struct poller *poller, struct err *err) __attribute__((warn_unused_result));
 
 int64_t poller_now(const struct poller *poller);
-bool poller_is_late(const struct poller *poller); /* the deadline has come */
-bool poller_is_last(const struct poller *poller); /* it will have come at the next turn */
+bool poller_is_late(const struct poller *poller); /* True if the deadline has passed. */
+bool poller_is_last(const struct poller *poller); /* True if the deadline will pass before the next iteration. */
 
-/* Whether another turn may succeed where this one has failed (err_is_transient), and is in time. Then err is released. */
+/*
+ * Returns whether `err` is transient (err_is_transient) and the deadline has not passed, so that the loop should retry.
+ * If so, releases `err`.
+ */
 bool poller_retries(const struct poller *poller, struct err *err);
 
-/* Says what the loop waits for. True: that is new. */
+/* Reports what the loop is waiting for. Returns true if the text differs from the previous one. */
 bool poller_wait(struct poller *poller, const char *text);
 
-/* Reads what is there. */
+/* A function of this type observes the current state. */
 typedef int poller_observe_fn(void *context, struct err *err);
 
-/* Decides, and does at most one thing. *ret_over is false at first. -1 ends the loop. */
+/*
+ * A function of this type chooses and performs at most one action. It sets *ret_over, which is initially false, when
+ * the loop is finished. Returning -1 aborts the loop.
+ */
 typedef int poller_act_fn(void *context, bool *ret_over, struct err *err);
 
-/* Turns of look and act, until act says that it is over. No turn begins after the deadline: ERR_TIMEOUT. */
+/*
+ * Calls `look` and `act` repeatedly until `act` sets *ret_over. Fails with ERR_TIMEOUT instead of starting an iteration
+ * after the deadline.
+ */
 int poller_run(struct poller *poller, poller_observe_fn *look, poller_act_fn *act, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* For look: replaces *state by a new one. On failure it stays as it was. */
+/* Replaces *state with a new observation, for use in a `look` function. After a failure, *state is unchanged. */
 int poller_observe(const struct cluster_ops *ops, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 

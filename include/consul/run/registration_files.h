@@ -1,35 +1,46 @@
 /*
- * consul/run/registration_files.h - carries the services and checks of a server's agent over to its next volume.
+ * consul/run/registration_files.h - copies the services and checks of a server's agent to the server's next volume.
  *
- * The agent has a file with one line of JSON for each, below services/ and checks/ of its data directory, and reads them again
- * at a reload (Consul's agent/agent.go: loadServices, loadChecks). Unlike the API, the files have the whole definition of
- * a check, and the token with which the application has registered.
+ * The agent stores each service and check as a file with one line of JSON, under services/ and checks/ in its data
+ * directory. It reads these files again on a reload (see loadServices and loadChecks in Consul's agent/agent.go).
+ * Unlike the API, the files contain the complete definition of a check, and the token that the application used to
+ * register.
  *
- * Between the two volumes the copy is in the cluster's handle, and for a run that is interrupted also in the Secret
- * POD-kubectl-consul-registrations. All functions but registration_files_mark block.
- * RBAC: pods/exec; optional: get, create, patch and delete on that Secret. ACLs: agent:write.
+ * Until the new volume exists, the copy is kept in the cluster handle. It is also stored in the Secret
+ * POD-kubectl-consul-registrations, in case the run is interrupted. All functions except registration_files_mark block.
+ *
+ * Required RBAC permission: pods/exec. Optional: get, create, patch and delete on that Secret. Required ACL permission:
+ * agent:write.
  */
 #ifndef CONSUL_RUN_REGISTRATION_FILES_H
 #define CONSUL_RUN_REGISTRATION_FILES_H
 
 #include "consul/observe/cluster.h"
 
-/* Takes over the copies that earlier runs have left, and marks the state. Fails only when interrupted. */
+/* Loads the copies that earlier runs left in Secrets, and calls registration_files_mark. Fails only if interrupted. */
 int registration_files_find(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Sets copy_waits for the servers that have another volume than their copy is of. */
+/*
+ * Sets copy_waits for each server whose copy was made from a different volume than its current one, and so must still
+ * be restored.
+ */
 void registration_files_mark(const struct consul_cluster *cluster, struct cluster_state *state);
 
-/* Sets the server's can_copy, or copy_err. Fails only when interrupted. */
+/*
+ * Tests whether the server's registrations can be read, and sets its can_copy or copy_err. Fails only if interrupted.
+ */
 int registration_files_try(const struct consul_cluster *cluster, struct server *server, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Makes or renews the copy. ret_unstored is set if it is not in the Secret: then only this run has it. */
+/*
+ * Creates or updates the copy. Sets *ret_unstored if the copy could not be stored in the Secret, in which case only
+ * this run has it.
+ */
 int registration_files_save(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
 			    struct err *ret_unstored, struct err *err) __attribute__((warn_unused_result));
 
-/* Writes the files that the agent does not have, makes it reload, and deletes the copy. */
+/* Writes the files that the agent is missing, makes the agent reload, and deletes the copy. */
 int registration_files_restore(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
 			       struct err *err) __attribute__((warn_unused_result));
 

@@ -48,7 +48,7 @@ static int observe_with(struct agents_restart *restart, unsigned wants, struct e
 	return 0;
 }
 
-/* Only the slower observation finds agents in another namespace when none of them is a member. */
+/* If no agent is a gossip member, only the slower observation with OBSERVE_HOLDERS finds agents in other namespaces. */
 int agents_restart_observe(struct agents_restart *restart, struct err *err)
 {
 	if (restart->wants)
@@ -72,7 +72,10 @@ static void take_awaited(struct agents_restart *restart, const cJSON *daemon_set
 	cJSON_Delete(awaited);
 }
 
-/* Returns "the service web on node-1" for those of a node's awaited services that are not healthy, or NULL. */
+/*
+ * Returns a new string such as "the service web on node-1" that lists the node's awaited services that are not healthy.
+ * Returns NULL if all are healthy.
+ */
 static char *missing_text(const cJSON *node, const struct strv *healthy)
 {
 	_cleanup_strv_ struct strv missing = STRV_INIT;
@@ -104,7 +107,9 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	enum component component;
 	struct kube_pod_test test;
 
-	/* The inventory would not see such pods, so the restart could not notice that they are broken. */
+	/*
+	 * The inventory would not recognize such pods as agents, so the restart could not detect that they are broken.
+	 */
 	if (!collect_classify(template, &component))
 		return refuse(workload, "found no client agent in the current pod template", err);
 	if (kube_dry_run_pod(&run, "DaemonSet", kube_template_pod(template, daemon_set, name), &test, err) < 0)
@@ -112,13 +117,16 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	if (test.admission == KUBE_ADMISSION_UNKNOWN)
 		strv_addf(notes, "not checked whether Kubernetes admits new pods of %s: %s", workload->name,
 		          test.reason);
-	/* A full quota is no obstacle, because it has room again when the old pod is gone. */
+	/* An exhausted quota does not block the restart, because deleting the old pod frees its share of the quota. */
 	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ACCOUNT)
 		return refuse(workload, test.reason, err);
 	return 0;
 }
 
-/* The template says nothing about the volumes of pods that have an older template. */
+/*
+ * Sets the kind of storage in the workload's steps from the DaemonSet's pod template. If some pods have an older
+ * template, their volumes are unknown, so the data is not assumed to be kept.
+ */
 static void take_template(struct agents_restart *restart, const struct inventory_workload *workload, const cJSON *json)
 {
 	_cleanup_(kube_statefulset_release) struct kube_statefulset daemon_set = KUBE_STATEFULSET_INIT;
@@ -231,13 +239,16 @@ struct rollout {
 	struct agents_restart *restart;
 	const struct agents_restart_options *options;
 	struct poller poller;
-	const struct agent_step *current; /* whose pod was deleted, and whose agent is not confirmed yet */
-	int64_t settled_ms;               /* when the current agent counts as synchronized; 0 until it is back */
+	const struct agent_step *current; /* The step whose pod was deleted and is not yet back. */
+	int64_t settled_ms;               /* When the agent is assumed to be synchronized. 0 until it is back. */
 	bool waits_for_services;
 	bool has_warned;
 };
 
-/* Without the permission, only the continuation after an interruption is affected. */
+/*
+ * Saves the awaited services in the DaemonSet's annotation. A failed patch causes only a warning, because the
+ * annotation is needed only to resume after an interruption.
+ */
 static int record_awaited(struct rollout *rollout, struct err *err)
 {
 	const struct agents_restart *restart = rollout->restart;
@@ -282,7 +293,7 @@ static int read_node(const struct agents_restart *restart, const char *node, boo
 	return read_nodes(restart, &(struct node_query){ &node, &ret_registrations, 1, wants_locks }, err);
 }
 
-/* Sets *ret_reason if an awaited service is not back. */
+/* Checks the awaited services, and sets *ret_reason if one of them is not yet healthy in the catalog. */
 static int check_services(struct rollout *rollout, char **ret_reason, struct err *err)
 {
 	const cJSON *node;
@@ -321,7 +332,10 @@ static int await_services(struct rollout *rollout, const struct agent_step *step
 	return record_awaited(rollout, err);
 }
 
-/* Services and locks can have moved since the plan was shown, so they are read again. */
+/*
+ * Deletes the agent's pod. The services and locks are read again first, because they may have changed since the plan
+ * was shown.
+ */
 static int stop_agent(struct rollout *rollout, const struct agent_step *step, struct err *err)
 {
 	struct agents_restart *restart = rollout->restart;
@@ -368,7 +382,10 @@ static char *current_wait(struct rollout *rollout)
 	return xstrdup("the new agent is synchronizing");
 }
 
-/* The services of a node that no longer has an agent cannot come back. */
+/*
+ * Stops waiting for the current step if its node no longer gets an agent pod, because that node's services cannot come
+ * back.
+ */
 static int drop_obsolete_step(struct rollout *rollout, struct err *err)
 {
 	const struct agent_step *step = rollout->current;
@@ -407,7 +424,10 @@ static int take_turn(void *context, bool *ret_over, struct err *err)
 		progress_notify(&rollout->options->progress, "the agent on %s is back", rollout->current->node);
 	rollout->current = NULL;
 	*ret_over = !next;
-	/* A pod that is created before this time would be restarted again by a resumed run. */
+	/*
+	 * Wait until the cutoff time has passed. A resumed run would restart a pod that was created before that time
+	 * again.
+	 */
 	if (!next || restart->state.taken_at < restart->plan.created_before)
 		return 0;
 	return stop_agent(rollout, next, err);
@@ -425,7 +445,10 @@ static void show_wait(void *context, const char *text, bool again)
 	options->wait(options->progress.context, text, again);
 }
 
-/* A service may have been removed on purpose. The user has now been told, so the next run does not wait for it. */
+/*
+ * Adds a hint to a timeout error. If the run was waiting for a service, the service may have been removed deliberately.
+ * It is therefore removed from the record, so that the next run does not wait for it.
+ */
 static int explain_timeout(struct rollout *rollout, struct err *err)
 {
 	const struct command_target target = cluster_target(rollout->restart->cluster);
@@ -446,7 +469,7 @@ int agents_restart_run(struct agents_restart *restart, const struct agents_resta
 	_cleanup_json_ cJSON *daemon_set = NULL;
 	int status;
 
-	/* Another run may have changed the record before this run took the Lease. */
+	/* Another run may have changed the annotation before this run acquired the Lease. */
 	if (kube_get_optional(restart->cluster->client, restart->record_path,
 	                      cluster_deadline(restart->cluster, READ_MS), &daemon_set, err) < 0)
 		return -1;

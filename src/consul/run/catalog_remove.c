@@ -9,7 +9,7 @@
 #define REQUEST_MS ((int64_t)60 * 1000)
 #define WRITES     "write on these services and nodes"
 
-/* Older versions of Consul take no more operations in one transaction. */
+/* Older Consul versions accept at most this many operations in one transaction. */
 enum { BATCH_MAX = 64 };
 
 struct batch {
@@ -43,7 +43,10 @@ static void fail_entry(const struct batch *batch, struct catalog_entry *entry, c
 	err_wrap(batch->refusal, "%s", entry->id);
 }
 
-/* One request for each open entry, with its id after path. An entry whose answer is no success is closed. */
+/*
+ * Sends one request for each entry that is still planned, with the entry's ID appended to `path`. Sets the entry's
+ * final outcome from the response, except after a successful GET.
+ */
 static int call_each(struct batch *batch, const struct server *server, enum kube_method method, const char *path,
                      const char *right, struct err *err)
 {
@@ -111,7 +114,10 @@ static cJSON *operation_for(const struct catalog_entry *entry)
 }
 /* clang-format on */
 
-/* Closes the entries for which Consul has rolled the transaction back. False: it names none. */
+/*
+ * Sets the outcome of the entries that caused Consul to roll back the transaction. Returns false if the response
+ * identifies no entry.
+ */
 static bool take_errors(const struct batch *batch, const struct agent_call *call, struct catalog_entry **sent,
                         size_t count)
 {
@@ -166,7 +172,10 @@ static int delete_unchanged(const struct batch *batch, struct err *err)
 	}
 }
 
-/* The index of a node does not change when it gets a service. */
+/*
+ * Removes virtual nodes. Each node is read first, because a node's ModifyIndex does not change when a service is added,
+ * so compare-and-set alone would not detect a new service.
+ */
 static int remove_nodes(struct batch *batch, struct err *err)
 {
 	if (call_each(batch, batch->leader, KUBE_GET, "/v1/catalog/node/", WRITES, err) < 0)
@@ -210,7 +219,10 @@ static bool is_same_instance(const struct catalog_entry *entry, const cJSON *ser
 	       (!entry->uid || str_equal(json_string_at(service, "Meta|pod-uid"), entry->uid));
 }
 
-/* What the agent does not have, as after a restore, is only in the catalog. */
+/*
+ * Deregisters the instances at their agent. An instance that the agent does not have, for example after a restore, is
+ * deleted from the catalog instead.
+ */
 static int deregister(struct batch *batch, const struct server *agent, struct err *err)
 {
 	bool is_missing[BATCH_MAX] = { 0 };
@@ -276,7 +288,10 @@ static bool is_at_agent(const struct catalog_entry *entry)
 	return entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent;
 }
 
-/* An agent removes a sidecar with its service, so the two are not sent at the same time. */
+/*
+ * Returns whether two entries can be removed in the same batch. A sidecar and its service cannot, because the agent
+ * removes the sidecar together with the service.
+ */
 static bool go_together(const struct catalog_entry *first, const struct catalog_entry *other)
 {
 	if (first->kind != other->kind || first->kind == ENTRY_AGENT)

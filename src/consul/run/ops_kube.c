@@ -22,18 +22,24 @@
 
 #define OBSERVE_MS ((int64_t)8000)
 #define CHANGE_MS  ((int64_t)10000)
-/* An agent answers to a leave only when it has left, some ten seconds later: the order only has to arrive. */
+/*
+ * An agent responds to a leave request only after it has left, about ten seconds later. This timeout only needs to be
+ * long enough for the request to arrive.
+ */
 #define LEAVE_MS ((int64_t)3000)
 /*
- * Kubelets cache what their pods mount, and learn of changes by the same watches as of new pods: a pod that is created
- * this long after the change has it.
+ * Kubelets cache the ConfigMaps that their pods mount, and learn about changes through watches, as they do for new
+ * pods. A pod that is created this long after a change gets the new content.
  */
 #define CONFIG_SPREADS_MS ((int64_t)3000)
 
 static int ops_observe(void *context, struct cluster_state *ret_state, struct err *err)
 {
 	struct consul_cluster *cluster = context;
-	/* Otherwise every turn of a run would start processes in servers that have enough to do. */
+	/*
+	 * Once the run has started changing the cluster, skip the deep check unless a server's storage is failing.
+	 * Otherwise, every iteration would start processes in servers that are already busy.
+	 */
 	bool is_deep = !cluster->is_changing || cluster->has_failing_store;
 
 	if (cluster_observe(cluster,
@@ -124,7 +130,7 @@ static int ops_set_replicas(void *context, const struct cluster_state *seen, int
 		                          .deadline_ms = cluster_deadline(context, CHANGE_MS) };
 	cJSON *body;
 
-	/* Without a version the patch could undo another user's change. */
+	/* Without a resourceVersion, the patch could overwrite another user's change. */
 	if (!set->resource_version)
 		return err_set(err, ERR_PROTOCOL, "cannot scale statefulset.apps/%s: it has no resourceVersion",
 		               set->name);
@@ -143,7 +149,7 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 		    "a Role must allow \"get\" and \"patch\" on \"configmaps\"; check: kubectl auth can-i patch "
 		    "configmaps {namespace}");
 	if (err->kind == ERR_CONFLICT && strstr(err->message, "Apply failed with ")) {
-		/* The owner of the field would set it back. */
+		/* The field's owner would revert the change. */
 		err->kind = ERR_REFUSED;
 		printed_hint(err, cluster_state_target(seen),
 		             "another user or program owns this field: set bootstrap_expect to %" PRId64
@@ -154,8 +160,9 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 }
 
 /*
- * Applied with deploy's field manager, so that a later deploy owns the field. A tool that syncs a render owns both this
- * field and the replicas, and the plan has already warned that the tool will revert the change.
+ * Sets bootstrap_expect with the field manager of `deploy`, so that a later `deploy` owns the field. The apply is
+ * forced if a GitOps tool syncs the manifests rendered by `deploy`. Such a tool owns both this field and the replicas,
+ * and the plan has already warned that the tool will revert the change.
  */
 static int ops_set_expect(void *context, const struct cluster_state *seen, int64_t expect, struct err *err)
 {
@@ -208,7 +215,7 @@ static int ops_delete_pod(void *context, const struct cluster_state *seen, const
 	if (!server || !server->pod.uid || !server->pod.resource_version)
 		return err_set(err, ERR_FAILED, "cannot delete pod/%s: its uid and resourceVersion are not known",
 		               name);
-	/* Only if it is unchanged: a container that has just started is not stopped. */
+	/* Delete the pod only if it is unchanged, so that a container that has just started is not stopped. */
 	if (kube_delete_as_seen(cluster->client, path, server->pod.uid, server->pod.resource_version,
 	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) == 0)
 		return 0;
@@ -266,7 +273,7 @@ static enum operation_kind order_of(const struct step *step)
 	case STEP_RESTART:
 		break;
 	}
-	abort(); /* a programming mistake: these are not for agents */
+	abort(); /* This is a programming error, because agents do not perform these steps. */
 }
 
 static int ops_send(void *context, const struct cluster_state *seen, const struct step *step, struct err *err)

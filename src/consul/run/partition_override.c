@@ -9,7 +9,7 @@
 #include "util/str.h"
 
 #define REQUEST_MS ((int64_t)10 * 1000)
-/* Two patches, and some that Kubernetes refuses because it has just written the status. */
+/* Restoring takes two patches. The other attempts allow for conflicts with Kubernetes' updates of the status. */
 #define PATCHES_MAX 10
 
 #define STRATEGY "f:updateStrategy"
@@ -17,7 +17,10 @@
 
 /* ------------------------------------------------------------------------------------- managedFields */
 
-/* "helm/Apply": Helm 3 and Helm 4 have an entry each. New string. */
+/*
+ * Returns the key of a managedFields entry as a new string, for example "helm/Apply". The operation is included because
+ * Helm 3 and Helm 4 have separate entries.
+ */
 static char *key_of(const cJSON *entry)
 {
 	const char *manager = json_string_at(entry, "manager"), *operation = json_string_at(entry, "operation");
@@ -25,13 +28,16 @@ static char *key_of(const cJSON *entry)
 	return xasprintf("%s/%s", manager ? manager : "", operation ? operation : "");
 }
 
-/* Earlier releases lifted the partition as MANIFEST_MANAGED_BY. */
+/* Returns whether the key is the plugin's own. Earlier releases overrode the partition as MANIFEST_MANAGED_BY. */
 static bool is_our_key(const char *key)
 {
 	return str_equal(key, MANIFEST_STATE_MANAGER "/Update") || str_equal(key, MANIFEST_MANAGED_BY "/Update");
 }
 
-/* Sets a field of the entry's spec; NULL removes it. Kubernetes drops an entry without fields. */
+/*
+ * Sets a field in the spec of a managedFields entry, or removes the field if `value` is NULL. Kubernetes drops an entry
+ * that has no fields.
+ */
 static void set_field(cJSON *entry, const char *field, cJSON *value)
 {
 	cJSON *fields = json_member(entry, "fieldsV1");
@@ -46,7 +52,10 @@ static void set_field(cJSON *entry, const char *field, cJSON *value)
 		json_set(fields, "f:spec", NULL);
 }
 
-/* What an entry has applied is its source's: only single changes are taken back. */
+/*
+ * Returns whether the entry's operation is Update. Only Update entries lose the replicas field, because an Apply entry
+ * reflects its manager's own configuration.
+ */
 static bool is_update(const cJSON *entry)
 {
 	return str_equal(json_string_at(entry, "operation"), "Update");
@@ -66,7 +75,10 @@ static void give_replicas(cJSON *entries, const struct owner *owner)
 		set_field(last, REPLICAS, cJSON_CreateObject());
 }
 
-/* managers: as in the annotation; NULL: the owner has set another strategy since. */
+/*
+ * Returns the updateStrategy field to its earlier managers. `managers` comes from the annotation, and is NULL if the
+ * owner has set a different strategy since then.
+ */
 static void give_strategy(cJSON *entries, const cJSON *managers)
 {
 	cJSON *entry;
@@ -92,7 +104,10 @@ static int64_t partition_of(const cJSON *spec)
 	return json_int_at(spec, "updateStrategy.rollingUpdate.partition", 0);
 }
 
-/* Takes note, the annotation's new value, entries and strategy; NULL leaves each as it is. */
+/*
+ * Returns a merge patch that sets the annotation to `note`, managedFields to `entries`, and updateStrategy to
+ * `strategy`. A NULL argument leaves its field unchanged. Takes ownership of these three arguments.
+ */
 static cJSON *patch_of(const cJSON *set, cJSON *note, cJSON *entries, cJSON *strategy)
 {
 	/* clang-format off */
@@ -128,7 +143,7 @@ cJSON *partition_override_patch(const cJSON *set)
 	                json_object("type", json_string("OnDelete"), "rollingUpdate", cJSON_CreateNull(), NULL));
 }
 
-/* The annotation; NULL: there is none. An object without members if it was damaged. */
+/* Returns the parsed annotation, NULL if there is none, or an empty object if the annotation is not valid JSON. */
 static cJSON *read_note(const cJSON *set)
 {
 	const char *text = json_string_at(set, "metadata.annotations|" OWNER_ANNOTATION_HELD);
@@ -137,7 +152,10 @@ static cJSON *read_note(const cJSON *set)
 	return text && !note ? cJSON_CreateObject() : note;
 }
 
-/* An upgrade without a partition leaves OnDelete as it is: then the release knows better than the annotation. */
+/*
+ * Returns the strategy to restore. The Helm release takes precedence over the annotation if their partitions differ,
+ * because a Helm upgrade without a partition leaves OnDelete in place.
+ */
 static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
 {
 	const cJSON *spec = known->spec && partition_of(known->spec) != partition_of(note) ? known->spec : note;
@@ -148,7 +166,10 @@ static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
 	                   NULL);
 }
 
-/* A patch makes this program the manager of what it changes: so first the strategy, then its managers. */
+/*
+ * The strategy and its managers are restored in two separate patches, in that order, because a patch makes the plugin
+ * the manager of every field that it changes.
+ */
 cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool with_strategy)
 {
 	_cleanup_(owner_release) struct owner owner = { 0 };
@@ -183,7 +204,9 @@ static int get_set(const struct consul_cluster *cluster, cJSON **ret_set, struct
 	return kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), ret_set, err);
 }
 
-/* Takes body. A conflict is no failure: the caller reads the object again. */
+/*
+ * Sends a patch, and takes ownership of `body`. A conflict is not a failure, because the caller reads the object again.
+ */
 static int send_patch(const struct consul_cluster *cluster, cJSON *body, struct err *err)
 {
 	_cleanup_free_ char *path = path_of(cluster);

@@ -103,7 +103,10 @@ int poller_observe(const struct cluster_ops *ops, struct cluster_state *state, s
 	return status;
 }
 
-/* An observation that fails for now is repeated for a while. */
+/*
+ * Handles a failed observation. Returns 0, so that the loop retries, if the error is transient and grace_ms has not
+ * elapsed.
+ */
 static int tolerate(struct poller *poller, struct err *failure, struct err *err)
 {
 	_cleanup_free_ char *text = NULL;
@@ -113,7 +116,10 @@ static int tolerate(struct poller *poller, struct err *failure, struct err *err)
 	poller->blind = true;
 	if (!err_is_transient(failure) || poller_now(poller) - poller->blind_since_ms >= poller->grace_ms)
 		return err_move(err, failure);
-	/* The deadline has cut it short: what the loop waited for before says more. */
+	/*
+	 * The deadline interrupted the observation, so the previous reason for waiting is more informative than this
+	 * error.
+	 */
 	if (poller->waiting_for && poller_is_late(poller))
 		return 0;
 	text = xasprintf("cannot observe the cluster: %s", failure->message);

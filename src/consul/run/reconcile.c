@@ -1,4 +1,6 @@
-/* Carries a goal out: observes, plans the next step, does it, and waits for its effect. */
+/*
+ * This file implements the loop that observes the cluster, plans the next step, performs it, and waits for its effect.
+ */
 #include "consul/run/reconcile.h"
 
 #include <stdlib.h>
@@ -13,56 +15,59 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* The size of a data directory costs an exec in each server. */
+/* Data directories are measured only this often, because each measurement requires an exec in every server. */
 #define MEASURE_EVERY_MS ((int64_t)10 * 1000)
 /*
- * No change is based on an older observation. (A server that left, and whose container restarts, may vote again 12 s
- * after it was out of raft.)
+ * No change is based on an observation that is older than this. A server that has left, and whose container restarts,
+ * can be a voter again 12 seconds after its removal from Raft.
  */
 #define STALE_MS ((int64_t)10 * 1000)
-/* How long a pod may look broken (an image that cannot be pulled) before the run gives up. */
+/* The run gives up if a pod appears broken for this long, for example because its image cannot be pulled. */
 #define BROKEN_MS ((int64_t)60 * 1000)
-/* The same in a rollout, where the old template worked: by then kubelet has tried twice to pull the image. */
+/*
+ * A rollout uses this shorter limit, because the old template is known to work. Within this time, the kubelet has tried
+ * twice to pull the image.
+ */
 #define BROKEN_ROLLOUT_MS ((int64_t)25 * 1000)
-/* A pod may need its whole grace period to stop, and kubelet some time more. */
+/* A pod can need its whole grace period to stop, and the kubelet can need this much additional time. */
 #define STOP_SLACK_MS ((int64_t)90 * 1000)
-/* Kubernetes' events are read only after the run has waited for a while, and not at every turn. */
+/* Kubernetes events are read only after the run has waited for a while, and not in every iteration. */
 #define EXPLAIN_AFTER_MS ((int64_t)3 * 1000)
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
 
-/* Times are of ops->now_ms; CLOCK_NEVER: not. */
+/* This struct holds the state of one run. Times come from ops->now_ms, and CLOCK_NEVER means that a time is not set. */
 struct run {
 	const struct cluster_ops *ops;
 	const struct reconcile_options *options;
 	struct reconcile_result *result;
 	struct poller poller;
-	struct goal goal;          /* with what the run has learned */
-	char *cannot_leave;        /* owns goal.cannot_leave */
-	struct strv gone;          /* what goal.gone points to */
-	int64_t observed_ms;       /* when the last observation began */
-	char *uid;                 /* of the StatefulSet in the first observation */
-	int64_t expected_replicas; /* as in the last observation; -1: not known */
-	int64_t ordered_replicas;  /* by this run, whose answer may be lost; -1: none */
+	struct goal goal;          /* The goal, plus the limitations that the run has discovered. */
+	char *cannot_leave;        /* The storage for goal.cannot_leave. */
+	struct strv gone;          /* The storage for goal.gone. */
+	int64_t observed_ms;       /* When the last observation started. */
+	char *uid;                 /* The StatefulSet's UID in the first observation. */
+	int64_t expected_replicas; /* The last known replica count, or -1 if unknown. */
+	int64_t ordered_replicas;  /* A count that this run requested without confirmation, or -1. */
 
-	/* The step in progress: result->pending. */
+	/* These fields describe the step in progress, which is result->pending. */
 	int64_t begun_ms;
-	int64_t ordered_ms; /* when it was last ordered */
-	bool conflicted;    /* then the object had changed, and the order was not carried out */
-	bool has_copied;    /* the registrations that it would erase */
-	struct strv noted;  /* errors of this step that the user has seen */
+	int64_t ordered_ms; /* When the step's request was last sent. */
+	bool conflicted;    /* That request failed with a conflict, and changed nothing. */
+	bool has_copied;    /* The registrations that the step would erase were copied. */
+	struct strv noted;  /* The errors of this step that were already reported. */
 
-	/* What the run waits for. */
+	/* These fields describe what the run is waiting for. */
 	char *subject;
 	int64_t since_ms;
 	int64_t broken_since_ms;
 	int64_t refused_since_ms;
-	int64_t unread_since_ms; /* only autopilot's settings are missing */
+	int64_t unread_since_ms; /* Since when only autopilot's settings have been missing. */
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
 	struct catch_up {
-		uint64_t least_lag;  /* of subject so far */
-		uint64_t most_bytes; /* in its raft directory; 0: not known */
+		uint64_t least_lag;  /* The subject's smallest lag so far. */
+		uint64_t most_bytes; /* The largest size of its Raft directory, or 0 if unknown. */
 		int64_t measured_ms;
 	} watch;
 };
@@ -87,7 +92,7 @@ static void notify(const struct run *run, enum reconcile_event_kind kind, const 
 
 /* -------------------------------------------------------------------------------- a server that catches up */
 
-/* Moves the deadline of the run, if options->idle_ms allows. */
+/* Extends the run's deadline to options->idle_ms from now, if that option is set. */
 static void note_progress(struct run *run)
 {
 	int64_t now_ms = run_now(run);
@@ -104,7 +109,10 @@ static void gets_on(struct run *run)
 	note_progress(run);
 }
 
-/* Log entries that the server has not applied. UINT64_MAX: it does not answer, or has nothing yet. */
+/*
+ * Returns the number of log entries that the server has not applied, or UINT64_MAX if it does not respond or has
+ * applied none.
+ */
 static uint64_t lag_of(const struct cluster_state *state, const struct server *server)
 {
 	uint64_t own = server->view.self_known ? server->view.self.applied_index : 0, newest = own;
@@ -115,7 +123,10 @@ static uint64_t lag_of(const struct cluster_state *state, const struct server *s
 	return own == 0 ? UINT64_MAX : newest - own;
 }
 
-/* Raft tells nothing of a snapshot that it receives, but writes it to the data directory. */
+/*
+ * Measures the server's Raft directory, and treats growth as progress. Raft reports no progress while it receives a
+ * snapshot, but it writes the snapshot to that directory.
+ */
 static int measure(struct run *run, const struct server *server, struct err *err)
 {
 	const struct cluster_state *state = &run->result->last;
@@ -133,7 +144,10 @@ static int measure(struct run *run, const struct server *server, struct err *err
 	return status;
 }
 
-/* While the subject is behind, its time begins again whenever it gets on; the text says how far it is. */
+/*
+ * Tracks a server that is catching up with the leader. Restarts the step's timeout whenever the server makes progress,
+ * and adds the size of the server's data to the decision's text.
+ */
 static int watch_catch_up(struct run *run, struct decision *decision, struct err *err)
 {
 	const struct server *server = cluster_state_server_by_name(&run->result->last, decision->subject);
@@ -161,10 +175,12 @@ static int watch_catch_up(struct run *run, struct decision *decision, struct err
 
 /* --------------------------------------------------------------------------------------- the pace of steps */
 
-/* When a step without a visible effect is ordered again, and when the run continues without its effect. */
+/*
+ * This struct defines when a step without a visible effect is repeated, and when the run continues without that step.
+ */
 struct pace {
 	int64_t again_ms;
-	int64_t without_ms; /* 0: the run needs it */
+	int64_t without_ms; /* 0 if the run cannot continue without the step. */
 };
 
 static struct pace pace_of(enum step_kind kind)
@@ -174,7 +190,7 @@ static struct pace pace_of(enum step_kind kind)
 		[STEP_TRANSFER_LEADER] = { .again_ms = 5000, .without_ms = 15000 },
 		[STEP_MIN_QUORUM] = { .again_ms = 4000, .without_ms = 15000 },
 		[STEP_JOIN] = { .again_ms = 4000, .without_ms = 15000 },
-		[STEP_RESTART] = { .again_ms = 4000 }, /* as all others */
+		[STEP_RESTART] = { .again_ms = 4000 }, /* Also used for all other steps. */
 	};
 
 	return paces[paces[kind].again_ms > 0 ? kind : STEP_RESTART];
@@ -182,7 +198,10 @@ static struct pace pace_of(enum step_kind kind)
 
 /* ---------------------------------------------------------------------------------------- outcomes */
 
-/* Notes that this cluster does not carry out such steps. False: the run needs the step. */
+/*
+ * Records in the goal that this cluster cannot perform this kind of step, so that the plan avoids it. Returns false if
+ * the run cannot continue without the step.
+ */
 static bool go_without(struct run *run, const struct step *step)
 {
 	struct goal *goal = &run->goal;
@@ -209,7 +228,7 @@ static bool is_gone_anyway(const struct step *step, const struct err *err)
 	                                      step->kind == STEP_REMOVE_PEER || step->kind == STEP_DELETE_CLAIM);
 }
 
-/* The same text at each attempt would only be noise. */
+/* Reports a note only once for each step, because repeating it at every attempt would only add noise. */
 static void note_once(struct run *run, const char *text)
 {
 	if (strv_contains(&run->noted, text))
@@ -218,7 +237,7 @@ static void note_once(struct run *run, const char *text)
 	notify(run, RECONCILE_NOTE, text);
 }
 
-/* The step failed. 0: the run continues from the next observation. */
+/* Handles the failure of the pending step. Returns 0 if the run can continue with the next observation. */
 static int judge_failure(struct run *run, struct err *failure, struct err *err)
 {
 	struct step *step = run->result->pending;
@@ -229,7 +248,9 @@ static int judge_failure(struct run *run, struct err *failure, struct err *err)
 	if (is_gone_anyway(step, failure))
 		return 0;
 	text = xasprintf("%s: %s", step->text, failure->message);
-	/* After a conflict nothing was changed: the next observation decides whether the step is still needed. */
+	/*
+	 * A conflict means that nothing was changed. The next observation determines whether the step is still needed.
+	 */
 	if (failure->kind == ERR_CONFLICT || err_is_transient(failure)) {
 		note_once(run, text);
 		return 0;
@@ -241,7 +262,7 @@ static int judge_failure(struct run *run, struct err *failure, struct err *err)
 	}
 	err_move(err, failure);
 	err_wrap(err, "%s", step->text);
-	drop_pending(run); /* it was refused: no step is in progress */
+	drop_pending(run); /* The step was rejected, so no step is in progress. */
 	return -1;
 }
 
@@ -280,7 +301,10 @@ int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *s
 	return ops->crash(ops->context, seen, orders, count, err);
 }
 
-/* Rule 12. It fails only for a server whose copy the plan has announced: of the others it has named the loss. */
+/*
+ * Copies a server's services and checks before the pending step erases them (rule 12 in manual/safety.md). A failed
+ * copy is an error only if the plan promised it. For other servers, the plan has already warned about the loss.
+ */
 static int copy_registrations(struct run *run, struct err *err)
 {
 	const struct cluster_state *seen = &run->result->last;
@@ -316,8 +340,10 @@ static int do_pending(struct run *run, struct err *err)
 		run->ordered_ms = run_now(run);
 		return judge_failure(run, &failure, err);
 	}
-	/* The API server was slow: the state may be out of date. A leader that cannot commit makes every observation
-	 * slow. */
+	/*
+	 * If the observation was slow, the state may be out of date, so observe again. Steps that need no quorum are
+	 * exempt, because a leader that cannot commit makes every observation slow.
+	 */
 	if (run_now(run) - run->observed_ms > STALE_MS && !run->result->pending->needs_no_quorum) {
 		run->ordered_ms = INT64_MIN / 2;
 		run->poller.at_once = true;
@@ -327,16 +353,22 @@ static int do_pending(struct run *run, struct err *err)
 	run->ordered_ms = run_now(run);
 	run->conflicted = failure.kind == ERR_CONFLICT;
 	if (done && run->result->pending->kind == STEP_REPLICAS) {
-		/* From now on any other number was set by another user or program. */
+		/* From now on, any other replica count must have been set by another user or program. */
 		run->expected_replicas = run->result->pending->number;
 		run->ordered_replicas = -1;
 	}
-	/* Kubernetes needs a moment to notice a new number. */
+	/*
+	 * Observe again immediately, except after scaling, because Kubernetes needs a moment to react to a new replica
+	 * count.
+	 */
 	run->poller.at_once = done && run->result->pending->kind != STEP_REPLICAS;
 	return done ? 0 : judge_failure(run, &failure, err);
 }
 
-/* Before each plan: the node name of a server whose replica is gone tells what is left of it. */
+/*
+ * Records the node name of a server whose replica this run has removed, so that the next plan can identify that
+ * server's leftovers.
+ */
 static void note_gone(struct run *run)
 {
 	const struct step *pending = run->result->pending;
@@ -345,7 +377,10 @@ static void note_gone(struct run *run)
 		strv_add_once(&run->gone, pending->node);
 }
 
-/* The plan has no more use for the pending step: it has had its effect, or is dropped. */
+/*
+ * Ends the pending step because the plan no longer needs it. The step is reported as done if it took effect, and is
+ * dropped otherwise.
+ */
 static void finish_step(struct run *run)
 {
 	if (!run->result->pending)
@@ -360,17 +395,20 @@ static void finish_step(struct run *run)
 	}
 	notify(run, RECONCILE_DONE, run->result->pending->text);
 	run->result->steps++;
-	/* Other steps could repeat for ever. */
+	/* Only these steps extend the deadline, because other steps could repeat forever. */
 	if (run->result->pending->kind == STEP_REPLICAS || run->result->pending->kind == STEP_RESTART)
 		note_progress(run);
 	drop_pending(run);
 }
 
-/* The same while the plan waits for something else, if the effect shows. */
+/* Ends the pending step if it has taken effect while the plan is waiting for something else. */
 static void finish_if_shown(struct run *run)
 {
 	const struct step *pending = run->result->pending;
-	/* The other steps end only when their server or their claim has come or gone, which the plan waits for. */
+	/*
+	 * The other kinds of steps end only when their server or PVC has appeared or disappeared, which is what the
+	 * plan is waiting for.
+	 */
 	bool alone = pending && (pending->kind == STEP_FORCE_LEAVE || pending->kind == STEP_PRUNE ||
 	                         pending->kind == STEP_REMOVE_PEER || pending->kind == STEP_MIN_QUORUM ||
 	                         pending->kind == STEP_JOIN || pending->kind == STEP_REGISTER);
@@ -395,7 +433,10 @@ static void begin_step(struct run *run, struct step *step)
 	notify(run, RECONCILE_STEP, pending->text);
 }
 
-/* The step was ordered, and the plan still wants it. */
+/*
+ * Handles a step that was already requested and that the plan still needs. Depending on the elapsed time, waits,
+ * repeats the request, skips the step, or fails.
+ */
 static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 {
 	const struct step *pending = run->result->pending;
@@ -427,8 +468,9 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 }
 
 /*
- * A server cannot take back a leave, and for some seconds nothing shows of it. If the plan now prefers another server
- * (because one did not answer), that one must wait until the leave shows or has certainly failed.
+ * Returns whether `step` must wait for a pending leave. A leave cannot be canceled, and has no visible effect for
+ * several seconds. If the plan now selects a different server, for example because one did not respond, that server
+ * must wait until the leave has taken effect or has certainly failed.
  */
 static bool must_show_first(const struct run *run, const struct step *step)
 {
@@ -439,7 +481,10 @@ static bool must_show_first(const struct run *run, const struct step *step)
 	       run_now(run) - run->ordered_ms < pace_of(STEP_LEAVE).again_ms;
 }
 
-/* Begins the step, and takes its content. If it is the pending one, waits for its effect until limit_ms. */
+/*
+ * Starts `step`, and takes ownership of its contents. If `step` is already pending, waits for its effect for at most
+ * `limit_ms` instead.
+ */
 static int take_step(struct run *run, struct step *step, int64_t limit_ms, struct err *err)
 {
 	if (run->result->pending && step_equal(run->result->pending, step))
@@ -456,7 +501,7 @@ static int take_step(struct run *run, struct step *step, int64_t limit_ms, struc
 
 /* ----------------------------------------------------------------------------------------------- observing */
 
-/* The time limit of one step. */
+/* Returns the timeout for one step. */
 static int64_t step_limit_ms(const struct run *run)
 {
 	int64_t stop_ms = run->result->last.set.grace_seconds * 1000 + STOP_SLACK_MS;
@@ -471,7 +516,7 @@ static int64_t broken_limit_ms(const struct run *run)
 	return run->goal.kind == GOAL_ROLLOUT ? BROKEN_ROLLOUT_MS : BROKEN_MS;
 }
 
-/* A poller_observe_fn. */
+/* Observes the cluster into result->last. This is a poller_observe_fn. */
 static int observe_cluster(void *context, struct err *err)
 {
 	struct run *run = context;
@@ -484,7 +529,7 @@ static int observe_cluster(void *context, struct err *err)
 	return 0;
 }
 
-/* A poller.wait. */
+/* Reports a wait as a RECONCILE_WAITING event. This is the poller's `wait` callback. */
 static void on_wait(void *context, const char *text, bool again)
 {
 	const struct run *run = context;
@@ -498,7 +543,7 @@ static void on_wait(void *context, const char *text, bool again)
 
 /* --------------------------------------------------------------------------------------- waiting */
 
-/* The run waits for another server than before: its time begins. */
+/* Restarts the wait timers if the run is now waiting for a different server. */
 static void note_subject(struct run *run, const struct decision *decision)
 {
 	if (run->subject && str_equal(run->subject, decision->subject ? decision->subject : ""))
@@ -530,7 +575,10 @@ static int explain(struct run *run, struct decision *decision, struct err *err)
 	return 0;
 }
 
-/* A pod that does not exist has no events; its StatefulSet has. */
+/*
+ * Adds a hint with a `kubectl describe` command. If the pod does not exist, the command describes the StatefulSet,
+ * which has the relevant events.
+ */
 static int hint_describe(const struct run *run, const char *name, struct err *err)
 {
 	const struct cluster_state *state = &run->result->last;
@@ -550,7 +598,7 @@ static int give_up(struct run *run, const struct decision *decision, enum err_ki
 	return decision->subject ? hint_describe(run, decision->subject, err) : -1;
 }
 
-/* Gives up if that takes too long. */
+/* Reports what the plan is waiting for, and fails if the wait has lasted too long. */
 static int wait_for(struct run *run, struct decision *decision, struct err *err)
 {
 	note_subject(run, decision);
@@ -568,7 +616,10 @@ static int wait_for(struct run *run, struct decision *decision, struct err *err)
 	return 0;
 }
 
-/* Elections and restarts pass; after a step they are its effect, and get the time of a step. */
+/*
+ * Handles a refusal, and waits if its cause is temporary, such as an election or a restart. After a step has started,
+ * such a cause is probably the step's effect, so the timeout of a step applies.
+ */
 static int wait_to_pass(struct run *run, struct decision *decision, struct err *err)
 {
 	bool begun = run->result->pending || run->result->steps > 0;
@@ -588,7 +639,10 @@ static int wait_to_pass(struct run *run, struct decision *decision, struct err *
 	return begun && decision->broken ? give_up(run, decision, ERR_FAILED, err) : decision_refusal(decision, err);
 }
 
-/* scale sets min_quorum last, and only if it knows the present one. A leader that misses one answer is asked again. */
+/*
+ * Returns whether to wait for autopilot's settings after a transient read error. `scale` sets min_quorum last, and only
+ * if it knows the current value.
+ */
 static bool waits_for_autopilot(struct run *run)
 {
 	const struct autopilot_state *autopilot = &run->result->last.autopilot;
@@ -610,7 +664,7 @@ static bool waits_for_autopilot(struct run *run)
 
 /* --------------------------------------------------------------------------------------- deciding */
 
-/* A StatefulSet that was recreated is another cluster. */
+/* Fails if the StatefulSet was recreated during the run, because it is then a different cluster. */
 static int check_identity(struct run *run, struct err *err)
 {
 	const struct kube_statefulset *set = &run->result->last.set;
@@ -623,8 +677,9 @@ static int check_identity(struct run *run, struct err *err)
 }
 
 /*
- * A run that has set OnDelete replaces the pods itself, and has checked only one template. With another strategy,
- * Kubernetes replaces pods at the same time, or a partition brings a deleted pod back with the old template.
+ * Fails if the pod template or the update strategy has changed during a run that set OnDelete. Such a run replaces the
+ * pods itself, and has checked only one template. With another strategy, Kubernetes would replace pods at the same
+ * time, or a partition would recreate a deleted pod with the old template.
  */
 static int check_revision(const struct run *run, struct err *err)
 {
@@ -640,7 +695,10 @@ static int check_revision(const struct run *run, struct err *err)
 	return 0;
 }
 
-/* Another user or program that changes the replicas has another goal: both would continue for ever. */
+/*
+ * Fails if another user or program has changed the replica count. That party has a different goal, so the two would
+ * undo each other's changes forever.
+ */
 static int check_replicas(struct run *run, struct err *err)
 {
 	int64_t replicas = run->result->last.set.replicas, expected = run->expected_replicas;
@@ -660,7 +718,10 @@ static int check_replicas(struct run *run, struct err *err)
 	    "find out who did it (an autoscaler, a GitOps controller, a colleague), and agree on the number first");
 }
 
-/* What would keep a pod from starting is read again before each step that needs one: a run may take hours. */
+/*
+ * Plans the next step. Before each step that needs a new pod, checks again whether that pod could start, because a run
+ * can take hours.
+ */
 static int make_plan(struct run *run, struct decision *decision, struct err *err)
 {
 	struct cluster_state *seen = &run->result->last;
@@ -686,13 +747,13 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 		notify(run, RECONCILE_NOTE, text);
 	}
 	plan_next(seen, &run->goal, decision);
-	/* The step before it is over, although no other one begins. */
+	/* The previous step has ended, even though no new step starts. */
 	if (decision->kind == DECISION_REFUSE)
 		finish_step(run);
 	return 0;
 }
 
-/* A poller_act_fn: the next step, a wait, or the end. */
+/* Performs the next step, waits, or ends the run, as the plan decides. This is a poller_act_fn. */
 static int pursue_goal(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
@@ -726,7 +787,10 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	return 0;
 }
 
-/* A poller_act_fn: over when the goal can be planned, or when what forbids it does not pass. */
+/*
+ * Ends the loop when the goal can be planned, or when the refusal is permanent or has lasted too long. This is a
+ * poller_act_fn.
+ */
 static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;

@@ -15,7 +15,9 @@
 #define REQUEST_MS  ((int64_t)10 * 1000)
 #define EXEC_MS     ((int64_t)60 * 1000)
 
-/* A line for each file: its path, and its content. Consul skips the files that it has not finished, too. */
+/*
+ * This script prints one line for each file, with the file's path and content. Like Consul, it skips temporary files.
+ */
 static const char read_script[] = "cd \"$1\" || exit\n"
                                   "for folder in services services/configs checks checks/state; do\n"
                                   "  [ ! -e $folder ] || ls $folder >/dev/null || exit\n"
@@ -27,7 +29,10 @@ static const char read_script[] = "cd \"$1\" || exit\n"
                                   "done\n"
                                   "echo " LAST_LINE;
 
-/* Consul does not start with a file that it may not read, and exec may run as root while Consul does not. */
+/*
+ * This script writes the files back. It sets their owner, because exec may run as root while Consul does not, and
+ * Consul does not start if it cannot read a file.
+ */
 static const char write_script[] =
     "cd \"$1\" && umask 077 || exit\n"
     "own() { [ \"$(id -u)\" != 0 ] || [ -O raft ] || chown \"$(stat -c %u:%g raft)\" \"$@\"; }\n"
@@ -40,7 +45,7 @@ static const char write_script[] =
     "done\n"
     "echo 'the copy is damaged' >&2; exit 1";
 
-/* The UID of the object that the data ends with. NULL: not known. */
+/* Returns the UID of the PVC or pod whose deletion erases the server's data, or NULL if it is unknown. */
 static const char *volume_of(const struct cluster_state *state, const struct server *server)
 {
 	const struct kube_claim *claim = data_volume_claim(state, server);
@@ -59,7 +64,10 @@ static char *secret_path(const struct consul_cluster *cluster, const struct serv
 	return kube_object_path(KUBE_SECRETS, cluster->namespace_name, name);
 }
 
-/* Takes copy: {"volume": UID, "time": SECONDS, "files": TEXT}, or NULL. */
+/*
+ * Stores the server's copy in the cluster handle, and takes ownership of it. `copy` is {"volume": UID, "time": SECONDS,
+ * "files": TEXT}, or NULL.
+ */
 static void keep(struct consul_cluster *cluster, const struct server *server, cJSON *copy)
 {
 	if (!cluster->registrations)
@@ -68,7 +76,9 @@ static void keep(struct consul_cluster *cluster, const struct server *server, cJ
 	json_set(cluster->registrations, server->name, copy);
 }
 
-/* Kubernetes deletes the Secret with the StatefulSet. */
+/*
+ * Writes the copy to its Secret. The owner reference makes Kubernetes delete the Secret together with the StatefulSet.
+ */
 static int store(const struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
                  struct err *err)
 {
@@ -98,7 +108,10 @@ static int store(const struct consul_cluster *cluster, const struct cluster_stat
 	return kube_patch(cluster->client, &patch, secret, NULL, err);
 }
 
-/* A user who may write the Secret but not delete it leaves it empty. One who may do neither has made none. */
+/*
+ * Deletes the copy. If the user may write the Secret but not delete it, the Secret is emptied instead. A user who may
+ * do neither has not created a Secret.
+ */
 static int forget(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
                   struct err *err)
 {
@@ -156,7 +169,9 @@ void registration_files_mark(const struct consul_cluster *cluster, struct cluste
 
 /* ----------------------------------------------------------------------------------------------- files */
 
-/* input and ret_output may be NULL. The output is freed by free_secret. */
+/*
+ * Runs a script in the server's data directory. `input` and `ret_output` may be NULL. Free the output with free_secret.
+ */
 static int run_script(const struct consul_cluster *cluster, const struct server *server, const char *script,
                       const char *input, char **ret_output, struct err *err)
 {
@@ -183,7 +198,7 @@ static int run_script(const struct consul_cluster *cluster, const struct server 
 static int read_files(const struct consul_cluster *cluster, const struct server *server, char **ret_files,
                       struct err *err)
 {
-	/* An exec would wait for its whole time on a node that is lost. */
+	/* On an unreachable node, an exec would block until its timeout. */
 	if (!agent_view_answered(&server->view))
 		return err_set(err, ERR_UNAVAILABLE, "%s does not answer", server->name);
 	if (run_script(cluster, server, read_script, NULL, ret_files, err) < 0)
@@ -213,7 +228,9 @@ int registration_files_save(struct consul_cluster *cluster, const struct cluster
 
 	if (server->registrations.copy_waits)
 		return 0;
-	/* The container of a server that has left ends, and may take the files with it: then the earlier copy counts.
+	/*
+	 * The container of a server that has left exits, and the files may be lost with it. In that case, keep the
+	 * earlier copy.
 	 */
 	if (read_files(cluster, server, &files, &failure) < 0)
 		return has_copy && failure.kind != ERR_INTERRUPTED ? 0 : err_move(err, &failure);
