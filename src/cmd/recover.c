@@ -216,7 +216,7 @@ static int complete(struct recover_run *run, struct err *err)
 	base->change = recovery;
 	again = xasprintf("scale %lld --force --yes", (long long)change.goal.replicas);
 	if (status < 0)
-		printed_hint_command(err, cluster_target(run->base.cluster), "to go on from here", again);
+		printed_hint_command(err, cluster_target(run->base.cluster), "to resume", again);
 	return status;
 }
 
@@ -278,7 +278,7 @@ static void notify_how_to_go_on(struct recover_run *run, struct err *err)
 	fputs(run->begun ? "the recovery has begun: servers may restart with peers.json, and continue by themselves\n"
 	                 : "nothing was changed\n",
 	      run->base.context->messages);
-	printed_hint_command(err, cluster_target(run->base.cluster), "to go on from here", words);
+	printed_hint_command(err, cluster_target(run->base.cluster), "to resume", words);
 }
 
 static int carry_out(struct recover_run *run, struct err *err)

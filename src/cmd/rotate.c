@@ -220,8 +220,7 @@ static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 	if (err->hint)
 		return -1;
 	return printed_hint_command(err, cluster_target(run->cluster),
-	                            "no server was restarted, and the cluster keeps working; to go on from here",
-	                            words);
+	                            "no server was restarted, and the cluster keeps working; to resume", words);
 }
 
 static void print_pause(const struct rotate_run *run)

@@ -180,7 +180,7 @@ Test(access, an_invalid_token_is_an_error_and_not_printed)
 		{ empty, NULL, "error: --token-file: " },
 		{ "/nope/token", NULL, "error: --token-file: open /nope/token: no such file or directory\n" },
 		{ "/tmp", NULL, "error: --token-file: read /tmp: is a directory\n" },
-		{ "-", NULL, "error: --token-file: an ACL token cannot be read from standard input" },
+		{ "-", NULL, "error: --token-file: cannot read an ACL token from standard input" },
 		{ NULL, "CONSUL_HTTP_TOKEN=b1gs33cr two", "error: CONSUL_HTTP_TOKEN: character 9 of the ACL token" },
 		{ NULL, control_variable, "error: CONSUL_HTTP_TOKEN_FILE: " },
 	};

@@ -120,7 +120,7 @@ Test(completion, needs_no_cluster_where_the_tables_tell)
 		{ { "-na", "health", "--namespace=b", "--output=n" }, "name\nnagios\n:4\n" },
 		{ { "explain", "CON402" }, "CON402\tThe cluster has no leader\n:4\n" },
 		{ { "health", "x" },
-		  "_activeHelp_ This command has options only.\n"
+		  "_activeHelp_ This command accepts only options.\n"
 		  ":4\n" },
 		{ { "deploy", "-f", "" }, ":0\n" },
 		{ { "recover", "--save", "" }, ":16\n" },

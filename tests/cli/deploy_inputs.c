@@ -456,7 +456,7 @@ Test(deploy_inputs, servers_are_not_removed_without_a_question)
 	cr_assert_eq(result.exit_code, 1, "%s%s", result.output, result.error_output);
 	cli_assert_says(
 	    &result, "remove servers, one at a time: consul-6, consul-5, consul-4 and consul-3; their PVCs are kept");
-	cli_assert_says(&result, "add --yes to skip the question");
+	cli_assert_says(&result, "add --yes to skip the confirmation");
 	after = kept_text(&kept);
 	cr_assert_str_eq(after, before);
 	run_result_release(&result);

@@ -225,20 +225,20 @@ static const struct quiet_case quiet[] = {
 	  .words = { "failover" },
 	  .count = 3,
 	  .exit_code = 1,
-	  .says = { "consul-0, the leader, will crash", "error: no terminal to ask for confirmation",
+	  .says = { "consul-0, the leader, will crash", "error: cannot ask for confirmation without a terminal",
 	            "hint: add --yes" } },
 	{ .name = "only looking",
 	  .words = { "failover", "--dry-run", "--rounds", "3" },
 	  .count = 3,
 	  .says = { "consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure\nconsul-0, the leader, will "
 	            "crash",
-	            "Meanwhile 2 of 3 voters are left, quorum 2; they cannot write before they have elected a leader.",
+	            "Meanwhile 2 of 3 voters are left, quorum 2; writes will fail until they elect a new leader.",
 	            "3 rounds, each when the cluster is healthy again: the leader at that time crashes.\n",
 	            "\ndry run: no server was crashed\n" } },
 	{ .name = "only looking at a follower",
 	  .words = { "failover", "--dry-run", "--pod=consul-2" },
 	  .count = 3,
-	  .says = { "consul-2, a follower, will crash", "quorum 2; consul-0 stays the leader.\n" } },
+	  .says = { "consul-2, a follower, will crash", "quorum 2; consul-0 remains the leader.\n" } },
 	{ .name = "help",
 	  .words = { "failover", "--help" },
 	  .count = 3,
@@ -428,8 +428,8 @@ Test(failover, a_signal_is_sent_once_whatever_is_wrong_with_the_101)
 
 	run_play(&play, RUN_ARGV("failover", "--yes"), 0);
 	cr_assert_eq(play.crashes, 1);
-	cr_assert(strstr(play.result.error_output, "consul-0 (the leader) may have crashed: the answer was lost"), "%s",
-	          play.result.error_output);
+	cr_assert(strstr(play.result.error_output, "consul-0 (the leader) may have crashed, but the response was lost"),
+	          "%s", play.result.error_output);
 	play_end(&play);
 }
 

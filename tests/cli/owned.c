@@ -80,7 +80,7 @@ Test(owned, the_owner_of_deploys_own_objects_is_named)
 	kept_start(&kept);
 	apiserver_add(kept.server, synced, NULL, NULL);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--skip-preflight", "--wait=false"), &result);
-	cli_assert_says(&result, "Argo CD application shop owns the StatefulSet, and will set this change back");
+	cli_assert_says(&result, "Argo CD application shop owns the StatefulSet and will revert this change");
 	cli_assert_says(&result, "remove spec.syncPolicy.automated from it");
 	run_result_release(&result);
 	kept_end(&kept);

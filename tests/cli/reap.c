@@ -86,7 +86,7 @@ static const struct reap_case cases[] = {
 	  .servers = { WELL, WELL, WELL, { .no_pod = true, .member = 'f' } },
 	  .count = 4,
 	  .exit_code = 1,
-	  .says = { "error: no terminal to ask for confirmation: nothing was changed", "hint: add --yes" } },
+	  .says = { "error: cannot ask for confirmation without a terminal: nothing was changed", "hint: add --yes" } },
 };
 
 Test(reap, plans_are_shown_and_nothing_is_written)
@@ -159,7 +159,7 @@ Test(reap, the_command_to_continue_is_quoted_for_a_shell)
 	cr_assert(strstr(result.error_output, "leases"), "%s", result.error_output);
 	cr_assert(strstr(result.error_output, "nothing was changed"), "%s", result.error_output);
 	cr_assert(strstr(result.error_output,
-	                 "to go on from here: kubectl consul reap consul-3 'it'\\''s gone' --prune --yes -n consul\n"),
+	                 "to resume: kubectl consul reap consul-3 'it'\\''s gone' --prune --yes -n consul\n"),
 	          "%s", result.error_output);
 	run_result_release(&result);
 	cluster_stop(cluster);

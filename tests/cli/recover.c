@@ -370,7 +370,7 @@ Test(recover, a_crash_that_is_refused)
 	struct play play = { .options = { .servers = lost, .leader = NO_LEADER }, .refuses_crash = true };
 
 	run(&play, RUN_ARGV("recover", "--yes"), 1);
-	cli_assert_says(&play.result, "to go on from here: kubectl consul recover --yes -n consul");
+	cli_assert_says(&play.result, "to resume: kubectl consul recover --yes -n consul");
 	cr_expect_str_eq(cluster_changes_holder(&play.changes), "");
 	play_end(&play);
 }
@@ -408,7 +408,7 @@ Test(recover, a_file_that_waits_is_removed)
 		struct play play = { .waits = true };
 
 		run(&play, yes ? RUN_ARGV("recover", "--yes") : RUN_ARGV("recover"), 0);
-		cli_assert_says(&play.result, "remove the raft/peers.json that waits");
+		cli_assert_says(&play.result, "remove the leftover raft/peers.json");
 		cr_expect_eq(play.removals, yes);
 		cr_expect_eq(play.crashes, 0);
 		if (yes)

@@ -313,7 +313,8 @@ Test(scale, without_a_terminal_and_yes_nothing_changes)
 	cli_run_on(scene.cluster, RUN_ARGV("scale", "5"), &scene.result);
 	cr_assert_eq(scene.result.exit_code, 1);
 	cr_assert(strstr(scene.result.output, "STEP"), "%s", scene.result.output);
-	cr_assert(strstr(scene.result.error_output, "error: no terminal to ask for confirmation: nothing was changed"));
+	cr_assert(strstr(scene.result.error_output,
+	                 "error: cannot ask for confirmation without a terminal: nothing was changed"));
 	cr_assert(strstr(scene.result.error_output, "--yes"), "%s", scene.result.error_output);
 	cr_assert_eq(cluster_changes_writes(&scene.changes), 0);
 	scene_end(&scene);
@@ -427,11 +428,11 @@ Test(scale, a_timeout_prints_the_started_step_and_the_command_to_continue)
 		run_finish(scene.running, &scene.result);
 		cr_assert_eq(scene.result.exit_code, 124, "%d: %s", scene.result.exit_code, scene.result.error_output);
 		if (!cli_was_too_early(&timeout, &scene.result,
-		                       " started: replicas 3 -> 4: consul-3 joins Kubernetes has finished it"))
+		                       " started: replicas 3 -> 4: consul-3 joins Kubernetes has finished this step"))
 			break;
 		scene_end(&scene);
 	}
-	assert_says_how_to_go_on(&scene.result, "to go on from here: kubectl consul scale 5 --yes -n consul\n");
+	assert_says_how_to_go_on(&scene.result, "to resume: kubectl consul scale 5 --yes -n consul\n");
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
 	scene_end(&scene);
 }
@@ -498,7 +499,7 @@ Test(scale, the_holder_of_the_lease_is_named_before_the_question)
 	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
 	run_type(scene.running, "n\r");
 	run_finish(scene.running, &scene.result);
-	cr_assert(strstr(scene.result.output, "\nnote: this cluster is being changed right now by bob@desk (pid 7,"),
+	cr_assert(strstr(scene.result.output, "\nnote: this cluster is currently being changed by bob@desk (pid 7,"),
 	          "%s", scene.result.output);
 	cr_assert_eq(cluster_changes_writes(&scene.changes), 0);
 	scene_end(&scene);

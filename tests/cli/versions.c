@@ -212,7 +212,7 @@ Test(versions, files_with_another_version_are_judged_too)
 
 #define SET_PATH  "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define ALL_STEPS "deploy", "--image", REPOSITORY "1.14.11", "--via-versions"
-#define TO_GO_ON  "to go on from here: kubectl consul deploy --image " REPOSITORY "1.14.11 --via-versions -n consul"
+#define TO_GO_ON  "to resume: kubectl consul deploy --image " REPOSITORY "1.14.11 --via-versions -n consul"
 #define SERVERS   3
 
 struct walk {

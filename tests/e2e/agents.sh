@@ -21,7 +21,7 @@ holds_lock() { consul_in consul-0 kv get -detailed web/leader/.lock | grep -E '^
 # Runs the command that the last output printed for resuming.
 resume() { # [OPTION…]
 	local words
-	read -ra words <<<"$(sed -n 's/.*to go on from here: .* \(restart .*\)/\1/p' <<<"$err")"
+	read -ra words <<<"$(sed -n 's/.*to resume: .* \(restart .*\)/\1/p' <<<"$err")"
 	plugin "${words[@]}" "$@"
 }
 
@@ -82,7 +82,7 @@ code=0
 wait "$pid" || code=$?
 out=$(<"$scratch/out") err=$(<"$scratch/err")
 expect 'the plan announces the loss, and the run waits for the service' 130 'web: lost until registered again' \
-	"no healthy instance of the service web on $web_node" "to go on from here: .*restart $web_node $other_node --agents "
+	"no healthy instance of the service web on $web_node" "to resume: .*restart $web_node $other_node --agents "
 names=$(agent_names)
 resume --timeout 1m
 expect 'the resumed run still waits for the service, and then stops' 124 'an earlier run stopped' 'restart it if it registers'

@@ -42,7 +42,7 @@ role_for reader portforward
 ours replace "$victim" --yes --as reader
 expect 'no claim goes without the right to delete its pod' 4 'may not delete'
 ours replace "$victim" --yes
-done_well 'a follower is replaced' 'all servers have the data and vote'
+done_well 'a follower is replaced' 'all servers have replicated the data and are voting'
 check 'it has another claim' test "$(uids pvc "data-$victim")" != "$before"
 check 'and the data' until_true 120 has_key "$victim"
 check '3 voters, none failed' until_true 120 exactly 3

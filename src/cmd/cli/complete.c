@@ -260,7 +260,7 @@ static void want_operand(const struct program *program, struct completion *compl
 	if (!command || command->is_group)
 		add_commands(program, command, completion);
 	else if (completion->used.count >= command->operands_max)
-		complete_hint(completion, command->operands_max == 0 ? "This command has options only."
+		complete_hint(completion, command->operands_max == 0 ? "This command accepts only options."
 		                                                     : "Only options can follow.");
 	else if (command->operand_choices)
 		add_choices(command->operand_choices, completion);

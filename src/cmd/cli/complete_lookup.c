@@ -245,7 +245,7 @@ static void add_candidates(struct cmd_context *context, struct completion *compl
 
 /* ---------------------------------------------------------------------------------------- the program */
 
-static volatile sig_atomic_t is_alone; /* True if this process is the leader of its own session. */
+static volatile sig_atomic_t is_alone; /* True if this process is a session leader. */
 
 /*
  * Starts a new session. Otherwise, a credential plugin that opens /dev/tty could prompt for a password in the middle of

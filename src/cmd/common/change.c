@@ -42,7 +42,7 @@ int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_
 		return 0;
 	}
 	if (clock_parse_timeout(text, &age_ms, &no_age) < 0)
-		return err_set(err, ERR_USAGE, "--older-than \"%s\" is neither a time nor an age", text);
+		return err_set(err, ERR_USAGE, "--older-than \"%s\" is not a valid time or duration", text);
 	*ret_before_s = now_s > age_ms / 1000 ? now_s - age_ms / 1000 : 1;
 	return 0;
 }
@@ -430,8 +430,8 @@ static int check_services(const struct change_run *run, struct cluster_state *st
 	list = list_names(&missing);
 	if (missing.count > 0)
 		cmd_notify(run->context,
-		           "Warning: not seen in the catalog now: %s. An agent keeps trying, but needs the ACL token "
-		           "that has registered the service.",
+		           "Warning: these services are currently missing from the catalog: %s. The agent keeps trying "
+		           "to register them, but needs the ACL token that originally registered each service.",
 		           list);
 	return 0;
 }
@@ -446,7 +446,7 @@ static int report(struct change_run *run, struct err *err)
 	/* Clear the deadline, so that the result is reported even after the timeout has expired. */
 	run->cluster->deadline_ms = 0;
 	if (run->ops.observe(run->ops.context, &state, err) < 0 || check_services(run, &state, err) < 0)
-		return err_wrap(err, "%s is done, but the last check failed", run->change->label);
+		return err_wrap(err, "%s finished, but the final check failed", run->change->label);
 	if (cluster_state_size(&state) == 1 && client_agents_join(run->cluster, &progress, err) < 0)
 		return -1;
 	change_screen_goal(&state, &run->change->goal, false, &context->output_term, &out);
@@ -543,7 +543,7 @@ static int note_other(const struct change_run *run, struct strv *notes, struct e
 	if (cluster_lease_holder(run->cluster, &who, err) < 0)
 		return -1;
 	if (who)
-		strv_addf(notes, "this cluster is being changed right now by %s", who);
+		strv_addf(notes, "this cluster is currently being changed by %s", who);
 	return 0;
 }
 
@@ -557,7 +557,7 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 	_cleanup_free_ char *pinned = change->older_than_s ? xasprintf("--older-than %s", time) : NULL;
 	_cleanup_free_ char *words = resume_arguments_with(run->context, omitted, pinned);
 
-	return printed_hint_command(err, cluster_target(run->cluster), "to go on from here",
+	return printed_hint_command(err, cluster_target(run->cluster), "to resume",
 	                            change->again ? change->again : words);
 }
 
@@ -665,9 +665,10 @@ static int check_names(const struct goal *goal, const struct cluster_state *stat
 		if (!server)
 			return choose_fail_unknown(state, goal->servers->items[i], err);
 		if (goal->old_claims && !server->other && !cluster_state_wants_ordinal(state, server->ordinal))
-			return err_set(err, ERR_USAGE, "%s is not among the replicas of the StatefulSet", server->name);
+			return err_set(err, ERR_USAGE, "%s is not one of the StatefulSet's replicas", server->name);
 		if (server->other)
-			return err_set(err, ERR_USAGE, "%s belongs to StatefulSet %s: choose that with --name",
+			return err_set(err, ERR_USAGE,
+			               "%s belongs to StatefulSet %s; select that StatefulSet with --name",
 			               server->name, server->other->name);
 	}
 	return 0;

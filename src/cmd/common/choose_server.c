@@ -53,7 +53,7 @@ static int fail_silent(const struct cluster_state *state, struct err *err)
 	for (size_t i = 0; i < state->server_count && !cause; i++)
 		cause = agent_view_first_err(&state->servers[i].view);
 	why = cause ? permission_error_message(cause) : NULL;
-	err_set(err, ERR_UNAVAILABLE, "no Consul server of %s in namespace %s answers%s%s", state->set.name,
+	err_set(err, ERR_UNAVAILABLE, "no Consul server of %s in namespace %s responds%s%s", state->set.name,
 	        state->namespace_name, why ? ": " : "", why ? why : "");
 	return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 }
@@ -76,7 +76,7 @@ static int pick(const struct cmd_context *context, const char *pod, bool may_ref
 	if (!server)
 		return fail_silent(ret_state, err);
 	if (!is_running(server))
-		return err_set(err, ERR_UNAVAILABLE, "the Consul container of pod %s does not run", server->name);
+		return err_set(err, ERR_UNAVAILABLE, "the Consul container of pod %s is not running", server->name);
 	connect_notify_found(context, ret_state);
 	*ret_server = server;
 	return 0;

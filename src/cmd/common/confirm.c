@@ -46,7 +46,7 @@ static int wait_for_input(const struct cmd_context *context, int64_t deadline_ms
 		if (ready > 0)
 			return 0;
 		if (clock_monotonic_ms() >= deadline_ms)
-			return err_set(err, ERR_TIMEOUT, "no answer in time: " NOT_CHANGED);
+			return err_set(err, ERR_TIMEOUT, "timed out waiting for confirmation: " NOT_CHANGED);
 	}
 }
 
@@ -91,8 +91,8 @@ int confirm(const struct cmd_context *context, int64_t deadline_ms, struct err *
 	int status;
 
 	if (!confirm_is_possible(context)) {
-		err_set(err, ERR_FAILED, "no terminal to ask for confirmation: " NOT_CHANGED);
-		return err_hint(err, "add --yes to skip the question, or --dry-run to see the plan only");
+		err_set(err, ERR_FAILED, "cannot ask for confirmation without a terminal: " NOT_CHANGED);
+		return err_hint(err, "add --yes to skip the confirmation, or --dry-run to only show the plan");
 	}
 	fflush(context->output);
 	fputs(QUESTION, context->messages);

@@ -34,7 +34,7 @@ static int read_token(const char *path, char **ret_token, struct err *err)
 	_cleanup_buf_ struct buf text = { .max = TOKEN_FILE_MAX, .secret = true };
 
 	if (str_equal(path, "-"))
-		return err_set(err, ERR_USAGE, "an ACL token cannot be read from standard input: give a file");
+		return err_set(err, ERR_USAGE, "cannot read an ACL token from standard input; specify a file");
 	if (file_read_text(path, &text, err) < 0)
 		return -1;
 	if (access_parse_token(buf_text(&text), text.len, ret_token, err) < 0)
@@ -219,7 +219,8 @@ static void notify_workload(const struct cmd_context *context, const struct clus
 		return;
 	if (state->other_count > 0 || set->workload != KUBE_STATEFULSET)
 		cmd_notify(context, "Using %s \"%s\"%s.", kube_workload_kind(set->workload), name,
-		           state->other_count > 0 ? " and the others with servers of the same cluster" : "");
+		           state->other_count > 0 ? " and the other workloads that run servers of the same cluster"
+		                                  : "");
 	else if (!str_equal(name, OBSERVE_DEFAULT_NAME))
 		cmd_notify(context,
 		           "Using StatefulSet \"%s\", the only one in namespace \"%s\" that runs Consul servers.", name,
@@ -286,10 +287,8 @@ static void show_holder(void *context, const char *who, int64_t quiet_ms, int64_
 	_cleanup_free_ char *quiet = clock_format_age(quiet_ms / 1000);
 	_cleanup_free_ char *left = clock_format_age((left_ms + 999) / 1000);
 	_cleanup_free_ char *line = xasprintf("waiting: the cluster is being changed by %s", name);
-	_cleanup_free_ char *block =
-	    xasprintf("%s\n"
-	              "  no sign of it for %s; this run takes over in %s if that does not change\n",
-	              line, quiet, left);
+	_cleanup_free_ char *block = xasprintf(
+	    "%s\n  its Lease has not been renewed for %s; taking over in %s unless it is renewed\n", line, quiet, left);
 
 	live_show(live, block, line);
 }

@@ -42,8 +42,8 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 	if (goal->held_revision)
 		owner_advice_restart(state, lines);
 	else if (goal->created_before && cluster_state_has_held_update(state) && !state->owner.is_rolling)
-		strv_add(lines, "a partition holds an update back, and the servers keep their old template; restart "
-		                "without POD and --older-than rolls it out");
+		strv_add(lines, "a partition is holding back an update, so the servers keep their old pod template; to "
+		                "roll out the update, run restart without POD and --older-than");
 	if (goal->kind != GOAL_SCALE || state->owner.kind == OWNER_NONE)
 		return 0;
 	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0 ||
@@ -81,9 +81,10 @@ static int give_back(const struct consul_cluster *cluster, const struct cluster_
 	if (partition_restore(cluster, &state->owner, with_strategy, err) == 0)
 		return 0;
 	if (with_strategy || err->kind == ERR_INTERRUPTED)
-		return err_wrap(err, "cannot put back the partition of statefulset.apps/%s", state->set.name);
+		return err_wrap(err, "cannot restore the partition of statefulset.apps/%s", state->set.name);
 	if (state->owner.applies)
-		strv_addf(lines, "cannot give the field replicas back to %s: %s", state->owner.title, err->message);
+		strv_addf(lines, "cannot return ownership of the replicas field to %s: %s", state->owner.title,
+		          err->message);
 	err_release(err);
 	return 0;
 }
@@ -130,8 +131,10 @@ void owner_warn(const struct cmd_context *context, const struct owner *owner)
 
 	if (owner->kind == OWNER_NONE)
 		return;
-	strv_addf(&lines, "%s owns the StatefulSet, and will set this change back: make it in its source, too",
-	          owner->title);
+	strv_addf(
+	    &lines,
+	    "%s owns the StatefulSet and will revert this change; also make the change in the source configuration",
+	    owner->title);
 	owner_advice_pause(owner, &lines);
 	owner_print(&lines, context->messages, &context->messages_term);
 }
@@ -140,8 +143,8 @@ int owner_refuse(const struct cluster_state *state, const char *what, const stru
 {
 	_cleanup_free_ char *hint = strv_join(way, "\n", "\n");
 
-	err_set(err, ERR_REFUSED, "%s owns statefulset.apps/%s: %s has to go through it", state->owner.title,
-	        state->set.name, what);
+	err_set(err, ERR_REFUSED, "%s owns statefulset.apps/%s, so %s must be made through that owner",
+	        state->owner.title, state->set.name, what);
 	err_hint(err, "%s", hint);
 	return err_label(err, "refused");
 }
@@ -164,11 +167,12 @@ static bool notify_other_owner(const struct cmd_context *context, const struct c
 		return false;
 	health = printed_command(kube_client_target(cluster->client, cluster->namespace_name, set.name), "health");
 	cmd_notify(context,
-	           "Warning: %s runs Consul servers in this namespace (statefulset.apps/%s). deploy does not "
-	           "change them: it creates a second, empty cluster.",
+	           "Warning: %s runs Consul servers in this namespace (statefulset.apps/%s). deploy does not change "
+	           "these servers; it creates a second, empty cluster.",
 	           owner.title, set.name);
-	cmd_notify(context, "The servers of %s need no deploy: %s", owner.title, health);
-	cmd_notify(context, "For a second cluster, give it a name with --name.");
+	cmd_notify(context, "You do not need deploy to operate the servers of %s. To check them: %s", owner.title,
+	           health);
+	cmd_notify(context, "To create a second cluster, specify its name with --name.");
 	return true;
 }
 

@@ -236,7 +236,6 @@ int deploy_run_files(struct deploy_run *run, struct err *err)
 		if (pass.steps.count == 0)
 			return 0;
 	again = deploy_resume_arguments(run);
-	return run->history.has_upgraded
-	           ? printed_hint_command(err, cluster_target(run->cluster), "to go on from here", again)
-	           : -1;
+	return run->history.has_upgraded ? printed_hint_command(err, cluster_target(run->cluster), "to resume", again)
+	                                 : -1;
 }

@@ -272,6 +272,5 @@ int deploy_run_stages(struct deploy_run *run, struct err *err)
 	if (err->kind == ERR_REFUSED)
 		deploy_withdraw_certificate(run);
 	again = deploy_resume_arguments(run);
-	return run->is_staged ? printed_hint_command(err, cluster_target(run->cluster), "to go on from here", again)
-	                      : -1;
+	return run->is_staged ? printed_hint_command(err, cluster_target(run->cluster), "to resume", again) : -1;
 }

@@ -348,7 +348,7 @@ static void hint_to_go_on(const struct set_wait *wait, struct err *err)
 	    printed_command(cluster_target(wait->cluster), wait->acls ? command : "health --wait");
 
 	cmd_end_line(wait->context, err);
-	err_hint(err, "what was applied stays, and Kubernetes continues; to go on from here: %s", again);
+	err_hint(err, "what was applied stays, and Kubernetes continues; to resume: %s", again);
 }
 
 int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,

@@ -331,7 +331,7 @@ static int carry_out(struct reap_run *run, struct err *err)
 		return 0;
 	if (status == 0)
 		return err_wrap(err, "not all dead entries were removed");
-	return printed_hint_command(err, cluster_target(base->cluster), "to go on from here", words);
+	return printed_hint_command(err, cluster_target(base->cluster), "to resume", words);
 }
 
 static int run_steps(struct reap_run *run, struct err *err)

@@ -92,7 +92,7 @@ static int hint_to_resume(const struct change_run *run, const struct agents_plan
 	words.operands = plan->nodes;
 	context.words = &words;
 	arguments = resume_arguments_with(&context, (const char *const[]){ "older-than", NULL }, pinned);
-	return printed_hint_command(err, cluster_target(run->cluster), "to go on from here", arguments);
+	return printed_hint_command(err, cluster_target(run->cluster), "to resume", arguments);
 }
 
 /* No second plan is needed after the question, because the run checks each step and deletes only the pods that were

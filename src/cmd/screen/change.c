@@ -192,8 +192,9 @@ void change_screen_goal(const struct cluster_state *state, const struct goal *go
 		                    nothing_to_do ? "nothing to reap" : "nothing is left to reap");
 		break;
 	case GOAL_ROLLOUT:
-		change_screen_linef(out, term, "%s: all servers %s%s", name,
-		                    goal->old_claims ? "have the data and vote" : "are updated and voting", end);
+		change_screen_linef(
+		    out, term, "%s: all servers %s%s", name,
+		    goal->old_claims ? "have replicated the data and are voting" : "are updated and voting", end);
 		break;
 	case GOAL_UNBLOCK: /* `deploy` continues to wait, so there is nothing to report. */
 		break;
@@ -327,12 +328,12 @@ static const char *goes_on(const struct reconcile_result *result)
 	case STEP_REPLICAS:
 	case STEP_RESTART:
 		if (result->seen && step_shows(&result->last, result->pending) && kubernetes_is_done(&result->last))
-			return "Kubernetes has finished it";
-		return "Kubernetes continues it";
+			return "Kubernetes has finished this step";
+		return "Kubernetes will continue this step";
 	case STEP_DELETE_CLAIM:
-		return "Kubernetes continues it";
+		return "Kubernetes will continue this step";
 	case STEP_REGISTER:
-		return "the next run repeats it";
+		return "the next run will repeat this step";
 	case STEP_TRANSFER_LEADER:
 	case STEP_LEAVE:
 	case STEP_FORCE_LEAVE:
@@ -343,7 +344,7 @@ static const char *goes_on(const struct reconcile_result *result)
 	case STEP_JOIN:
 		break;
 	}
-	return "Consul continues it, if it received the order";
+	return "Consul will continue this step if it received the request";
 }
 
 /*
@@ -367,7 +368,7 @@ void change_screen_left(const struct reconcile_result *result, bool continues, c
 	else if (steps > 0)
 		buf_addf(&line, "%" PRId64 " step%s done", steps, steps == 1 ? "" : "s");
 	if (done)
-		buf_addf(&line, "%s%s", steps == 1 ? ": " : ", the last: ", result->pending->text);
+		buf_addf(&line, "%s%s", steps == 1 ? ": " : ", most recently: ", result->pending->text);
 	else if (begun)
 		buf_addf(&line, "%sstarted: %s", steps > 0 ? "; " : "", result->pending->text);
 	change_screen_line(out, term, buf_text(&line), "    ");
@@ -377,7 +378,7 @@ void change_screen_left(const struct reconcile_result *result, bool continues, c
 	else if (done || result->waiting_for)
 		buf_adds(&line, "no further steps will start");
 	if (result->waiting_for)
-		buf_addf(&line, "; last seen: %s", result->waiting_for);
+		buf_addf(&line, "; last status: %s", result->waiting_for);
 	if (line.len > 0)
 		change_screen_line(out, term, buf_text(&line), "    ");
 }

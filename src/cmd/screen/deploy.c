@@ -188,7 +188,7 @@ static char *restarts_text(const struct deploy_stage *stage)
 	strv_add_all(&names, &stage->restarts);
 	strv_sort(&names);
 	list = strv_join(&names, ", ", " and ");
-	return xasprintf("%s; the leader goes last", list);
+	return xasprintf("%s; the leader restarts last", list);
 }
 
 void stages_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out)

@@ -42,9 +42,9 @@ void failover_screen_plan(const struct cluster_state *state, const char *pod, bo
 	         " of %" PRId64 " voters are left, quorum %" PRId64,
 	         pod, leads ? "the leader" : "a follower", quorum->live_voters - 1, quorum->voters, quorum->quorum);
 	if (leads)
-		buf_adds(&text, "; they cannot write before they have elected a leader.");
+		buf_adds(&text, "; writes will fail until they elect a new leader.");
 	else
-		buf_addf(&text, "; %s stays the leader.",
+		buf_addf(&text, "; %s remains the leader.",
 		         assessment.leader_name ? assessment.leader_name : "the leader");
 	if (rounds > 1)
 		buf_addf(&text, " %" PRId64 " rounds, each when the cluster is healthy again: %s crashes%s.", rounds,
@@ -59,7 +59,7 @@ char *failover_screen_crashed(const struct drill *drill, int64_t number)
 	_cleanup_free_ char *round = number > 0 ? xasprintf("round %" PRId64 ": ", number) : xstrdup("");
 	_cleanup_free_ char *line =
 	    xasprintf("%s%s (%s) %s", round, drill->victim, drill->led ? "the leader" : "a follower",
-	              drill->in_doubt ? "may have crashed: the answer was lost" : "has crashed");
+	              drill->in_doubt ? "may have crashed, but the response was lost" : "has crashed");
 
 	return str_visible(line, 0);
 }
@@ -81,7 +81,7 @@ void failover_screen_now(const struct drill *drill, const struct term *term, str
 		if (drill->marks[i].expected && !drill->marks[i].happened)
 			strv_add(&missing, events[i]);
 	list = strv_join(&missing, "; ", "; ");
-	change_screen_linef(out, term, "%s since the crash; still missing: %s", passed, list);
+	change_screen_linef(out, term, "%s since the crash; waiting for: %s", passed, list);
 }
 
 /* ---------------------------------------------------------------------------------------------------- after */
@@ -242,7 +242,7 @@ void failover_screen_left(const struct drill *drill, const struct term *term, st
 		change_screen_linef(out, term, "%s may have crashed; the cluster was not observed after that",
 		                    drill->victim);
 	else if (drill->in_doubt)
-		change_screen_linef(out, term, "%s may have crashed: the answer was lost, and no crash shows",
+		change_screen_linef(out, term, "%s may have crashed: the response was lost, and no crash was observed",
 		                    drill->victim);
 	else if (!drill_is_over(drill))
 		change_screen_linef(out, term, "%s crashed %s before the last observation; not seen yet: %s",

@@ -279,14 +279,14 @@ static void add_differences(const struct server *server, const struct agent_view
 		if (other ? other->status == member->status : member->status == MEMBER_LEFT)
 			continue; /* A server that joined later does not list members that have left. */
 		if (other)
-			change_screen_linef(out, term, "%s disagrees: it has %s as %s", server->name, member->name,
+			change_screen_linef(out, term, "%s disagrees: it lists %s as %s", server->name, member->name,
 			                    member_status_name(other->status));
 		else
-			change_screen_linef(out, term, "%s disagrees: it does not have %s", server->name, member->name);
+			change_screen_linef(out, term, "%s disagrees: it does not list %s", server->name, member->name);
 	}
 	for (size_t i = 0; i < view->member_count; i++)
 		if (!agent_view_member_by_name(list, view->members[i].name) && view->members[i].status != MEMBER_LEFT)
-			change_screen_linef(out, term, "%s disagrees: it also has %s (%s)", server->name,
+			change_screen_linef(out, term, "%s disagrees: it also lists %s (%s)", server->name,
 			                    view->members[i].name, member_status_name(view->members[i].status));
 }
 
@@ -301,7 +301,7 @@ static void add_disagreements(const struct cluster_state *state, const struct se
 			answered++;
 			add_differences(server, &source->view, term, &lines);
 		} else if (server->has_pod && err_is_set(&server->view.members_err)) {
-			change_screen_linef(&lines, term, "%s did not answer: %s", server->name,
+			change_screen_linef(&lines, term, "%s did not respond: %s", server->name,
 			                    server->view.members_err.message);
 		}
 	}

@@ -155,8 +155,8 @@ static void add_tidying(const struct recovery *recovery, const struct term *term
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		if (recovery_loses_file(recovery, row))
 			add_step(out, term, &number,
-			         xasprintf("remove the raft/peers.json that waits on %s: it would undo the recovery "
-			                   "when that server restarts",
+			         xasprintf("remove the leftover raft/peers.json on %s, because it would undo the "
+			                   "recovery when that server restarts",
 			                   row->name));
 		if (recovery_gets_peers(recovery, row))
 			add_step(out, term, &number,
@@ -185,8 +185,9 @@ void recover_screen_commands(const struct recovery *recovery, const struct term 
 	if (recovery->commands.count == 0)
 		return;
 	buf_addc(out, '\n');
-	change_screen_line(out, term,
-	                   "run these commands yourself: nothing can be executed in a container that does not run", "");
+	change_screen_line(
+	    out, term,
+	    "run these commands manually, because the plugin cannot exec into a container that is not running", "");
 	for (size_t i = 0; i < recovery->commands.count; i++) {
 		_cleanup_strv_ struct strv lines = STRV_INIT;
 

@@ -92,7 +92,8 @@ static char *missing_text(const cJSON *node, const struct strv *healthy)
 
 static int refuse(const struct inventory_workload *workload, const char *reason, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "a stopped agent of %s would not come back: %s", workload->name, reason);
+	err_set(err, ERR_REFUSED, "an agent of %s would not start again after being stopped: %s", workload->name,
+	        reason);
 	err_hint(err, "correct the DaemonSet or the namespace's policy; to restart the agents anyway, add "
 	              "--skip-preflight");
 	return err_label(err, "refused");
@@ -115,7 +116,7 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	if (kube_dry_run_pod(&run, "DaemonSet", kube_template_pod(template, daemon_set, name), &test, err) < 0)
 		return -1;
 	if (test.admission == KUBE_ADMISSION_UNKNOWN)
-		strv_addf(notes, "not checked whether Kubernetes admits new pods of %s: %s", workload->name,
+		strv_addf(notes, "could not check whether Kubernetes admits new pods of %s: %s", workload->name,
 		          test.reason);
 	/* An exhausted quota does not block the restart, because deleting the old pod frees its share of the quota. */
 	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ACCOUNT)
@@ -142,9 +143,10 @@ static void take_template(struct agents_restart *restart, const struct inventory
 		    str_equal(step->namespace_name, workload->namespace_name))
 			step->storage = has_old_pods && storage == STORAGE_KEPT ? STORAGE_UNKNOWN : storage;
 	if (has_old_pods && !str_equal(json_string_at(json, "spec.updateStrategy.type"), "OnDelete"))
-		strv_addf(&restart->notes,
-		          "Kubernetes has not finished a rolling update of %s, and can restart agents in another order",
-		          workload->name);
+		strv_addf(
+		    &restart->notes,
+		    "Kubernetes has not finished a rolling update of %s, and may restart agents in a different order",
+		    workload->name);
 }
 
 static int read_daemon_set(struct agents_restart *restart, const struct inventory_workload *workload,
@@ -164,7 +166,7 @@ static int read_daemon_set(struct agents_restart *restart, const struct inventor
 		take_awaited(restart, call->json);
 	}
 	if (!call->json) {
-		strv_addf(&restart->notes, "not checked whether new pods of %s can start: %s", workload->name,
+		strv_addf(&restart->notes, "could not check whether new pods of %s can start: %s", workload->name,
 		          call->err.message);
 		return 0;
 	}
@@ -216,13 +218,14 @@ int agents_restart_plan(struct agents_restart *restart, const struct strv *names
 		_cleanup_free_ char *services = missing_text(node, &(struct strv)STRV_INIT);
 
 		if (services)
-			strv_addf(&restart->notes, "the restart waits for %s, whose agent an earlier run stopped",
+			strv_addf(&restart->notes,
+			          "the restart will wait for %s, because an earlier run stopped the agent there",
 			          services);
 	}
 	agents_next(&restart->state, &restart->plan, &is_broken);
 	obstacle = is_broken ? NULL : agents_obstacle(&restart->state, &restart->plan);
 	if (obstacle)
-		strv_addf(&restart->notes, "the restart waits first, because %s", obstacle);
+		strv_addf(&restart->notes, "the restart must wait before it starts, because %s", obstacle);
 	return 0;
 }
 

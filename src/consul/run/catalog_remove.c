@@ -78,7 +78,8 @@ static int call_each(struct batch *batch, const struct server *server, enum kube
 		}
 		if (call->http_status / 100 == 3)
 			err_set(&call->err, ERR_FAILED,
-			        "Consul's API cannot take this id in a path, because of its slashes or dots");
+			        "Consul's API does not accept this ID in a URL path, because the ID contains slashes "
+			        "or dots");
 		else if (!err_is_set(&call->err))
 			agent_refused(call, server, "remove it", right, &call->err);
 		else if (server == batch->leader)

@@ -113,11 +113,10 @@ static int explain_scale(const struct cluster_state *seen, int64_t replicas, str
 		             "a Role must allow \"patch\" on \"statefulsets/scale\" of API group \"apps\"; check: "
 		             "kubectl auth can-i patch statefulsets.apps --subresource=scale {namespace}");
 	if (err->kind == ERR_NOT_FOUND)
-		printed_hint(
-		    err, cluster_state_target(seen),
-		    "the StatefulSet was there a moment ago; check: kubectl get statefulset %s {namespace}; to "
-		    "scale it needs \"patch\" on \"statefulsets/scale\"",
-		    seen->set.name);
+		printed_hint(err, cluster_state_target(seen),
+		             "the StatefulSet existed a moment ago, and scaling it requires \"patch\" on "
+		             "\"statefulsets/scale\"; check: kubectl get statefulset %s {namespace}",
+		             seen->set.name);
 	return err_wrap(err, "cannot scale statefulset.apps/%s to %" PRId64, seen->set.name, replicas);
 }
 
@@ -152,7 +151,7 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 		/* The field's owner would revert the change. */
 		err->kind = ERR_REFUSED;
 		printed_hint(err, cluster_state_target(seen),
-		             "another user or program owns this field: set bootstrap_expect to %" PRId64
+		             "another user or program owns this field; set bootstrap_expect to %" PRId64
 		             " at its source, or else: kubectl edit configmap %s-server {namespace}",
 		             expect, seen->set.name);
 	}
@@ -176,7 +175,8 @@ static int ops_set_expect(void *context, const struct cluster_state *seen, int64
 		                          .deadline_ms = cluster_deadline(cluster, CHANGE_MS) };
 
 	if (!seen->expect.can_change)
-		return err_set(err, ERR_FAILED, "cannot change bootstrap_expect: configmap/%s does not have it", name);
+		return err_set(err, ERR_FAILED,
+		               "cannot change bootstrap_expect: configmap/%s does not contain this setting", name);
 	body = expect_apply(seen, expect);
 	if (kube_patch(cluster->client, &patch, cJSON_Parse(body), NULL, err) < 0)
 		return explain_expect(seen, expect, err);
@@ -286,7 +286,7 @@ static int ops_send(void *context, const struct cluster_state *seen, const struc
 	_cleanup_err_ struct err problem = ERR_INIT;
 
 	if (!server || !server->has_pod)
-		return err_set(err, ERR_UNREACHABLE, "no pod %s can take the order",
+		return err_set(err, ERR_UNREACHABLE, "cannot send the request: pod %s does not exist",
 		               step->through ? step->through : "(unknown)");
 	if (step->kind == STEP_REGISTER)
 		return registration_files_restore(context, seen, server, err);

@@ -249,7 +249,8 @@ int partition_override(const struct consul_cluster *cluster, const char *revisio
 		if (!patch)
 			return 0;
 		if (send_patch(cluster, patch, err) < 0)
-			return err_wrap(err, "cannot lift the partition of statefulset.apps/%s", cluster_name(cluster));
+			return err_wrap(err, "cannot override the partition of statefulset.apps/%s",
+			                cluster_name(cluster));
 	}
 	return fail_restless(cluster, err);
 }

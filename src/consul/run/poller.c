@@ -133,7 +133,7 @@ static int take_turn(struct poller *poller, poller_observe_fn *look, poller_act_
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (poller_is_late(poller))
-		return err_set(err, ERR_TIMEOUT, "timed out%s%s", poller->waiting_for ? "; last seen: " : "",
+		return err_set(err, ERR_TIMEOUT, "timed out%s%s", poller->waiting_for ? "; last status: " : "",
 		               poller->waiting_for ? poller->waiting_for : "");
 	if (lease_check(&poller->lease, err) < 0)
 		return -1;

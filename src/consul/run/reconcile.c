@@ -322,8 +322,8 @@ static int copy_registrations(struct run *run, struct err *err)
 	}
 	run->has_copied = true;
 	if (err_is_set(&unstored) && run->result->pending->kind == STEP_RESTART) {
-		text = xasprintf("the services and checks of %s are lost if this run is interrupted: %s", server->name,
-		                 unstored.message);
+		text = xasprintf("the services and checks of %s will be lost if this run is interrupted: %s",
+		                 server->name, unstored.message);
 		note_once(run, text);
 	}
 	return run->ops->check_lease(run->ops->context, err);
@@ -386,8 +386,8 @@ static void finish_step(struct run *run)
 	if (!run->result->pending)
 		return;
 	if (!step_shows(&run->result->last, run->result->pending)) {
-		_cleanup_free_ char *text =
-		    xasprintf("%s: no effect seen, but another step is needed now", run->result->pending->text);
+		_cleanup_free_ char *text = xasprintf("%s: no effect was observed, and a different step is needed now",
+		                                      run->result->pending->text);
 
 		notify(run, RECONCILE_NOTE, text);
 		drop_pending(run);
@@ -462,7 +462,7 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 	}
 	if (run->conflicted || now_ms - run->ordered_ms >= pace.again_ms)
 		return do_pending(run, err);
-	text = xasprintf("no effect yet: %s", pending->text);
+	text = xasprintf("the step has not taken effect yet: %s", pending->text);
 	poller_wait(&run->poller, text);
 	return 0;
 }
@@ -490,7 +490,8 @@ static int take_step(struct run *run, struct step *step, int64_t limit_ms, struc
 	if (run->result->pending && step_equal(run->result->pending, step))
 		return wait_for_effect(run, limit_ms, err);
 	if (must_show_first(run, step)) {
-		_cleanup_free_ char *text = xasprintf("no effect yet: %s", run->result->pending->text);
+		_cleanup_free_ char *text =
+		    xasprintf("the step has not taken effect yet: %s", run->result->pending->text);
 
 		poller_wait(&run->poller, text);
 		return 0;
@@ -656,7 +657,7 @@ static bool waits_for_autopilot(struct run *run)
 		poller_wait(&run->poller, "autopilot's settings cannot be read yet");
 		return true;
 	}
-	text = xasprintf("min_quorum was not checked, since autopilot's settings cannot be read: %s",
+	text = xasprintf("min_quorum was not checked, because autopilot's settings cannot be read: %s",
 	                 autopilot->err.message);
 	notify(run, RECONCILE_NOTE, text);
 	return false;
@@ -713,9 +714,8 @@ static int check_replicas(struct run *run, struct err *err)
 	        (long long)replicas);
 	if (by_owner)
 		return owner_hint_pause(owner, err);
-	return err_hint(
-	    err,
-	    "find out who did it (an autoscaler, a GitOps controller, a colleague), and agree on the number first");
+	return err_hint(err, "find out who changed the replicas (an autoscaler, a GitOps controller or a colleague), "
+	                     "and agree on the number first");
 }
 
 /*
@@ -741,8 +741,8 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 		return 0;
 	}
 	for (size_t i = 0; i < seen->blockers.failed.count; i++) {
-		_cleanup_free_ char *text =
-		    xasprintf("not fully checked whether the next pod can start: %s", seen->blockers.failed.items[i]);
+		_cleanup_free_ char *text = xasprintf("could not fully check whether the next pod can start: %s",
+		                                      seen->blockers.failed.items[i]);
 
 		notify(run, RECONCILE_NOTE, text);
 	}

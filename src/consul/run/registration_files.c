@@ -180,7 +180,7 @@ static int run_script(const struct consul_cluster *cluster, const struct server 
 	int status;
 
 	if (!server_is_running(server))
-		return err_set(err, ERR_UNAVAILABLE, "%s does not run", server->name);
+		return err_set(err, ERR_UNAVAILABLE, "%s is not running", server->name);
 	if (input)
 		buf_adds(&command.input, input);
 	command.purpose = "copying registrations";
@@ -200,11 +200,11 @@ static int read_files(const struct consul_cluster *cluster, const struct server 
 {
 	/* On an unreachable node, an exec would block until its timeout. */
 	if (!agent_view_answered(&server->view))
-		return err_set(err, ERR_UNAVAILABLE, "%s does not answer", server->name);
+		return err_set(err, ERR_UNAVAILABLE, "%s does not respond", server->name);
 	if (run_script(cluster, server, read_script, NULL, ret_files, err) < 0)
 		return -1;
 	if (!*ret_files || !str_ends_with(*ret_files, LAST_LINE))
-		return err_set(err, ERR_PROTOCOL, "pod %s: the list of registrations is cut short", server->name);
+		return err_set(err, ERR_PROTOCOL, "pod %s: the list of registrations is truncated", server->name);
 	return 0;
 }
 
@@ -257,7 +257,7 @@ int registration_files_restore(struct consul_cluster *cluster, const struct clus
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	return printed_hint(err, cluster_target(cluster),
-	                    "to go on without them: kubectl delete secret " SECRET_NAME
+	                    "to continue without these services and checks: kubectl delete secret " SECRET_NAME
 	                    " --ignore-not-found {namespace}",
 	                    server->name);
 }

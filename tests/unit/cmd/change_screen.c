@@ -258,14 +258,13 @@ Test(change_screen, after_a_failure_the_done_and_started_steps_are_printed)
 	texts[4] = left_text(0, &told, NULL);
 	cr_expect_str_eq(texts[0], "nothing was changed\n");
 	cr_expect_str_eq(texts[1], "2 steps done\n"
-	                           "no further steps will start; last seen: consul-4: starting\n");
-	cr_expect_str_eq(
-	    texts[2],
-	    "1 step done; started: replicas 4 -> 5: consul-4 joins\n"
-	    "Kubernetes continues it; no further steps will start; last seen: consul-4: joined, not a voter yet\n");
+	                           "no further steps will start; last status: consul-4: starting\n");
+	cr_expect_str_eq(texts[2], "1 step done; started: replicas 4 -> 5: consul-4 joins\n"
+	                           "Kubernetes will continue this step; no further steps will start; last status: "
+	                           "consul-4: joined, not a voter yet\n");
 	cr_expect_str_eq(texts[3], "started: replicas 4 -> 5: consul-4 joins\n"
-	                           "Kubernetes continues it; no further steps will start\n");
-	cr_expect(strstr(texts[4], "Consul continues it"), "%s", texts[4]);
+	                           "Kubernetes will continue this step; no further steps will start\n");
+	cr_expect(strstr(texts[4], "Consul will continue this step"), "%s", texts[4]);
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		free(texts[i]);
 	step_release(&begun);
@@ -303,18 +302,18 @@ Test(change_screen, a_step_that_is_visible_is_done)
 	texts[5] = seen_text(&seen, &scaled, 0);
 	cr_expect_str_eq(texts[0], "1 step done: consul-3 leaves Consul\n"
 	                           "no further steps will start\n");
-	cr_expect_str_eq(texts[1], "3 steps done, the last: consul-3 leaves Consul\n"
+	cr_expect_str_eq(texts[1], "3 steps done, most recently: consul-3 leaves Consul\n"
 	                           "no further steps will start\n");
 	cr_expect(str_starts_with(texts[2], "2 steps done; started: consul-3 leaves Consul\n"
 	                                    "Consul continues "),
 	          "%s", texts[2]);
 	cr_expect_str_eq(texts[3], "started: replicas 2 -> 3: consul-2 joins\n"
-	                           "Kubernetes has finished it; no further steps will start\n");
+	                           "Kubernetes has finished this step; no further steps will start\n");
 	cr_expect(strstr(texts[4], "\n"
-	                           "Kubernetes continues it; "),
+	                           "Kubernetes will continue this step; "),
 	          "%s", texts[4]);
 	cr_expect(strstr(texts[5], "\n"
-	                           "Kubernetes continues it; "),
+	                           "Kubernetes will continue this step; "),
 	          "%s", texts[5]);
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		free(texts[i]);

@@ -50,8 +50,8 @@ Test(failover_screen, the_plan_says_who_and_what_is_left)
 	cr_expect_str_eq(
 	    buf_text(&out),
 	    "ns/consul  5/5 voters · leader consul-0 · tolerates 2 failures\nconsul-3, a follower, will crash: its "
-	    "process is killed, and Kubernetes restarts it. Meanwhile 4 of 5 voters are left, quorum 3; consul-0 stays "
-	    "the leader. 2 rounds, each when the cluster is healthy again: consul-3 crashes in each.\n");
+	    "process is killed, and Kubernetes restarts it. Meanwhile 4 of 5 voters are left, quorum 3; consul-0 "
+	    "remains the leader. 2 rounds, each when the cluster is healthy again: consul-3 crashes in each.\n");
 	cluster_state_release(&snapshot);
 }
 
@@ -156,7 +156,8 @@ Test(failover_screen, what_is_left_is_said_of_a_crash_only)
 	round.drill.observations = 9;
 	round.drill.in_doubt = true;
 	failover_screen_left(&round.drill, &pipe_term, &out);
-	cr_expect_str_eq(buf_text(&out), "consul-0 may have crashed: the answer was lost, and no crash shows\n");
+	cr_expect_str_eq(buf_text(&out),
+	                 "consul-0 may have crashed: the response was lost, and no crash was observed\n");
 	drill_round_release(&round);
 	drill_round_release(&over);
 }
@@ -173,12 +174,12 @@ Test(failover_screen, what_goes_on_fits_the_terminal)
 	strv_split(&lines, buf_text(&out), '\n');
 	for (size_t i = 0; i < lines.count; i++)
 		cr_expect_leq(term_text_width(lines.items[i]), 60, "%s", lines.items[i]);
-	cr_expect(str_starts_with(buf_text(&out), "9.9 s since the crash; still missing: leader lost; new\n"), "%s",
+	cr_expect(str_starts_with(buf_text(&out), "9.9 s since the crash; waiting for: leader lost; new\n"), "%s",
 	          buf_text(&out));
 	cr_expect_str_eq(mark, "+  0.5 s  consul-0 is down");
 	cr_expect_str_eq(crashed, "round 2: consul-0 (the leader) has crashed");
 	round.drill.in_doubt = true;
 	replace_string(&crashed, failover_screen_crashed(&round.drill, 0));
-	cr_expect_str_eq(crashed, "consul-0 (the leader) may have crashed: the answer was lost");
+	cr_expect_str_eq(crashed, "consul-0 (the leader) may have crashed, but the response was lost");
 	drill_round_release(&round);
 }

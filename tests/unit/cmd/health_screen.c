@@ -304,7 +304,7 @@ Test(health_screen, members_show_servers_with_another_list)
 
 	sample_see(&snapshot, 2, "consul-1", MEMBER_FAILED);
 	text = members();
-	cr_assert_not_null(strstr(text, "consul-2 disagrees: it has consul-1 as failed"), "%s", text);
+	cr_assert_not_null(strstr(text, "consul-2 disagrees: it lists consul-1 as failed"), "%s", text);
 	cr_assert_null(strstr(text, "cluster is healthy"));
 }
 
@@ -314,5 +314,5 @@ Test(health_screen, members_show_servers_that_did_not_answer)
 
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
 	text = members();
-	cr_assert_not_null(strstr(text, "consul-1 did not answer: timed out"), "%s", text);
+	cr_assert_not_null(strstr(text, "consul-1 did not respond: timed out"), "%s", text);
 }

@@ -70,7 +70,7 @@ static const struct answer_case cases[] = {
 	  .says = "_activeHelp_ Only options can follow.\n"
 	          ":4\n" },
 	{ .words = { "health", "" },
-	  .says = "_activeHelp_ This command has options only.\n"
+	  .says = "_activeHelp_ This command accepts only options.\n"
 	          ":4\n" },
 	{ .words = { "completion", "" }, .says = "install\nuninstall\n:4\n" },
 	{ .words = { "explain", "CON402" }, .says = "CON402\tThe cluster has no leader\n:4\n" },

@@ -227,7 +227,7 @@ Test(recovery_apply, each_remaining_server_must_be_a_peer)
 
 	cr_assert_eq(run(&fake, LOST, &begun, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(err.message, "timed out; last seen: consul-0 is not a raft peer of consul-0 yet");
+	cr_expect_str_eq(err.message, "timed out; last status: consul-0 is not a raft peer of consul-0 yet");
 	cr_expect(begun);
 	cr_expect_eq(fake.now_ms, 421000, "the first check after 7 minutes and the time to load 4 KiB");
 	buf_release(&fake.log);

@@ -111,8 +111,8 @@ Test(ops_kube, a_set_that_is_gone_is_not_found)
 
 	expect_scale_fails(&answer, ERR_NOT_FOUND,
 	                   "cannot scale statefulset.apps/consul to 4: statefulsets.apps \"consul\" not found",
-	                   "the StatefulSet was there a moment ago; check: kubectl get statefulset consul -n ns; to "
-	                   "scale it needs \"patch\" on \"statefulsets/scale\"");
+	                   "the StatefulSet existed a moment ago, and scaling it requires \"patch\" on "
+	                   "\"statefulsets/scale\"; check: kubectl get statefulset consul -n ns");
 }
 
 Test(ops_kube, a_lost_answer_leaves_open_whether_it_was_scaled)
@@ -387,7 +387,7 @@ Test(ops_kube, a_server_without_a_pod_cannot_be_told_anything)
 	cr_assert_eq(tell_step(&reality, &step), -1);
 	/* Not ERR_NOT_FOUND, which would mean that Consul does not know the node. */
 	cr_expect_eq(reality.err.kind, ERR_UNREACHABLE);
-	cr_expect_str_eq(reality.err.message, "no pod consul-1 can take the order");
+	cr_expect_str_eq(reality.err.message, "cannot send the request: pod consul-1 does not exist");
 	cr_expect_eq(apiserver_request_total(reality.server), 0);
 	reality_stop(&reality);
 }

@@ -77,12 +77,12 @@ Test(act, a_step_without_effect_is_not_reported_as_done)
 	                              ANSWERS({ ERR_UNREACHABLE, false }));
 
 	script_expect(&script, SCALE(3), "done", 2, NULL);
-	CHECK_LOG(
-	    &script, "0 step 1: replicas 4 -> 3: consul-3 leaves and stops", "0 order 3", "0 note: *: no luck",
-	    "500 note: replicas 4 -> 3: consul-3 leaves and stops: no effect seen, but another step is needed now",
-	    "500 step 1: consul-3 transfers leadership", "500 order transfer-leader id-0", "500 wait: *",
-	    "2500 done 1 after 2000: consul-3 transfers leadership", "2500 step 2: replicas 4 -> 3: *", "2500 order 3",
-	    "3000 done 2 *");
+	CHECK_LOG(&script, "0 step 1: replicas 4 -> 3: consul-3 leaves and stops", "0 order 3", "0 note: *: no luck",
+	          "500 note: replicas 4 -> 3: consul-3 leaves and stops: no effect was observed, and a different step "
+	          "is needed now",
+	          "500 step 1: consul-3 transfers leadership", "500 order transfer-leader id-0", "500 wait: *",
+	          "2500 done 1 after 2000: consul-3 transfers leadership", "2500 step 2: replicas 4 -> 3: *",
+	          "2500 order 3", "3000 done 2 *");
 }
 
 Test(act, a_server_that_dies_before_it_left_has_not_left)
@@ -93,7 +93,7 @@ Test(act, a_server_that_dies_before_it_left_has_not_left)
 
 	script_expect(&script, SCALE(3), "done", 1, NULL);
 	CHECK_LOG(&script, "0 step 1: consul-3 leaves Consul", "0 order leave consul-3", "0 note: *: no luck",
-	          "500 note: consul-3 leaves Consul: no effect seen, *", "500 step 1: *is dead", "500 order 3",
+	          "500 note: consul-3 leaves Consul: no effect was observed, *", "500 step 1: *is dead", "500 order 3",
 	          "1000 done 1 *");
 }
 
@@ -125,8 +125,8 @@ Test(act, a_conflict_is_forgotten_when_it_is_over)
 	           ANSWERS({ ERR_CONFLICT, false }, { ERR_TIMEOUT, false }, { ERR_CONFLICT, false }));
 
 	script_expect(&script, SCALE(4, .force = true), "done", 1, NULL);
-	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "0 note: *", "500 order 4", "1000 wait: no effect yet: *",
-	          "4500 order 4", "5000 order 4", "5500 done 1 *");
+	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "0 note: *", "500 order 4",
+	          "1000 wait: the step has not taken effect yet: *", "4500 order 4", "5000 order 4", "5500 done 1 *");
 }
 
 /* It was done, and nobody heard so: the next look shows it. */
@@ -152,8 +152,8 @@ Test(act, a_lost_order_is_repeated)
 
 	script_expect(&script, SCALE(4, .force = true), "done", 1, NULL);
 	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "0 note: *: no luck",
-	          "500 wait: no effect yet: replicas 3 -> 4: consul-3 joins", "4000 order 4", "8000 order 4",
-	          "8500 done 1 after 8500: *");
+	          "500 wait: the step has not taken effect yet: replicas 3 -> 4: consul-3 joins", "4000 order 4",
+	          "8000 order 4", "8500 done 1 after 8500: *");
 }
 
 /* The object was another by then, though not in what matters: looked at again, and done as it is now. */
@@ -307,7 +307,7 @@ Test(act, it_says_when_min_quorum_was_not_checked)
 
 	script_expect(&script, SCALE(3), "done", 0, NULL);
 	CHECK_LOG(&script, "0 wait: autopilot's settings cannot be read yet",
-	          "15000 note: min_quorum was not checked, since autopilot's settings cannot be read: no answer");
+	          "15000 note: min_quorum was not checked, because autopilot's settings cannot be read: no answer");
 }
 
 Test(act, it_continues_without_min_quorum)
@@ -347,7 +347,7 @@ Test(act, a_leave_without_effect_is_given_up)
 
 	script_expect(&script, SCALE(3), "done", 1, NULL);
 	CHECK_LOG(&script, "0 step 1: consul-3 leaves Consul", "0 order leave consul-3", "0 note: *: no luck",
-	          "500 wait: no effect yet: consul-3 leaves Consul", "20000 order leave consul-3",
+	          "500 wait: the step has not taken effect yet: consul-3 leaves Consul", "20000 order leave consul-3",
 	          "40000 order leave consul-3", "60000 note: consul-3 leaves Consul: no effect, continuing without it",
 	          "60500 step 1: replicas 4 -> 3: consul-3 stops (it cannot leave)", "60500 order 3",
 	          "61000 done 1 after 500: *");
@@ -373,8 +373,9 @@ Test(act, a_transfer_without_effect_is_given_up)
 
 	script_expect(&script, SCALE(3), "done", 1, NULL);
 	CHECK_LOG(&script, "0 step 1: consul-3 transfers leadership", "0 order transfer-leader id-0",
-	          "0 wait: no effect yet: consul-3 transfers leadership", "5000 order transfer-leader id-0",
-	          "10000 order transfer-leader id-0", "15000 note: *: no effect, continuing without it",
+	          "0 wait: the step has not taken effect yet: consul-3 transfers leadership",
+	          "5000 order transfer-leader id-0", "10000 order transfer-leader id-0",
+	          "15000 note: *: no effect, continuing without it",
 	          "15500 step 1: replicas 4 -> 3: consul-3 leaves and stops", "15500 order 3",
 	          "16000 done 1 after 500: *");
 }

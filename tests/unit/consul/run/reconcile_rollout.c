@@ -47,7 +47,7 @@ Test(act_rollout, a_pod_that_is_there_still_is_deleted_again)
 	cr_expect_eq(lost.orders, 2);
 	buf_release(&lost.log);
 	script_expect(&changed, ROLLOUT, "done", 1, NULL);
-	CHECK_LOG(&changed, "0 step 1: *", "0 order restart consul-0", "0 wait: no effect yet: *",
+	CHECK_LOG(&changed, "0 step 1: *", "0 order restart consul-0", "0 wait: the step has not taken effect yet: *",
 	          "4000 order restart consul-0", "5000 done 1 *");
 }
 
@@ -107,10 +107,12 @@ Test(act_rollout, only_one_server_leaves_at_a_time)
 
 	script_expect(&passing, ROLLOUT, "done", 2, NULL);
 	CHECK_LOG(&passing, "0 step 1: consul-2 leaves Consul", "0 order leave consul-2",
-	          "0 wait: no effect yet: consul-2 leaves Consul", "2000 done 1 after 2000: consul-2 leaves Consul",
-	          "2000 step 2: replace consul-2: it stops", "2000 order restart consul-2", "2000 done 2 *");
+	          "0 wait: the step has not taken effect yet: consul-2 leaves Consul",
+	          "2000 done 1 after 2000: consul-2 leaves Consul", "2000 step 2: replace consul-2: it stops",
+	          "2000 order restart consul-2", "2000 done 2 *");
 	script_expect(&in_vain, ROLLOUT, "done", 0, NULL);
 	CHECK_LOG(&in_vain, "0 step 1: consul-2 leaves Consul", "0 order leave consul-2",
-	          "0 wait: no effect yet: consul-2 leaves Consul", "20000 note: consul-2 leaves Consul: no effect *",
-	          "20000 step 1: consul-1 leaves Consul", "20000 order leave consul-1", "20000 note: *no effect seen*");
+	          "0 wait: the step has not taken effect yet: consul-2 leaves Consul",
+	          "20000 note: consul-2 leaves Consul: no effect *", "20000 step 1: consul-1 leaves Consul",
+	          "20000 order leave consul-1", "20000 note: *no effect was observed*");
 }

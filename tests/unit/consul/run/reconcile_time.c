@@ -124,7 +124,7 @@ Test(act_time, limits_are_the_callers)
 	script_world(&script, &world);
 	cr_expect_eq(reconcile(&world, &options, &result, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(err.message, "timed out; last seen: consul-3: joined, not a voter yet");
+	cr_expect_str_eq(err.message, "timed out; last status: consul-3: joined, not a voter yet");
 	cr_expect_str_eq(result.waiting_for, "consul-3: joined, not a voter yet");
 	cr_expect_eq(script.now_ms, 7000);
 	reconcile_result_release(&result);
@@ -389,7 +389,7 @@ Test(act_time, the_first_observation_has_a_deadline)
 	script_world(&script, &world);
 	cr_expect_eq(reconcile_preview(&world, &options, &snapshot, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(err.message, "timed out; last seen: there is no leader that all servers agree on");
+	cr_expect_str_eq(err.message, "timed out; last status: there is no leader that all servers agree on");
 	cr_expect_eq(script.now_ms, 2000);
 	err_release(&err);
 	cluster_state_release(&snapshot);
