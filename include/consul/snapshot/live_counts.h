@@ -1,7 +1,9 @@
 /*
- * consul/snapshot/live_counts.h - counts what a running cluster has, without reading its data: the lengths of Consul's lists.
+ * consul/snapshot/live_counts.h - counts the data in a running cluster, using the lengths of the lists in Consul's API.
+ * Key values are not read.
  *
- * All lists are asked for at once through one tunnel, and counted as they arrive. RBAC: as kube/stream/tunnel.h.
+ * All lists are requested in parallel through one tunnel, and are counted as they arrive. This requires the RBAC
+ * permissions listed in kube/stream/tunnel.h.
  */
 #ifndef CONSUL_SNAPSHOT_LIVE_COUNTS_H
 #define CONSUL_SNAPSHOT_LIVE_COUNTS_H
@@ -12,13 +14,14 @@
 #include "consul/snapshot/save.h"
 
 struct live_counts {
-	bool known[SNAPSHOT_KINDS]; /* false: Consul has no such list, or did not send it in time */
+	bool known[SNAPSHOT_KINDS]; /* False if Consul has no such list, or did not send it in time. */
 	uint64_t counts[SNAPSHOT_KINDS];
 };
 
 /*
- * Blocks for a few seconds at most. Fails if there is no tunnel to the server, and with ERR_FORBIDDEN if Consul does not
- * let the token read its ACLs: a restore needs both. *ret_token_unknown: Consul does not know the token at all.
+ * Counts the data, and blocks for a few seconds at most. Fails if no tunnel to the server can be opened, and fails with
+ * ERR_FORBIDDEN if the token cannot read the ACLs, because a restore needs both. Sets *ret_token_unknown if Consul does
+ * not recognize the token.
  */
 int live_counts_read(struct kube_client *client, const struct server *server, const struct access *access,
 		     int64_t deadline_ms, struct live_counts *ret_counts, bool *ret_token_unknown, struct err *err)

@@ -10,7 +10,7 @@
 #include "util/clock.h"
 #include "util/json_stream.h"
 
-/* By default a transaction has at most 512 KiB, in which values are base64. */
+/* By default, Consul limits a transaction to 512 KiB. This limit is lower because the values are base64-encoded. */
 enum { TRANSACTION_BYTES = 256 * 1024 };
 
 static int compare_names(const void *a, const void *b)
@@ -37,7 +37,7 @@ static bool has_value(const struct saved_key *key, const void *value, size_t len
 	return memcmp(SHA256(value, length, sum), key->sum, sizeof(sum)) == 0;
 }
 
-/* The slashes are escaped, too, which Consul decodes. */
+/* Returns the API path of a key as a new string. Slashes in the name are also escaped, and Consul decodes them. */
 static char *path_of(const char *name, const char *query)
 {
 	struct buf path = BUF_TEXT;
@@ -124,7 +124,10 @@ int keys_collect(void *context, struct msgpack record, struct err *err)
 	key = ARRAY_PUSH(keys->items, keys->count);
 	*key = (struct saved_key){ .name = TAKE(name), .flags = msgpack_unsigned(msgpack_member(record, "Flags")) };
 	SHA256(value.data, value.length, key->sum);
-	/* Without its session, a leader's or member's key would never be released or deleted. */
+	/*
+	 * Skip keys that were locked, such as those used for leader election or membership. Without its session, such a
+	 * key would never be released or deleted.
+	 */
 	if (msgpack_bytes(msgpack_member(record, "Session")).length > 0)
 		key->status = KEY_WAS_LOCKED;
 	return 0;
@@ -140,7 +143,7 @@ bool keys_have_prefix(const struct saved_keys *keys, const char *prefix)
 
 /* ----------------------------------------------------------------------------------------- the cluster */
 
-/* Flags use all 64 bits. */
+/* Returns an unsigned number without loss of precision, because a key's flags can use all 64 bits. */
 static uint64_t unsigned_at(const cJSON *json, const char *key)
 {
 	const cJSON *number = json_get(json, key);
@@ -158,7 +161,7 @@ static cJSON *unsigned_json(uint64_t value)
 	return json_number(digits);
 }
 
-/* The comparison of one prefix. Consul's list may also contain keys without that prefix. */
+/* Holds the state for comparing one prefix. Consul's list may also contain keys without that prefix. */
 struct comparison {
 	struct saved_keys *keys;
 	const char *prefix;
@@ -189,7 +192,7 @@ static int compare_one(void *context, const cJSON *live, struct err *err)
 	return 0;
 }
 
-/* Compares the keys that Consul lists for the prefix listed. The caller checks and releases ret_call. */
+/* Requests the keys with the prefix `listed`, and compares them. The caller checks and releases ret_call. */
 static int compare_list(struct comparison *comparison, const char *listed, struct agent_call *ret_call, struct err *err)
 {
 	_cleanup_(json_stream_release) struct json_stream stream =
@@ -222,8 +225,8 @@ static void cut_last_segment(char *prefix)
 }
 
 /*
- * Consul rejected the prefix in a URL, so this lists the nearest parent that Consul accepts. If no list is complete, a
- * key that was not seen may still exist, and is not written.
+ * Compares a prefix that Consul rejects in a URL, by listing the nearest parent prefix that Consul accepts. If no
+ * complete list is available, a key that appears to be missing may still exist, so it is not written.
  */
 static int compare_by_parent(struct comparison *comparison, const struct agent_call *rejected, struct err *err)
 {
@@ -345,7 +348,10 @@ static char *transaction_of(const struct pending_key *batch, size_t count)
 	return json_text_take(operations);
 }
 
-/* Consul has rolled the transaction back, and names each operation that failed. Sets the status of at least one key. */
+/*
+ * Handles a transaction that Consul has rolled back. Consul's response lists each operation that failed. On success,
+ * the function has set the status of at least one key.
+ */
 static int mark_failed(const struct pending_key *batch, size_t count, const struct agent_call *call, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *answer = json_parse_or_null(buf_text(&call->answer), call->answer.len);
@@ -385,7 +391,10 @@ static size_t keep_unwritten(struct pending_key *batch, size_t count)
 	return kept;
 }
 
-/* Consul rejects a whole transaction for one invalid key, so a rejected batch is halved until that key is alone. */
+/*
+ * Writes the keys in one transaction. Consul rejects the whole transaction if one key is invalid, so a rejected batch
+ * is split in half repeatedly until that key is isolated.
+ */
 static int write_batch(struct saved_keys *keys, struct pending_key *batch, size_t count, struct err *err)
 {
 	_cleanup_secret_ char *body = transaction_of(batch, count);
@@ -412,7 +421,7 @@ static int write_batch(struct saved_keys *keys, struct pending_key *batch, size_
 			return -1;
 		return write_batch(keys, batch + count / 2, count - count / 2, err);
 	}
-	/* Without base64, the value may fit the server's limit. */
+	/* /v1/kv takes the value without base64 encoding, so the value may then fit within the server's size limit. */
 	if (call.http_status == 413)
 		return write_alone(keys, batch->key, buf_text(&batch->value), batch->value.len, err);
 	reject_for_response(batch->key, &call);
@@ -458,7 +467,10 @@ static bool is_utf8(const char *name)
 	return str_equal(valid, name);
 }
 
-/* A large value does not fit a transaction, and JSON cannot carry a name that is not UTF-8. */
+/*
+ * Two kinds of keys are written individually: those whose value is too large for a transaction, and those whose name is
+ * not UTF-8, which JSON cannot represent.
+ */
 int keys_write(void *context, struct msgpack record, struct err *err)
 {
 	struct saved_keys *keys = context;

@@ -5,10 +5,13 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* The numbers only help the user to decide. */
+/* The timeout is short, because the counts are only informational. */
 #define GRACE_MS ((int64_t)10 * 1000)
 
-/* The tokens come first, since their answer also tells of the rights; the longest lists come last. */
+/*
+ * The tokens come first, because that response also shows whether the caller has the required permissions. The longest
+ * lists come last.
+ */
 static const struct {
 	enum snapshot_kind kind;
 	const char *path;
@@ -19,19 +22,19 @@ static const struct {
 	{ SNAPSHOT_QUERIES, "/v1/query" },
 	{ SNAPSHOT_SESSIONS, "/v1/session/list" },
 	{ SNAPSHOT_NODES, "/v1/catalog/nodes" },
-	{ SNAPSHOT_SERVICES, "/v1/internal/ui/services" }, /* one item for each name, with its InstanceCount */
+	{ SNAPSHOT_SERVICES, "/v1/internal/ui/services" }, /* One item per service name, with its InstanceCount. */
 	{ SNAPSHOT_KEYS, "/v1/kv/?keys" },
 	{ SNAPSHOT_CHECKS, "/v1/health/state/any" },
 };
 
-/* The items of a JSON array of strings or objects, which arrives in pieces. */
+/* Counts the items of a JSON array of strings or objects while the array is received in chunks. */
 struct counter {
 	uint64_t items;
 	int64_t depth;
 	bool in_string, escaped;
 };
 
-/* A kube_sink. */
+/* Implements a kube_sink that feeds a struct counter. */
 static int count_items(void *context, const void *data, size_t length, struct err *err)
 {
 	struct counter *counter = context;
@@ -74,7 +77,7 @@ static bool count_instances(const struct buf *body, uint64_t *ret_count)
 static void take_count(enum snapshot_kind kind, const struct agent_call *call, const struct counter *counter,
                        struct live_counts *counts)
 {
-	/* Consul answers so without keys, and without ACLs. */
+	/* Consul responds with 404 if there are no keys, and with 401 if ACLs are disabled. */
 	bool has_none = kind == SNAPSHOT_KEYS ? call->http_status == 404 : call->http_status == 401;
 
 	counts->counts[kind] = call->http_status == 200 ? counter->items : 0;
@@ -108,7 +111,7 @@ int live_counts_read(struct kube_client *client, const struct server *server, co
 			                        .sink = lists[i].kind == SNAPSHOT_SERVICES ? NULL : count_items,
 			                        .sink_context = &counters[i] };
 	status = agent_call_all(client, access, calls, ARRAY_SIZE(calls), clock_sooner(deadline_ms, GRACE_MS), err);
-	/* Consul shortens the lists for a token that may not read everything. */
+	/* Check the permissions first, because Consul filters the lists for a token that cannot read everything. */
 	if (status == 0)
 		status = check_access(&calls[0], ret_token_unknown, err);
 	for (size_t i = 0; status == 0 && i < ARRAY_SIZE(lists); i++)

@@ -12,7 +12,7 @@
 
 #define AGAIN_MS   ((int64_t)1000)
 #define REQUEST_MS ((int64_t)15 * 1000)
-/* After a restore, the leader initializes the CA again, and an election may follow. */
+/* Limits the wait for the CA. After a restore, the leader initializes the CA again, and an election may follow. */
 #define SETTLE_MS ((int64_t)60 * 1000)
 
 static int get(const struct acl_caller *caller, const char *path, const char *what, cJSON **ret_json, struct err *err)
@@ -91,8 +91,8 @@ static int judge_responses(const struct mesh_check *check, struct agent_call *ca
 }
 
 /*
- * Only a request for a certificate shows which CA an agent has cached. The name is new for each attempt, because the
- * agent responds from its cache for a name that it knows.
+ * Requests a certificate from each server, which is the only way to see which CA an agent has cached. Each attempt uses
+ * a new service name, because the agent responds from its cache if it has seen the name before.
  */
 static int try_to_check(const struct mesh_check *check, struct err *err)
 {

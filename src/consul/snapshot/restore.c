@@ -12,7 +12,7 @@
 #define DEREGISTER_PATH "/v1/catalog/deregister"
 #define MANAGEMENT      "acl = \"write\""
 
-/* How often ACLs are tried again while there is no leader. */
+/* This is the interval between attempts to repair the ACLs while there is no leader. */
 #define AGAIN_MS ((int64_t)500)
 
 int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
@@ -28,7 +28,10 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 		*ret_in_doubt = err->kind == ERR_INTERRUPTED || err_is_transient(err);
 		return -1;
 	}
-	/* Consul checks token and archive first. A later error, such as a lost leadership, may follow the restore. */
+	/*
+	 * Consul checks the token and the archive before it changes anything. Any other error, such as a loss of
+	 * leadership, may have occurred after the data was replaced.
+	 */
 	*ret_in_doubt = call.http_status >= 500 && !strstr(buf_text(&call.answer), "failed to read snapshot");
 	return call.http_status == 200 ? 0 : agent_refused(&call, leader, "restore the snapshot", MANAGEMENT, err);
 }
@@ -77,7 +80,10 @@ static int free_name(struct kube_client *client, const struct server *leader, co
 	return ask(client, leader, access, &call, "remove a node from the catalog", "node:write", deadline_ms, err);
 }
 
-/* The members whose names are freed register again by themselves, within a minute. */
+/*
+ * Removes outdated catalog nodes whose names are needed by live members. Those members register themselves again within
+ * a minute.
+ */
 static int free_names(struct kube_client *client, const struct server *leader, const struct access *access,
                       const struct lease_check *lease, int64_t deadline_ms, struct strv *ret_names, struct err *err)
 {
@@ -95,7 +101,10 @@ static int free_names(struct kube_client *client, const struct server *leader, c
 
 /* -------------------------------------------------------------------------------------------- repairs */
 
-/* The user's token was one of the data that is gone: the Secret's is used instead. */
+/*
+ * Drops the user's token after a permission error, because the restore may have removed that token. The token from the
+ * Secret is then used instead. Returns true if the token was dropped.
+ */
 static bool drop_given(struct access *access, struct err *err)
 {
 	if (!access->given || err->kind != ERR_FORBIDDEN)
