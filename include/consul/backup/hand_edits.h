@@ -1,8 +1,9 @@
 /*
- * consul/backup/hand_edits.h - keeps what users have set by hand in the CronJob for snapshots. Pure.
+ * consul/backup/hand_edits.h - preserves the user's manual edits to the snapshot CronJob. This code sends no requests.
  *
- * Server-side apply keeps their additions by itself. It does not where this program sets the same field, or where a container
- * moves: the container that saves is an init container only while the schedule has a remote.
+ * Server-side apply normally preserves fields that users add. It does not if the plugin sets the same field, or if a
+ * container moves to another list. The container that saves the snapshot moves, because it is an init container only
+ * while the schedule has a remote.
  */
 #ifndef CONSUL_BACKUP_HAND_EDITS_H
 #define CONSUL_BACKUP_HAND_EDITS_H
@@ -11,16 +12,23 @@
 
 #include <cjson/cJSON.h>
 
-/* The field manager of moved edits. If they were this program's, its next apply would remove them. */
+/*
+ * This field manager owns the edits that were moved with a container. If the plugin's usual field manager owned them,
+ * its next apply would remove them.
+ */
 #define HAND_EDITS_MANAGER "kubectl-consul-hand-edits"
 
 /*
- * Changes the wanted CronJob so that applying it keeps what users have set in live, which may be NULL: the fields of the pod
- * spec that a values file can also set, such as nodeSelector, and optionally the resources.
+ * Modifies the CronJob `wanted` so that applying it preserves the user's edits in `live`, which may be NULL. This
+ * covers the pod spec fields that a values file can also set, such as nodeSelector, and optionally the containers'
+ * resources.
  */
 void hand_edits_keep(cJSON *wanted, const cJSON *live, bool with_resources);
 
-/* What HAND_EDITS_MANAGER applies after wanted: the edits of the container that moves. New; NULL: there are none. */
+/*
+ * Returns a patch with the user's edits to the container that moves, or NULL if there are none. The caller applies the
+ * patch as HAND_EDITS_MANAGER after applying `wanted`, and frees it.
+ */
 cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 
 #endif

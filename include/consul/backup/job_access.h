@@ -1,21 +1,27 @@
 /*
- * consul/backup/job_access.h - how the jobs of a schedule reach servers that `deploy` did not make. Pure.
+ * consul/backup/job_access.h - determines how snapshot jobs connect to servers that `deploy` did not create. This code
+ * sends no requests.
  *
- * The jobs mount the servers' own Secrets or ConfigMaps, only the keys that they need, so they follow a renewed certificate.
+ * The jobs mount the required keys directly from the servers' Secrets or ConfigMaps, so they automatically use a
+ * renewed certificate.
  */
 #ifndef CONSUL_BACKUP_JOB_ACCESS_H
 #define CONSUL_BACKUP_JOB_ACCESS_H
 
 #include "consul/model/cluster_state.h"
 
-/* For struct schedule_settings. Owned. */
+/* Holds the environment variables and files for struct schedule_settings. The struct owns its members. */
 struct job_access {
 	cJSON *environment;
-	cJSON *files;         /* NULL: none */
-	bool lacks_authority; /* it is in no Secret or ConfigMap: the caller adds a copy with job_access_add_authority */
+	cJSON *files;         /* The files to mount, or NULL. */
+	bool lacks_authority; /* The CA is in no Secret or ConfigMap, so the caller must call job_access_add_authority. */
 };
 
-/* state has OBSERVE_CLIENTS, server has told its settings, and set is their workload. ERR_REFUSED: there is no way. */
+/*
+ * Finds the address and TLS files with which the jobs can reach the servers. `state` must have been observed with
+ * OBSERVE_CLIENTS, the settings of `server` must be known, and `set` is the servers' workload. Fails with ERR_REFUSED
+ * if the jobs cannot connect.
+ */
 int job_access_find(const struct cluster_state *state, const struct server *server, const cJSON *set, struct job_access *ret,
 		    struct err *err) __attribute__((warn_unused_result));
 

@@ -1,8 +1,10 @@
 /*
- * consul/backup/rehearsal.h - restores a snapshot into a throwaway server, and counts what that server has then.
+ * consul/backup/rehearsal.h - performs a test restore ("rehearsal"): restores a snapshot into a temporary server, and
+ * counts the restored data.
  *
- * The file takes the way of a real restore, a tunnel. The count is that of a snapshot of the throwaway server, so both numbers
- * come from the same reader, and the server needs no ACLs. RBAC: as consul/backup/temporary_pod.h, and pods/portforward.
+ * The file is sent through a port-forward tunnel, as in a real restore. The data is counted by taking a snapshot of the
+ * temporary server, so the same parser counts the original and the restored data, and the server needs no ACLs. This
+ * requires the permissions listed in consul/backup/temporary_pod.h, and pods/portforward.
  */
 #ifndef CONSUL_BACKUP_REHEARSAL_H
 #define CONSUL_BACKUP_REHEARSAL_H
@@ -11,16 +13,18 @@
 #include "consul/backup/temporary_pod.h"
 
 struct rehearsal {
-	char *version; /* "Consul v1.14.11"; owned */
-	int64_t restore_ms;  /* with the transfer */
-	uint64_t peak_bytes; /* the server's resident memory; 0: not known */
+	char *version; /* The server's version, such as "Consul v1.14.11". Owned by this struct. */
+	int64_t restore_ms;  /* The duration of the restore, including the transfer. */
+	uint64_t peak_bytes; /* The server's peak resident memory, or 0 if it is unknown. */
 	struct snapshot_info restored;
-	bool has_removed_nodes; /* before the count, as each leader does with nodes that gossip does not have */
+	/* Whether the server removed nodes before the count, as a leader does for nodes missing from gossip. */
+	bool has_removed_nodes;
 };
 
 /*
- * In an open pod for SNAPSHOT_POD_REHEARSAL; fd and size as for restore_send. ERR_INVALID: Consul has refused the file or has
- * ended, in its own words. Other errors say nothing about the file.
+ * Runs the test restore in a pod that was opened with SNAPSHOT_POD_REHEARSAL. `fd` and `size` are the same as for
+ * restore_send. Fails with ERR_INVALID and Consul's own message if Consul rejects the file or exits. Other errors do
+ * not indicate a problem with the file.
  */
 int rehearsal_run(struct temporary_pod *pod, int fd, uint64_t size, struct rehearsal *ret, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,4 +1,6 @@
-/* consul/backup/schedule.h - reads a cluster's schedule for snapshots, and plans the objects of a changed one. */
+/*
+ * consul/backup/schedule.h - reads a cluster's snapshot schedule, and builds the objects for a new or changed schedule.
+ */
 #ifndef CONSUL_BACKUP_SCHEDULE_H
 #define CONSUL_BACKUP_SCHEDULE_H
 
@@ -11,80 +13,94 @@
 #include "kube/apply/apply.h"
 #include "kube/rest/resource.h"
 
-/* What the user asks for. Borrowed; NULL and 0: not given. */
+/*
+ * Holds the settings that the user requests. The strings are borrowed. NULL or 0 means that a setting was not
+ * specified.
+ */
 struct schedule_request {
 	const char *cron;
 	int64_t keep;
 	const char *storage_size;
 	const char *storage_class;
 	struct snapshot_remote to;
-	bool verifies, says_verifies; /* the second: the first was given */
+	bool verifies, says_verifies; /* Each says_* member is true if the user specified that setting. */
 	bool prunes_remote, says_prunes_remote;
 	int64_t periods[KEEP_PERIODS];
 	bool says_period[KEEP_PERIODS];
 	int64_t max_holds;
 	bool says_max_holds;
-	bool is_of_file; /* it is repeated by each deploy */
+	bool is_of_file; /* Whether the request comes from a values file, which every deploy applies again. */
 };
 
-/* Of the object whose name is the cluster's with this suffix. New string. */
+/* Returns the API path of the object whose name is the cluster's name plus `suffix`. The caller frees the result. */
 char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
 	__attribute__((warn_unused_result));
 
-/* *ret_json is NULL if there is no such object. */
+/* Reads an object. If the object does not exist, succeeds and sets *ret_json to NULL. */
 int schedule_read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
 			 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * The CronJob, or else the copy that `uninstall` has kept. *ret_json is NULL if there is neither, or only a CronJob of that name
- * that the user has written.
+ * Reads the snapshot CronJob or, if it does not exist, the copy that `uninstall` kept. *ret_json is NULL if neither
+ * exists, or if the CronJob with that name was not created by the plugin.
  */
 int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Whether it is that copy. False for NULL. */
+/* Returns true if `last` is the copy that `uninstall` kept, and false for a CronJob or NULL. */
 bool schedule_is_removed(const cJSON *last);
 
-/* Keeps that copy, in the ConfigMap NAME-snapshot: the snapshots can still be found, and the schedule can be made again. */
+/*
+ * Saves a copy of the CronJob in the ConfigMap NAME-snapshot, so that the snapshots can still be found and the schedule
+ * can be recreated after `uninstall`.
+ */
 int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_job, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Gives a cluster without servers the name for which the namespace has a schedule or its claim. ERR_USAGE: there are several. */
+/*
+ * Sets the name of a cluster that has no servers, using the name of the schedule or snapshot PVC in the namespace.
+ * Fails with ERR_USAGE if there are several candidates.
+ */
 int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Releases the held snapshots whose names have a time up to time_s. present describes the cluster's current data, and is NULL if
- * that is unknown. If the next snapshot shows a loss compared with present, the jobs hold the released snapshots again.
+ * Releases the held snapshots whose file names have a time up to time_s. `present` describes the cluster's current
+ * data, and is NULL if that is unknown. If the next snapshot shows a data loss compared with `present`, the jobs hold
+ * the released snapshots again.
  *
- * The annotation is "TIME" or "TIME MEASURED_AT KEYS SERVICES TOKENS INDEX BYTES". The scripts of earlier releases compare it
- * with times as text, so they ignore the additional fields.
+ * The release is stored in an annotation, as "TIME" or "TIME MEASURED_AT KEYS SERVICES TOKENS INDEX BYTES". The scripts
+ * of earlier plugin versions compare the annotation with times as text, so they ignore the additional fields.
  */
 int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
 			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Returns the time up to which a job's pod template releases snapshots, or 0. Pure. */
+/* Returns the time up to which held snapshots are released according to a job's pod template, or 0 if none are. */
 int64_t schedule_released_until(const cJSON *template);
 
-/* snapshot_resources for the cluster's namespace. Fails only when interrupted. */
+/* Calls snapshot_resources with the data of the cluster's namespace. Fails only when interrupted. */
 int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* "7", "24 + 7 daily + 4 weekly". Pure; a new string. */
+/* Returns the retention policy as text, such as "7" or "24 + 7 daily + 4 weekly". The caller frees the result. */
 char *schedule_kept_text(const struct schedule_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * Adds a sentence for each way in which the jobs of the CronJob wanted remove more than those of last, which may be NULL.
- * has_old_claim: wanted uses a claim that exists. Pure.
+ * Adds a sentence for each way in which the jobs of the CronJob `wanted` would delete more snapshots than the jobs of
+ * `last`, which may be NULL. has_old_claim is true if `wanted` uses a PVC that already exists. Sends no requests.
  */
 void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old_claim, int64_t now_s, struct strv *sentences);
 
-/* The present schedule by the keys of the options; owned. NULL: there is none, or the cluster has no client. */
+/*
+ * Reads the current schedule as a JSON object with the keys of the values file. The caller owns *ret_keys, which is
+ * NULL if there is no schedule or if `cluster` has no API client.
+ */
 int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_keys, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * The objects, located and read. What the request does not say stays as it is.
- * servers has set, image, acls, the way to them, and perhaps the series for a new schedule.
+ * Builds the schedule's objects, with their API paths and live state filled in. Settings that the request does not
+ * specify keep their current values. `servers` must contain `set`, `image`, `acls` and the connection settings, and may
+ * contain the series for a new schedule.
  */
 int schedule_plan(const struct consul_cluster *cluster, const struct schedule_request *request,
 		  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects, struct err *err)

@@ -1,11 +1,13 @@
 /*
- * consul/backup/temporary_pod.h - a pod that exists only for one run, in which the scripts for snapshots are called.
+ * consul/backup/temporary_pod.h - manages a pod that exists only while one command runs, and calls the snapshot scripts
+ * in it.
  *
- * An exec stays open for as long as the pod is needed. If this program is killed, that connection ends, so the pod ends, and
- * Kubernetes deletes it with its Job. A user who may not create Jobs gets a plain pod: it ends in the same way, and stays
- * listed, without data.
+ * An exec connection stays open while the pod is needed. If the plugin is killed, that connection closes, so the pod
+ * exits, and Kubernetes deletes the pod together with its Job. If the user is not allowed to create Jobs, a plain pod
+ * is created. That pod exits in the same way, but remains listed, without any data.
  *
- * RBAC: create and delete on jobs (batch), and list on pods; or create, get and delete on pods. And pods/exec.
+ * The required RBAC permissions are pods/exec, and either create and delete on jobs (batch) with list on pods, or
+ * create, get and delete on pods.
  */
 #ifndef CONSUL_BACKUP_TEMPORARY_POD_H
 #define CONSUL_BACKUP_TEMPORARY_POD_H
@@ -15,31 +17,46 @@
 #include "consul/observe/cluster.h"
 #include "kube/stream/exec.h"
 
-/* Starts as zeros with a cluster, and must not move. */
+/*
+ * Describes a temporary pod. Zero-initialize the struct, and set `cluster` and `deadline_ms`. The struct must not be
+ * moved in memory.
+ */
 struct temporary_pod {
 	struct consul_cluster *cluster;
-	int64_t deadline_ms;  /* of all that follows */
-	struct server server; /* the pod and its container; its agent is the throwaway server */
-	char *path;           /* of the Job or the pod; NULL: there is none */
+	int64_t deadline_ms;  /* The deadline for all operations on the pod. */
+	struct server server; /* The pod and its container. The agent is the temporary Consul server. */
+	char *path;           /* The API path of the Job or the pod, or NULL if there is none. */
 	bool is_job;
 	struct kube_exec hold;
 };
 
-/* template: that of a job. Blocks until the pod runs, or is seen to be unable to. ERR_FORBIDDEN: RBAC or admission. */
+/*
+ * Creates the pod from a snapshot job's pod template. Blocks until the pod is running, or until it is clear that the
+ * pod cannot start. Fails with ERR_FORBIDDEN if RBAC or admission control rejects the pod.
+ */
 int temporary_pod_open(struct temporary_pod *pod, const cJSON *template, enum snapshot_pod_use use, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Calls a shell function of that use. argument may be NULL. */
+/*
+ * Returns a command that calls one of the shell functions in the pod. Which functions exist depends on the `use` that
+ * the pod was opened with. `argument` may be NULL.
+ */
 struct pod_command temporary_pod_command(const struct temporary_pod *pod, const char *function, const char *argument);
 
-/* Runs a constant line of shell that may call them. If it fails, err has its words. *ret_output, a new string, is what it has printed. */
+/*
+ * Runs a line of shell code, which may call those shell functions and must not contain untrusted input. On success,
+ * *ret_output is a new string with the standard output. On failure, err contains the script's error message.
+ */
 int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **ret_output, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Why the pod's container has ended, "OOMKilled"; NULL: it runs, or that is not known. New string. */
+/*
+ * Returns the reason why the pod's container terminated, such as "OOMKilled", or NULL if it is still running or the
+ * reason is unknown. The caller frees the result.
+ */
 char *temporary_pod_end(struct temporary_pod *pod) __attribute__((warn_unused_result));
 
-/* Deletes it, also after Ctrl-C. It may be opened again. */
+/* Deletes the pod, even after Ctrl-C. The struct can then be opened again. */
 void temporary_pod_close(struct temporary_pod *pod);
 
 #define _cleanup_temporary_pod_ _cleanup_(temporary_pod_close)

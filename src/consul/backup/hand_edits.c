@@ -13,7 +13,10 @@ static const cJSON *container_of(const cJSON *cron_job, const char *name)
 	return snapshot_pod_container(json_at(cron_job, SCHEDULE_TEMPLATE), name);
 }
 
-/* A container that is new gets those of the other: a quota demands them of both. */
+/*
+ * Preserves the resources that the user has set. A container without edited resources gets the edited resources of the
+ * main container, because a quota requires resources on both containers.
+ */
 static void keep_resources(cJSON *containers, const cJSON *live, const cJSON *edits)
 {
 	cJSON *container;
@@ -66,7 +69,10 @@ cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live)
 	const cJSON *edited = container_of(edits, SNAPSHOT_POD_CONTAINER);
 	cJSON *container;
 
-	/* A tool that owns the command has applied the whole CronJob. */
+	/*
+	 * If another field manager owns the command, a tool has applied the whole CronJob, so these are not manual
+	 * edits.
+	 */
 	if (!edited || json_get(edited, "command") || str_equal(list_of_saver(wanted), list_of_saver(live)))
 		return NULL;
 	container = cJSON_Duplicate(edited, true);

@@ -13,7 +13,10 @@ static void add_variable(struct job_access *access, const char *name, cJSON *val
 
 /* ------------------------------------------------------------------------------------------- address */
 
-/* The Service's port that leads to this one of the container; 0: none. A headless Service needs none. */
+/*
+ * Returns the Service port that forwards to the container port `number`, or 0 if there is none. With a headless
+ * Service, clients connect to the container port directly.
+ */
 static int64_t port_of(const struct service_view *service, const struct kube_container *container, int64_t number)
 {
 	if (service->is_headless)
@@ -30,7 +33,10 @@ static int64_t port_of(const struct service_view *service, const struct kube_con
 	return 0;
 }
 
-/* That of the StatefulSet if it serves: the owner may drop any other. */
+/*
+ * Returns a Service that forwards to the port, or NULL. The StatefulSet's own Service is preferred, because the
+ * cluster's owner may delete any other Service.
+ */
 static const struct service_view *find_service(const struct cluster_state *state, const struct server *server,
                                                int64_t port)
 {
@@ -46,7 +52,7 @@ static const struct service_view *find_service(const struct cluster_state *state
 
 /* ----------------------------------------------------------------------------------------------- TLS */
 
-/* The file's path in the volume of this mount; NULL: it is not there. */
+/* Returns the path of the file relative to the mount's volume, or NULL if the file is not in that volume. */
 static const char *path_in(const struct kube_mount *mount, const char *file)
 {
 	size_t length = strlen(mount->path) - str_ends_with(mount->path, "/");
@@ -66,7 +72,10 @@ static const char *key_of(const cJSON *source, const char *path)
 	return json_get(source, "items") ? NULL : path;
 }
 
-/* Gives the jobs a file of the servers under the name of its variable. False: it is in no Secret or ConfigMap. */
+/*
+ * Mounts one of the servers' files in the jobs, and sets the environment variable `variable` to its path. Returns false
+ * if the file does not come from a Secret or ConfigMap.
+ */
 static bool add_file(struct job_access *access, const struct server *server, const cJSON *set, const char *file,
                      const char *variable)
 {
@@ -94,7 +103,7 @@ static bool add_file(struct job_access *access, const struct server *server, con
 	return false;
 }
 
-/* A name that the servers' certificate has. */
+/* Returns a TLS server name that is valid for the servers' certificate. */
 static cJSON *server_name(const struct server *server, const char *host)
 {
 	const struct self *self = &server->view.self;
@@ -115,7 +124,7 @@ static int add_tls(struct job_access *access, const struct server *server, const
 	const char *authority = server->view.self.ca_files[CERT_USE_HTTPS];
 
 	add_variable(access, "CONSUL_TLS_SERVER_NAME", server_name(server, host));
-	/* Without a ca_file, the image's public authorities count. */
+	/* If the servers have no ca_file, the jobs use the public CAs in the image. */
 	access->lacks_authority = authority && !add_file(access, server, set, authority, "CONSUL_CACERT");
 	if (!agent->wants_certificate || (add_file(access, server, set, agent->cert_file, "CONSUL_CLIENT_CERT") &&
 	                                  add_file(access, server, set, agent->key_file, "CONSUL_CLIENT_KEY")))

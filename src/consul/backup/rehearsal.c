@@ -8,7 +8,10 @@
 
 static const struct access by_tunnel = { .via = VIA_TUNNEL };
 
-/* A server that SIGKILL has ended says nothing about the snapshot. */
+/*
+ * Returns true if the server exited without being killed. If SIGKILL stopped the server, the snapshot may still be
+ * valid.
+ */
 static bool has_exited_by_itself(const struct temporary_pod *pod)
 {
 	_cleanup_err_ struct err unread = ERR_INIT;
@@ -18,7 +21,10 @@ static bool has_exited_by_itself(const struct temporary_pod *pod)
 	       !str_equal(exit_code, "137");
 }
 
-/* Consul ends with a panic if it cannot load the data: then the tunnel only breaks, and the log has the reason. */
+/*
+ * Improves err using the server's log, and returns -1. If Consul cannot load the data, it panics. The client then sees
+ * only a broken tunnel, and the reason is in the log.
+ */
 static int explain(struct temporary_pod *pod, struct err *err)
 {
 	_cleanup_err_ struct err unread = ERR_INIT;

@@ -7,7 +7,10 @@
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
-/* Source: rclone's pages on S3, Google Cloud Storage, Azure, SFTP, WebDAV and crypt. */
+/*
+ * These settings are not secret, according to rclone's documentation for S3, Google Cloud Storage, Azure, SFTP, WebDAV
+ * and crypt.
+ */
 /* clang-format off */
 static const char *const harmless[] = {
 	"access_key_id", "access_tier", "account", "acl", "bucket_acl", "chunk_size", "client_id", "compartment", "domain",
@@ -19,7 +22,10 @@ static const char *const harmless[] = {
 };
 /* clang-format on */
 
-/* A URL may have a password or a signature, and a wrapped remote has its own settings. */
+/*
+ * Returns true if the setting cannot contain a secret. The value is also checked, because a URL may contain a password
+ * or a signature, and a wrapped remote has its own settings.
+ */
 static bool is_harmless(const char *key, const char *value)
 {
 	if (str_equal_nocase(value, "true") || str_equal_nocase(value, "false"))
@@ -29,7 +35,10 @@ static bool is_harmless(const char *key, const char *value)
 	return str_is_one_of(key, harmless) || str_ends_with(key, "_file") || str_ends_with(key, "_path");
 }
 
-/* Without quotes rclone ends a value at a colon, but the rest of a URL would stand in the CronJob all the same. */
+/*
+ * Returns the value at the start of `text` as a new string. rclone ends an unquoted value at a colon, but a URL is
+ * returned whole, because all of it would be visible in the CronJob.
+ */
 static char *value_at(const char *text)
 {
 	const size_t length = strcspn(text, ",:");
@@ -39,7 +48,7 @@ static char *value_at(const char *text)
 	return xstrndup(text, str_starts_with(text + length, "://") ? strcspn(text, ",") : length);
 }
 
-/* Each ",KEY=" counts, also in quotes or in the path. */
+/* Checks every ",KEY=" in the remote, even inside quotes or in the path. */
 static int check_settings(const char *remote, const char *option, struct err *err)
 {
 	for (const char *comma = strchr(remote, ','); comma; comma = strchr(comma + 1, ',')) {

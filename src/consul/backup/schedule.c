@@ -140,7 +140,10 @@ int64_t schedule_released_until(const cJSON *template)
 	return time && clock_parse_rfc3339(time, &time_s) == 0 ? time_s : 0;
 }
 
-/* Not by an apply, so that later applies of this program and of other tools leave the annotation. */
+/*
+ * The annotation is set with a patch instead of server-side apply, so that later applies by the plugin or by other
+ * tools do not remove it.
+ */
 int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
                            int64_t deadline_ms, struct err *err)
 {
@@ -175,7 +178,10 @@ int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *s
 	return 0;
 }
 
-/* What there is, as settings that borrow from the CronJob and the claim. Those are NULL if there is no schedule. */
+/*
+ * Reads the current schedule into *ret, whose strings point into *ret_job and *ret_claim. Both objects are NULL if
+ * there is no schedule.
+ */
 static int read_present(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_job, cJSON **ret_claim,
                         struct schedule_settings *ret, struct err *err)
 {
@@ -228,7 +234,10 @@ static const char *first_of(const char *given, const char *present, const char *
 	return given ? given : present ? present : otherwise;
 }
 
-/* A file that does not name the rehearsal leaves a schedule of an earlier release without it. */
+/*
+ * Merges the request with the current settings and the defaults. If the schedule was created by an earlier release, a
+ * values file that does not set `verify` leaves the test restore disabled.
+ */
 static int merge(const struct schedule_request *request, const struct schedule_settings *present,
                  struct schedule_settings *settings, struct err *err)
 {
@@ -264,8 +273,9 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 }
 
 /*
- * A default storage class has no field manager, and must not get one: Flux would take the field over from the plugin,
- * try to remove it, and fail at every reconciliation because the field is immutable.
+ * Omits storageClassName from the PVC if Kubernetes filled in the default class. That field has no field manager, and
+ * must not get one: Flux would take the field over from the plugin, try to remove it, and fail at every reconciliation
+ * because the field is immutable.
  */
 static void omit_default_class(struct apply_object *claim)
 {
@@ -279,7 +289,10 @@ static void omit_default_class(struct apply_object *claim)
 		json_set(json_member(claim->json, "spec"), "storageClassName", NULL);
 }
 
-/* A Secret that exists keeps its token; a claim only changes if that is asked for. */
+/*
+ * An existing Secret keeps its token. An existing PVC is changed only if the request specifies a size or a
+ * StorageClass.
+ */
 int schedule_plan(const struct consul_cluster *cluster, const struct schedule_request *request,
                   struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects,
                   struct err *err)
@@ -336,7 +349,7 @@ char *schedule_kept_text(const struct schedule_settings *settings)
 	return buf_detach(&text);
 }
 
-/* Seconds in which the CronJob is due so often. 0: not known. */
+/* Returns the number of seconds that `runs` runs of the CronJob span, or 0 if that is unknown. */
 static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
 {
 	const char *text = json_string_at(cron_job, "spec.schedule");
@@ -352,7 +365,11 @@ static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
 	return oldest > 0 ? newest - oldest : 0;
 }
 
-/* Whether count periods keep what so many runs in span_s have kept, or at least one snapshot of each day. */
+/*
+ * Returns true if keeping one snapshot for each of `count` periods replaces keeping the last `runs` snapshots, which
+ * span span_s seconds. The periods must reach back at least as far. They must also be daily, or no longer than the
+ * interval between the runs.
+ */
 static bool covers(enum keep_period period, int64_t count, int64_t span_s, int64_t runs)
 {
 	static const int64_t days[KEEP_PERIODS] = { [KEEP_DAILY] = 1, [KEEP_WEEKLY] = 7, [KEEP_MONTHLY] = 30 };

@@ -17,7 +17,7 @@ static bool cut_suffix(char *text, const char *suffix)
 	return true;
 }
 
-/* Removes the part with the numbers from the end of text. */
+/* Parses the part of the name that holds the numbers, and removes it from the end of `text`. */
 static void cut_numbers(char *text, int64_t *numbers)
 {
 	char *part = strrchr(text, '.');
@@ -32,8 +32,10 @@ static void cut_numbers(char *text, int64_t *numbers)
 			numbers[i] = -1;
 }
 
-/* From its end. A name has only the letters of Kubernetes' names and of the time, so it is safe as that of a local
- * file. */
+/*
+ * Parses a snapshot's file name, starting at its end, and returns false if the name is invalid. A valid name contains
+ * only the characters of Kubernetes names and timestamps, so it is safe to use as a local file name.
+ */
 static bool read_name(const char *name, struct stored_snapshot *ret)
 {
 	_cleanup_free_ char *rest = xstrdup(name), *time = NULL;

@@ -10,10 +10,13 @@
 #define INTERVAL_MS ((int64_t)250)
 #define REQUEST_MS  ((int64_t)5 * 1000)
 
-/* A quota counts the last temporary pod until that has ended. */
+/*
+ * A quota includes the previous temporary pod until that pod has terminated, so quota errors are tolerated for this
+ * long.
+ */
 #define QUOTA_MS ((int64_t)20 * 1000)
 
-/* How long a Job stays after its pod has ended, so that a run can still read the reason. */
+/* A Job is kept for this long after its pod has terminated, so that the plugin can still read the reason. */
 enum { ENDED_SECONDS = 15 };
 
 static const char call_script[] = "eval \"$" SNAPSHOT_POD_SCRIPTS "\"; \"$@\"";
@@ -21,7 +24,7 @@ static const char *const hold_words[] = { "sh", "-c", call_script, "sh", "hold",
 
 /* ----------------------------------------------------------------------------------------- creating */
 
-/* Takes object. */
+/* Creates the Job or the pod. Takes ownership of `object`. */
 static int post(struct temporary_pod *pod, enum kube_resource resource, cJSON *object, struct err *err)
 {
 	const struct consul_cluster *cluster = pod->cluster;
@@ -71,7 +74,7 @@ static const char *name_of(const struct temporary_pod *pod)
 	return strrchr(pod->path, '/') + 1;
 }
 
-/* server.has_pod is false while a Job has none. */
+/* Reads the pod into pod->server. server.has_pod is false while the Job has not created a pod. */
 static int read_pod(struct temporary_pod *pod, int64_t deadline_ms, struct err *err)
 {
 	struct server *server = &pod->server;
@@ -93,7 +96,10 @@ static int read_pod(struct temporary_pod *pod, int64_t deadline_ms, struct err *
 	return 0;
 }
 
-/* Kubernetes' last warning about the pod, or about the Job while it has none. NULL: none is seen. New string. */
+/*
+ * Sets *ret_words to the message of the last warning event for the pod, or for the Job if it has no pod. The result is
+ * a new string, and is left unchanged if there is no such event.
+ */
 static int read_warning(const struct temporary_pod *pod, char **ret_words, struct err *err)
 {
 	_cleanup_free_ char *query = xasprintf("fieldSelector=type%%3DWarning%%2CinvolvedObject.name%%3D%s",
@@ -108,7 +114,10 @@ static int read_warning(const struct temporary_pod *pod, char **ret_words, struc
 	return 0;
 }
 
-/* A node tries a failed pull again: that counts only when the kubelet has given up once, and waits. */
+/*
+ * Fails if the pod cannot start. The kubelet retries a failed image pull, so ErrImagePull is an error only on the last
+ * check. ImagePullBackOff is an error immediately.
+ */
 static int check_pod(const struct temporary_pod *pod, bool is_last, bool awaits_quota, struct err *err)
 {
 	const struct server *server = &pod->server;
@@ -150,7 +159,7 @@ static int wait_for_pod(struct temporary_pod *pod, struct err *err)
 	return -1;
 }
 
-/* If the connection breaks, the pod ends, and the command that runs in it fails. */
+/* Nothing needs to be done here. If the connection breaks, the pod exits, and the command that runs in it fails. */
 static void on_hold_ended(void *context, struct kube_exec *exec)
 {
 	(void)context;
@@ -209,7 +218,10 @@ char *temporary_pod_end(struct temporary_pod *pod)
 	                                              : server->container->terminated_reason);
 }
 
-/* By default the API server keeps the pods of a deleted Job. If this fails, the pod ends by itself. */
+/*
+ * The propagation policy is needed because the API server keeps the pods of a deleted Job by default. If the request
+ * fails, the pod exits on its own.
+ */
 void temporary_pod_close(struct temporary_pod *pod)
 {
 	_cleanup_free_ char *path = pod->path ? xasprintf("%s?propagationPolicy=Background", pod->path) : NULL;
