@@ -1,8 +1,10 @@
 /*
- * consul/report/archive.h - the archive of `report`: what helps to find a fault, without secrets (consul/model/redact.h).
+ * consul/report/archive.h - builds the archive for `report`, which contains diagnostic data without secrets (see
+ * consul/model/redact.h).
  *
- * Collect everything first: a secret that one file shows is hidden in all others, too. Collecting fails only when
- * interrupted; what cannot be read is in archive->missing.
+ * Collect all files before writing the archive, because a secret that is found in one file is also redacted in all
+ * other files. The collect functions fail only when interrupted. They list anything that cannot be read in
+ * archive->missing.
  */
 #ifndef CONSUL_REPORT_ARCHIVE_H
 #define CONSUL_REPORT_ARCHIVE_H
@@ -16,38 +18,47 @@
 #include "kube/rest/sink.h"
 
 struct report_file {
-	char *directory; /* "/servers/consul-0"; "": the top */
-	char *name;      /* ends in .json or .yaml, unless content is a string */
+	char *directory; /* For example "/servers/consul-0", or "" for the top directory. */
+	char *name;      /* Ends in .json or .yaml, unless `content` is a string. */
 	cJSON *content;
 };
 
-/* Empty when zeroed. */
+/* Holds the collected files. A zero-initialized struct is an empty archive. */
 struct report_archive {
 	struct report_file *files;
 	size_t file_count;
-	struct strv missing; /* one line each: what, and why */
+	struct strv missing; /* One line for each item that could not be read, with the reason. */
 	struct redactor redactor;
 };
 
 void report_release(struct report_archive *archive);
 
-/* Takes content over. server: whose directory it is in; NULL: none. Any names are safe. */
+/*
+ * Adds a file, and takes ownership of `content`. The file goes into the directory of `server`, or into the top
+ * directory if `server` is NULL. Unsafe characters in both names are replaced.
+ */
 void report_add(struct report_archive *archive, const char *server, const char *name, cJSON *content);
 
-/* Notes what could not be read. */
+/* Records that the item described by `format` could not be read, and why. */
 void report_miss(struct report_archive *archive, const struct err *why, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* The objects of the cluster, and their events. The state may have no more than the namespace. */
+/*
+ * Collects the cluster's Kubernetes objects and their events. `state` may be incomplete, and contain only the
+ * namespace.
+ */
 int report_collect_objects(struct report_archive *archive, const struct consul_cluster *cluster,
 			   const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
-/* Each server's answers, and that many last lines of the logs of its containers. */
+/* Collects each server's responses to diagnostic queries, and the last `log_lines` lines of each container's log. */
 int report_collect_servers(struct report_archive *archive, const struct consul_cluster *cluster,
 			   const struct cluster_state *state, int64_t log_lines, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Hides the secrets in all files and in missing, and writes the files as a tar.gz, below the directory top. */
+/*
+ * Redacts the secrets in all files and in archive->missing, and writes a tar.gz archive with the files under the
+ * directory `top`.
+ */
 int report_write(struct report_archive *archive, const char *top, int64_t time_s, kube_sink *sink, void *context,
 		 struct err *err) __attribute__((warn_unused_result));
 

@@ -1,4 +1,4 @@
-/* The files, and the archive (POSIX ustar, gzip). */
+/* Stores the report's files, and writes them as a gzip-compressed POSIX ustar archive. */
 #include "consul/report/archive.h"
 
 #include <inttypes.h>
@@ -12,7 +12,7 @@
 #include "util/yaml.h"
 
 enum {
-	NAME_MAX_BYTES = 90, /* the header has room for two of them, and the top directory */
+	NAME_MAX_BYTES = 90, /* A tar header fits two such names and the top directory. */
 	BLOCK = 512,
 	GZIP_WINDOW = 15 + 16,
 	GZIP_MEMORY = 8,
@@ -38,7 +38,10 @@ void report_release(struct report_archive *archive)
 	*archive = (struct report_archive){ 0 };
 }
 
-/* Its end, which tells pods and kinds of files apart. A new string. */
+/*
+ * Returns a safe file name as a new string. A long name is shortened at the start, because its end distinguishes pods
+ * and file types.
+ */
 static char *safe_name(const char *name)
 {
 	const size_t length = strlen(name);
@@ -88,7 +91,7 @@ static int pour(struct writer *writer, const void *bytes, size_t count, int flus
 	do {
 		writer->gzip.next_out = out;
 		writer->gzip.avail_out = sizeof(out);
-		(void)deflate(&writer->gzip, flush); /* fails only for a stream that is not set up */
+		(void)deflate(&writer->gzip, flush); /* This can fail only if the stream is not initialized. */
 		if (writer->sink(writer->context, out, sizeof(out) - writer->gzip.avail_out, err) < 0)
 			return -1;
 	} while (writer->gzip.avail_out == 0);
@@ -160,7 +163,7 @@ int report_write(struct report_archive *archive, const char *top, int64_t time_s
 	add_missing(archive);
 	if (deflateInit2(&writer.gzip, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW, GZIP_MEMORY,
 	                 Z_DEFAULT_STRATEGY) != Z_OK)
-		abort(); /* no memory */
+		abort(); /* Out of memory. */
 	for (size_t i = 0; i < archive->file_count && status == 0; i++)
 		status = add_file(&writer, &archive->files[i], err);
 	if (status == 0)

@@ -1,4 +1,4 @@
-/* What a report collects. */
+/* Collects the Kubernetes objects, the servers' responses and the logs for a report. */
 #include "consul/report/archive.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@
 
 #define GRACE_MS ((int64_t)30 * 1000)
 
-/* The kinds, in the order of reading: each may be named by those before it. */
+/* Objects are read in these steps, because the objects of one step determine which objects the next step reads. */
 enum step { STEP_OWN, STEP_NAMED, STEP_EVENTS };
 
 struct collect_run;
@@ -21,11 +21,14 @@ struct collect_run;
 struct kind {
 	enum kube_resource resource;
 	enum step step;
-	/* Either the names of its objects, which must exist, or which objects of the list belong to the cluster. */
+	/*
+	 * Each kind sets one of these functions. find_names lists the names of the objects, which are expected to
+	 * exist. `belongs` selects the cluster's objects from a list of all objects.
+	 */
 	void (*find_names)(const struct collect_run *run, const struct kind *kind, struct strv *names);
 	bool (*belongs)(const struct collect_run *run, const cJSON *object);
-	enum kube_workload workload; /* for find_workloads */
-	const char *paths[5];        /* for find_references: where the servers' objects name this kind */
+	enum kube_workload workload; /* The workload type, for find_workloads. */
+	const char *paths[5];        /* For find_references: the JSON paths that refer to objects of this kind. */
 };
 
 enum { KIND_SETS, KIND_DEPLOYMENTS, KIND_DAEMONSETS, KIND_PODS, KIND_CLAIMS, KIND_SECRETS, KIND_EVENTS, KINDS = 14 };
@@ -34,8 +37,8 @@ struct collect_run {
 	struct report_archive *archive;
 	const struct consul_cluster *cluster;
 	const struct cluster_state *state;
-	const char *name;      /* of the workload */
-	cJSON *objects[KINDS]; /* an array for each kind */
+	const char *name;      /* The name of the servers' workload. */
+	cJSON *objects[KINDS]; /* A JSON array of objects for each kind. */
 };
 
 /* --------------------------------------------------------------------------------------- which objects */
@@ -59,7 +62,7 @@ static void find_pods(const struct collect_run *run, const struct kind *kind, st
 			strv_add(names, run->state->servers[i].name);
 }
 
-/* Adds the strings at the paths, from any depth of json. */
+/* Adds the strings found at `paths`, starting from every nested value in `json`. */
 static void find_strings(const cJSON *json, const char *const *paths, struct strv *names)
 {
 	for (const char *const *path = paths; *path; path++)
@@ -105,7 +108,7 @@ static bool selects_servers(const struct collect_run *run, const cJSON *selector
 	return false;
 }
 
-/* The Service that the StatefulSet names counts also if its selector is wrong. */
+/* The StatefulSet's own Service is included even if its selector is wrong. */
 static bool is_service(const struct collect_run *run, const cJSON *object)
 {
 	const cJSON *selector = json_at(object, "spec.selector");
@@ -131,7 +134,7 @@ static bool is_schedule(const struct collect_run *run, const cJSON *object)
 	return str_equal(json_string_at(object, "metadata.name"), name);
 }
 
-/* Also of pods that are gone. */
+/* Returns true if the event concerns the cluster. The prefix also matches pods that no longer exist. */
 static bool is_event(const struct collect_run *run, const cJSON *object)
 {
 	const char *name = json_string_at(object, "involvedObject.name");
@@ -165,7 +168,7 @@ _Static_assert(ARRAY_SIZE(kinds) == KINDS, "each kind has an array of objects");
 
 /* --------------------------------------------------------------------------------------------- reading */
 
-/* The requests of one step. */
+/* Holds the requests of one step. */
 struct requests {
 	struct kube_batch batch;
 	struct strv titles; /* "configmaps/consul-server" */
@@ -199,7 +202,7 @@ static void add_requests(const struct collect_run *run, struct requests *request
 		add_request(run, requests, index, names.items[i]);
 }
 
-/* The items of a list have no kind. */
+/* Stores a copy of the object. apiVersion and kind are added, because the items of a list do not have them. */
 static void keep(struct collect_run *run, size_t index, const cJSON *object)
 {
 	const struct kube_resource_type *type = kube_resource_type(kinds[index].resource);
@@ -209,7 +212,7 @@ static void keep(struct collect_run *run, size_t index, const cJSON *object)
 	for (const cJSON *item = object->child; item; item = item->next)
 		if (item->string)
 			json_set(copy, item->string, cJSON_Duplicate(item, true));
-	/* Of a node: the programs of other users. */
+	/* A node's list of images would reveal other users' applications. */
 	cJSON_DeleteItemFromObjectCaseSensitive(json_member(copy, "status"), "images");
 	if (index != KIND_EVENTS)
 		redactor_add_name(&run->archive->redactor, json_string_at(copy, "metadata.name"));
@@ -256,7 +259,10 @@ static const char *text_at(const cJSON *event, const char *path, const char *oth
 	return json_string_at(event, path) ? json_string_at(event, path) : otherwise;
 }
 
-/* The event of a probe or hook that has failed may quote its script. A new string. */
+/*
+ * Returns the message without any quoted shell script, as a new string. The event for a failed probe or hook may quote
+ * the script.
+ */
 static char *without_script(const char *message)
 {
 	for (const char *at = message; (at = strstr(at, "sh -"));) {
@@ -268,7 +274,7 @@ static char *without_script(const char *message)
 	return xstrdup(message);
 }
 
-/* One line each, the oldest first. */
+/* Adds events.txt, with one line per event, oldest first. */
 static void add_events(struct report_archive *archive, const cJSON *events)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -330,26 +336,26 @@ int report_collect_objects(struct report_archive *archive, const struct consul_c
 
 /* ------------------------------------ the servers' answers and logs; no question reads Consul's data */
 
-/* A server without a leader holds some questions for 7 s. */
+/* A server without a leader delays its response to some queries for 7 seconds. */
 #define ANSWER_MS ((int64_t)15 * 1000)
 #define LOG_MS    ((int64_t)30 * 1000)
 
 #define LOG_MAX ((size_t)16 * 1024 * 1024)
 
 enum {
-	AT_ONCE = 16, /* servers */
+	AT_ONCE = 16, /* The number of servers that are queried in parallel. */
 	HTTP_OK = 200,
-	HTTP_UNHEALTHY = 429, /* autopilot's answer has the details then, too */
+	HTTP_UNHEALTHY = 429, /* Autopilot's response with this status still contains the details. */
 };
 
 struct question {
 	const char *name;
 	const char *path;
-	const char *command[5]; /* for a server that is asked by exec; none: it is not asked */
+	const char *command[5]; /* The CLI arguments to use through exec. If empty, the query is skipped there. */
 	bool is_for_leader;
 };
 
-/* Those that a server may hold come last. */
+/* The queries that a server may delay come last. */
 static const struct question questions[] = {
 	{ .name = "self", .path = "/v1/agent/self", .command = { "info" } },
 	{ .name = "members", .path = "/v1/agent/members", .command = { "members", "-detailed" } },
@@ -367,7 +373,7 @@ struct servers_run {
 	int64_t log_lines;
 };
 
-/* The logs of one server, and their names in the archive. */
+/* Holds the log requests for one server, and the logs' file names in the archive. */
 struct logs {
 	struct kube_batch batch;
 	struct strv names;
@@ -375,7 +381,7 @@ struct logs {
 
 /* --------------------------------------------------------------------------------------------- answers */
 
-/* That with which the server has answered (consul/agent/query.h). */
+/* Returns the token that the server accepted during the observation (see consul/agent/query.h). */
 static const char *token_for(const struct server *server, const struct access *access)
 {
 	const struct err *refusal = &server->view.peers_err;
@@ -390,7 +396,7 @@ static bool is_asked(const struct server *server, enum agent_via via)
 	return agent_view_answered(&server->view) && server->view.via == via;
 }
 
-/* ret_calls: one for each question. */
+/* Prepares the requests for one server. ret_calls must have one element for each entry in `questions`. */
 static void make_calls(const struct server *server, const struct access *access, struct agent_call *ret_calls)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(questions); i++)
@@ -495,7 +501,10 @@ static void take_log(struct report_archive *archive, const struct server *server
 
 /* ---------------------------------------------------------------------------------------- all together */
 
-/* Blocks until the server's logs are there. calls: one for each question. */
+/*
+ * Waits for the server's logs, and adds them and the server's responses to the archive. `calls` has one element for
+ * each entry in `questions`.
+ */
 static int take_server(struct report_archive *archive, const struct server *server, struct agent_call *calls,
                        struct logs *logs, struct err *err)
 {
@@ -509,7 +518,7 @@ static int take_server(struct report_archive *archive, const struct server *serv
 	return 0;
 }
 
-/* count: at most AT_ONCE. */
+/* Collects the responses and logs of `count` servers, which must be at most AT_ONCE. */
 static int visit_all(struct servers_run *run, const struct server *servers, size_t count, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
@@ -544,7 +553,10 @@ static int visit_all(struct servers_run *run, const struct server *servers, size
 	return status;
 }
 
-/* The IDs of nodes are no secrets, though they look like tokens. */
+/*
+ * Registers the node IDs and names with the redactor, so that they are not redacted. Node IDs look like tokens, but are
+ * not secret.
+ */
 static void add_ids(struct redactor *redactor, const struct agent_view *view)
 {
 	redactor_add_id(redactor, view->self.id);
