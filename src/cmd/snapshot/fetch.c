@@ -1,9 +1,12 @@
-/* `kubectl consul snapshot fetch`: copies a scheduled snapshot from the claim or the remote. */
+/* Implements `kubectl consul snapshot fetch`, which copies a scheduled snapshot from the PVC or the remote. */
 #include "file.h"
 #include "places.h"
 #include "util/clock.h"
 
-/* A job runs for at most this time, which limits how much later than the snapshot the time in its name can be. */
+/*
+ * A job runs for at most this long. The time in a file's name can therefore be at most this much later than the time of
+ * the snapshot.
+ */
 #define JOB_S ((int64_t)30 * 60)
 
 struct fetch_options {
@@ -24,7 +27,10 @@ static const struct option fetch_option_table[] = {
 	{ 0 },
 };
 
-/* Unless the user chooses, other schedules' files in the schedule's remote do not count. saved_at 0: any time. */
+/*
+ * Returns true if the snapshot matches the options. A saved_at of 0 matches any time. Files of other schedules in the
+ * same remote are ignored, unless the user selects them with --series or --saved.
+ */
 static bool is_wanted(const struct fetch_options *options, int64_t saved_at, const struct places *places,
                       const struct stored_snapshot *item)
 {
@@ -36,9 +42,9 @@ static bool is_wanted(const struct fetch_options *options, int64_t saved_at, con
 }
 
 /*
- * Earlier releases named a file after the end of its download, and the list of a remote has only the names. If no
- * snapshot is listed with the time that the user has given, this reads the time in the files whose names are slightly
- * later.
+ * Earlier releases named a file after the time at which its download finished, and the listing of a remote contains
+ * only file names. If no listed snapshot has the time that the user specified, this function reads the actual time from
+ * the files whose names have a slightly later time.
  */
 static int read_nearby_times(const struct cmd_context *context, int64_t saved_at, struct places *places,
                              struct err *err)
@@ -57,7 +63,11 @@ static int read_nearby_times(const struct cmd_context *context, int64_t saved_at
 	return 0;
 }
 
-/* In a remote, the newest of all may be another cluster's, or that of the empty one which replaces a lost one. */
+/*
+ * Returns the newest matching snapshot, or NULL with err set. Refuses if the matches in the remote come from several
+ * schedules, because the newest snapshot may then belong to another cluster, or to the empty cluster that replaced a
+ * lost one.
+ */
 static const struct stored_snapshot *choose(const struct fetch_options *options, int64_t saved_at,
                                             const struct places *places, struct err *err)
 {
@@ -91,7 +101,10 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 	return NULL;
 }
 
-/* After a loss, the newest snapshot is most likely not the one that the user needs. */
+/*
+ * Refuses to fetch the newest snapshot by default if snapshots are held because of a data loss. The user then most
+ * likely needs a snapshot from before the loss.
+ */
 static int check_no_loss(const struct fetch_options *options, const struct places *places,
                          const struct stored_snapshot *newest, struct err *err)
 {

@@ -14,14 +14,14 @@
 #include "util/str.h"
 
 #define PIECE      ((size_t)64 * 1024)
-#define LABEL_SIZE 17 /* of the column of names */
+#define LABEL_SIZE 17 /* The width of the label column. */
 
 struct reading {
 	const struct cmd_context *context;
 	struct snapshot_file *file;
 	struct snapshot_check *check;
 	int fd;
-	bool is_again; /* the file was found whole, so an error is most likely its visitor's */
+	bool is_again; /* The file was already verified, so an error most likely comes from the visitor. */
 };
 
 static int fail(const struct reading *reading, const char *what, struct err *err)
@@ -29,7 +29,7 @@ static int fail(const struct reading *reading, const char *what, struct err *err
 	return err_set(err, ERR_CONFIG, "cannot %s %s: %s", what, reading->file->shown, strerror(errno));
 }
 
-/* -1 also after Ctrl-C. *ret_count 0: the end. */
+/* Reads the next chunk, and sets *ret_count to 0 at the end of the file. Fails on a read error or Ctrl-C. */
 static int read_piece(const struct reading *reading, char *piece, size_t *ret_count, struct err *err)
 {
 	struct pollfd fds[] = {
@@ -78,7 +78,10 @@ static int read_all(struct reading *reading, struct err *err)
 	return status;
 }
 
-/* A pipe is copied, to be read twice. */
+/*
+ * Makes sure that the input can be read twice. Input that is not a regular file, such as a pipe, is copied to a
+ * temporary file.
+ */
 static int keep_it(struct reading *reading, struct err *err)
 {
 	struct stat info;
@@ -177,7 +180,7 @@ int snapshot_file_print_saved(const struct cmd_context *context, const char *pat
 
 /* ---------------------------------------------------------------------------------------------- text */
 
-/* A snapshot does not tell its cluster's default policy. */
+/* A snapshot does not record the default ACL policy of its cluster, so only the presence of tokens is checked. */
 const char *snapshot_file_open_warning(const struct snapshot_info *info, const struct self *server)
 {
 	if (info->counts[SNAPSHOT_TOKENS] == 0)
@@ -198,7 +201,7 @@ char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s)
 	if (info->saved_at <= 0)
 		return xstrdup("?");
 	time = clock_format_rfc3339(info->saved_at);
-	/* now_s may be from before the transfer. */
+	/* now_s may have been read before the snapshot was taken, so the age is limited to zero. */
 	age = clock_format_age(now_s > info->saved_at ? now_s - info->saved_at : 0);
 	return xasprintf("%s (%s ago)", time, age);
 }

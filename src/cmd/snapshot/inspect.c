@@ -1,4 +1,7 @@
-/* `kubectl consul snapshot inspect`: whether a file is a whole snapshot, and what it has. Offline. */
+/*
+ * Implements `kubectl consul snapshot inspect`, which verifies a snapshot file and summarizes its contents. It needs no
+ * cluster.
+ */
 #include "cmd/cmd.h"
 #include "file.h"
 #include "util/clock.h"

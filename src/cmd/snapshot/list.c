@@ -1,4 +1,4 @@
-/* `kubectl consul snapshot list`: the snapshots in the claim and the remote of a schedule. */
+/* Implements `kubectl consul snapshot list`, which lists the snapshots in the PVC and the remote of a schedule. */
 #include <inttypes.h>
 
 #include "places.h"
@@ -88,7 +88,10 @@ static void add_row(struct table *table, const struct stored_snapshot *item, boo
 	table_add(table, item->name);
 }
 
-/* A snapshot that is in both places has one row. On a narrow terminal, what tells the rows apart stays. */
+/*
+ * A snapshot that is in both the PVC and the remote gets a single row. On a narrow terminal, the columns that
+ * distinguish the rows are kept.
+ */
 void places_print(const struct cmd_context *context, const struct stored_list *list, bool is_wide)
 {
 	enum { CLUSTER = 5, SERIES };

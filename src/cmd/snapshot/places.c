@@ -30,7 +30,10 @@ static int read_object(const struct places *places, enum kube_resource resource,
 	                         err);
 }
 
-/* Without a schedule. The files of a claim belong to the servers' user. from NULL: the claim. */
+/*
+ * Builds a pod template when no schedule is used. The pod reads the remote `from`, or the PVC if `from` is NULL. The
+ * files in the PVC are owned by the servers' user, so that pod uses the settings of the StatefulSet.
+ */
 static int make_template(const struct snapshot_remote *from, struct places *places, struct err *err)
 {
 	_cleanup_json_ cJSON *set = NULL, *resources = NULL;
@@ -54,7 +57,10 @@ static int make_template(const struct snapshot_remote *from, struct places *plac
 	return 0;
 }
 
-/* The servers' ServiceAccount goes with their release, and a quota may be newer than the CronJob. */
+/*
+ * Adapts the schedule's pod template to the current state of the namespace. The servers' ServiceAccount may have been
+ * deleted with their Helm release, and a quota may have been added after the CronJob was created.
+ */
 static int fit_to_namespace(struct places *places, struct err *err)
 {
 	static const char *const lists[] = { "initContainers", "containers" };
@@ -171,7 +177,7 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 		               cluster_name(ret->cluster));
 	if (!ret->settings.has_claim || !ret->settings.remote.path)
 		return list_place(context, ret, !ret->settings.has_claim, err);
-	/* The claim comes last, since `fetch` prefers it. */
+	/* The PVC is read last, because `fetch` prefers the PVC and can then reuse the pod. */
 	for (int is_remote = 1; is_remote >= 0; is_remote--) {
 		if (list_place(context, ret, is_remote, err) == 0)
 			continue;

@@ -1,6 +1,9 @@
 /*
- * cmd/snapshot/places.h - the claim and the remote of a schedule, or a remote alone: what `list` and `fetch` read. Each is
- * read through a temporary pod; no Consul server is needed.
+ * cmd/snapshot/places.h - reads the locations ("places") where snapshots are stored, for `snapshot list` and `snapshot
+ * fetch`.
+ *
+ * The locations are the PVC and the rclone remote of a schedule, or only a remote that the user specifies. Each
+ * location is read through a temporary pod, so no Consul server is needed.
  */
 #ifndef CMD_SNAPSHOT_PLACES_H
 #define CMD_SNAPSHOT_PLACES_H
@@ -15,42 +18,57 @@
 	               "schedule is required."),                                                                       \
 	    SCHEDULE_REMOTE_OPTIONS(type_, from)
 
-/* Starts as zeros, and must not move. */
+/*
+ * Holds the locations and the snapshots found in them. The struct must be zero-initialized, and must not be moved in
+ * memory.
+ */
 struct places {
 	struct consul_cluster *cluster;
-	cJSON *template;                   /* of the pods */
-	struct schedule_settings settings; /* of the template; without series if the user has named a remote */
+	cJSON *template;                   /* The template for the temporary pods. */
+	struct schedule_settings settings; /* Read from the template. Has no series if the user specified a remote. */
 	bool has_cron_job;
-	struct temporary_pod pod; /* one at a time: a quota may have no room for two */
+	struct temporary_pod pod; /* Only one pod exists at a time, because a quota may not allow two. */
 	bool pod_reads_remote;
 	struct stored_list list;
-	bool is_partial; /* one of two places could not be read, and the user was told */
+	bool is_partial; /* Whether one of two locations was unreadable. A warning was printed. */
 };
 
-/* Lists the snapshots. The last pod stays until places_close or places_release; the latter is needed in any case. */
+/*
+ * Lists the snapshots. The last temporary pod keeps running until places_close or places_release is called. The caller
+ * must call places_release, even after a failure.
+ */
 int places_read(const struct cmd_context *context, const struct snapshot_remote *from, struct places *ret, struct err *err)
 	__attribute__((warn_unused_result));
 void places_release(struct places *places);
 
-/* Makes places->pod one that reads this place. */
+/* Makes sure that places->pod is a pod that can read the remote (if is_remote is true) or the PVC. */
 int places_open(const struct cmd_context *context, struct places *places, bool is_remote, struct err *err)
 	__attribute__((warn_unused_result));
 void places_close(struct places *places);
 
-/* Replaces the saved_at of a snapshot in the remote with the time in its file. This may reorder places->list. */
+/*
+ * Replaces the saved_at of a snapshot in the remote with the time recorded inside the file. This may reorder
+ * places->list.
+ */
 int places_read_remote_time(const struct cmd_context *context, struct places *places, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* False for a file of another schedule in the schedule's remote. */
+/* Returns false if the snapshot is in the schedule's remote but belongs to another schedule. */
 bool places_is_own(const struct places *places, const struct stored_snapshot *item);
 
-/* list.c: prints the table. */
+/* Prints the table of snapshots. Defined in list.c. */
 void places_print(const struct cmd_context *context, const struct stored_list *list, bool is_wide);
 
-/* Whether the platform chooses the user of a pod in the cluster's namespace. False if that cannot be read. */
+/*
+ * Returns true if the platform, such as OpenShift, assigns the user IDs of pods in the cluster's namespace. Returns
+ * false if the namespace cannot be read.
+ */
 bool places_assigns_ids(const struct consul_cluster *cluster);
 
-/* The words of `snapshot COMMAND` for the same places, for printed_command. New string. */
+/*
+ * Returns the arguments of `snapshot COMMAND` for the same locations, for use with printed_command. The caller frees
+ * the result.
+ */
 char *places_command(const char *command, const struct snapshot_remote *from) __attribute__((warn_unused_result));
 
 #endif

@@ -1,5 +1,8 @@
-/* `kubectl consul snapshot restore`: shows what a snapshot would replace, asks, restores it, and repairs what does not
- * fit. */
+/*
+ * Implements `kubectl consul snapshot restore`. The command shows what the snapshot would replace, asks for
+ * confirmation, restores the snapshot, and then repairs the tokens and other data that no longer match the running
+ * cluster.
+ */
 #include <inttypes.h>
 
 #include "cmd/cmd.h"
@@ -25,10 +28,12 @@
 #include "util/mem.h"
 #include "util/table.h"
 
-/* How long the cluster may take to be healthy again: readiness probes, and servers that register again. */
+/*
+ * Limits the wait for the cluster to become healthy again. Readiness probes must pass, and servers must register again.
+ */
 #define HEALTHY_MS  ((int64_t)60 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
-/* For the names of services: without them the plan only says less. */
+/* Limits the time for reading the service names. If they cannot be read, the plan is only less detailed. */
 #define SERVICES_MS ((int64_t)30 * 1000)
 
 static const struct option restore_option_table[] = {
@@ -51,14 +56,14 @@ struct restore_run {
 	const struct restore_options *options;
 	struct consul_cluster *cluster;
 	struct snapshot_file file;
-	struct cluster_state state; /* before the restore */
+	struct cluster_state state; /* The state before the restore. */
 	const struct server *leader;
 	struct live_counts present;
 	struct restore_clients clients;
 	struct saved_tokens saved;
 	struct owner_acls owner_acls;
 	bool is_restored;
-	bool lacks_token; /* Consul does not know the token in the cluster's Secret */
+	bool lacks_token; /* Consul does not recognize the token in the cluster's Secret. */
 	int64_t deadline_ms;
 };
 
@@ -78,7 +83,10 @@ static struct acl_caller caller_of(const struct restore_run *run)
 		                    lease_check_of(run->cluster) };
 }
 
-/* Then the cluster has the file's ACLs, most likely from an earlier restore. */
+/*
+ * Returns true if the cluster accepts a management token from the snapshot. In that case, the cluster has the
+ * snapshot's ACLs, most likely from an earlier restore.
+ */
 static bool knows_token_of_file(const struct restore_run *run)
 {
 	const struct acl_caller caller = caller_of(run);
@@ -89,8 +97,9 @@ static bool knows_token_of_file(const struct restore_run *run)
 }
 
 /*
- * Counting needs the same way and nearly the same rights as the restore: what would stop that shows before the plan.
- * Servers that refuse the token may not tell who leads.
+ * Finds the leader and counts the cluster's current data. Counting uses the same connection and nearly the same
+ * permissions as the restore, so problems that would stop the restore appear before the plan is shown. Servers that
+ * reject the token may not report which server is the leader.
  */
 static int read_present(struct restore_run *run, struct err *err)
 {
@@ -145,7 +154,7 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 	owner_acls_describe(&run->owner_acls, &run->saved, notes);
 }
 
-/* Adds a paragraph, unless there are no lines. Commands are not wrapped. */
+/* Appends the lines as a paragraph, if there are any. Commands are not wrapped. */
 static void add_lines(const struct restore_run *run, const struct strv *lines, struct buf *out)
 {
 	if (lines->count > 0)
@@ -160,7 +169,7 @@ static void add_lines(const struct restore_run *run, const struct strv *lines, s
 	}
 }
 
-/* What applications will lose. */
+/* Appends the notes about what applications will lose. */
 static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
 {
 	const char *open = snapshot_file_open_warning(&run->file.info, &run->leader->view.self);
@@ -262,7 +271,10 @@ static int print_plan(struct restore_run *run, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- what is done */
 
-/* The same command does all that is left, since a restore can be repeated. */
+/*
+ * Adds the command that finishes the restore to err. This is the original command, because a restore can safely be
+ * repeated.
+ */
 static int hint_to_go_on(const struct restore_run *run, struct err *err)
 {
 	_cleanup_free_ char *words = resume_arguments(run->context, (const char *const[]){ "snapshot", NULL });
@@ -270,7 +282,10 @@ static int hint_to_go_on(const struct restore_run *run, struct err *err)
 	return printed_hint_command(err, cluster_target(run->cluster), "to finish it", words);
 }
 
-/* After the last byte, Consul and each follower load the data, and show no progress. 0: the user has given a time. */
+/*
+ * Returns how long to wait without progress, or 0 if the user passed --timeout. After the upload, the leader and each
+ * follower load the data without reporting any progress.
+ */
 static int64_t idle_ms(const struct restore_run *run)
 {
 	return run->cluster->idle_ms > 0 ? RESTORE_TIMEOUT_MS + RECONCILE_LOAD_MS(run->file.info.bytes) : 0;
@@ -297,7 +312,10 @@ static int send_file(struct restore_run *run, struct err *err)
 	return hint_to_go_on(run, err);
 }
 
-/* The clients are repaired even after a failure, because the next run cannot read what this restore has removed. */
+/*
+ * Repairs the ACLs and the clients after the restore. The clients are repaired even if an earlier step fails, because a
+ * later run can no longer read the tokens that this restore has removed.
+ */
 static int repair(struct restore_run *run, const struct progress *progress, struct err *err)
 {
 	const struct acl_caller caller = caller_of(run);
@@ -347,7 +365,10 @@ static int restore(struct restore_run *run, struct err *err)
 	return hint_to_go_on(run, err);
 }
 
-/* The leader may have changed since the plan was shown, and the cluster may have been replaced. */
+/*
+ * Reads the cluster again after the confirmation. Since the plan was shown, the leader may have changed, or the cluster
+ * may have been recreated.
+ */
 static int read_again(struct change_run *base, void *context, struct err *err)
 {
 	struct restore_run *run = context;
@@ -380,7 +401,10 @@ static int approve(struct restore_run *run, int64_t timeout_ms, struct err *err)
 	return -1;
 }
 
-/* Until the cluster is healthy, or has had its time: then the findings say what is wrong. */
+/*
+ * Waits up to HEALTHY_MS for the cluster to become healthy, and prints the result. If the cluster is still unhealthy,
+ * the findings explain why.
+ */
 static int show_health(struct restore_run *run, int *ret_exit_code, struct err *err)
 {
 	struct poller poller = poller_on(run->cluster, INTERVAL_MS, clock_sooner(run->deadline_ms, HEALTHY_MS));

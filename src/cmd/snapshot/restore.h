@@ -1,4 +1,7 @@
-/* cmd/snapshot/restore.h - what the two forms of `snapshot restore` share: all data (restore.c), and some keys. */
+/*
+ * cmd/snapshot/restore.h - declares what the two forms of `snapshot restore` share. restore.c restores all data, and
+ * restore_keys.c restores selected keys.
+ */
 #ifndef CMD_SNAPSHOT_RESTORE_H
 #define CMD_SNAPSHOT_RESTORE_H
 
@@ -13,7 +16,7 @@ struct restore_options {
 	enum change_dry_run dry_run;
 };
 
-/* restore_keys.c: the command with --key-prefix. */
+/* Runs `snapshot restore --key-prefix`. Defined in restore_keys.c. */
 int restore_keys(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -17,7 +17,10 @@ void restore_clients_release(struct restore_clients *clients)
 
 /* --------------------------------------------------------------------------------------------- reading */
 
-/* Marks the current login tokens that the file lacks as lost, and adds those that only the file has. */
+/*
+ * Marks the current login tokens that are missing from the snapshot as lost, and adds the tokens that exist only in the
+ * snapshot.
+ */
 static void predict_logins(struct restore_clients *clients)
 {
 	const struct login_tokens *saved = &clients->saved->logins;
@@ -103,7 +106,10 @@ static bool loses_token(const struct inventory_workload *workload, const void *c
 	        login_tokens_count_lacking(&clients->logins, workload, clients->state->taken_at) > 0);
 }
 
-/* With a mesh and TLS, the agents of `client agent` use auto_encrypt, so the mesh CA signs their certificates. */
+/*
+ * Returns true if the agents use auto_encrypt, in which case the mesh CA signs their certificates. Agents created by
+ * `client agent` use auto_encrypt if the mesh and TLS are enabled.
+ */
 static bool uses_auto_encrypt(const struct restore_clients *clients, const struct inventory_workload *agent)
 {
 	_cleanup_free_ char *template = agent->template ? json_text(agent->template) : NULL;
@@ -124,7 +130,10 @@ static bool holds_former_certificate(const struct inventory_workload *workload, 
 	return workload->component == COMPONENT_MESH || workload->component == COMPONENT_GATEWAY;
 }
 
-/* `client app` and `client prometheus` replace an unknown token. The other commands recreate the same token. */
+/*
+ * Returns true if the workload's Secret will get a different token. `client app` and `client prometheus` replace a
+ * token that Consul does not recognize, whereas the other commands recreate the same token.
+ */
 static bool gets_new_token(const struct inventory_workload *workload, const void *context)
 {
 	const struct restore_clients *clients = context;

@@ -1,7 +1,9 @@
 /*
- * cmd/snapshot/restore_clients.h - what a restore means for the running clients: their tokens, logins and mesh certificates.
+ * cmd/snapshot/restore_clients.h - reports and repairs the effects of a restore on running clients: their tokens,
+ * logins and mesh certificates.
  *
- * The functions that take a caller block. Lines that begin with RESTART_COMMAND_INDENT must not be wrapped.
+ * Functions with a `caller` parameter send requests and block. Output lines that start with RESTART_COMMAND_INDENT must
+ * not be wrapped.
  */
 #ifndef CMD_SNAPSHOT_RESTORE_CLIENTS_H
 #define CMD_SNAPSHOT_RESTORE_CLIENTS_H
@@ -12,32 +14,35 @@
 #include "consul/snapshot/mesh_ca.h"
 
 struct restore_clients {
-	/* Borrowed, and set by the caller. */
-	const struct cluster_state *state; /* before the restore, with OBSERVE_HOLDERS */
+	/* The caller sets the following four members. The pointers are borrowed. */
+	const struct cluster_state *state; /* The state before the restore, observed with OBSERVE_HOLDERS. */
 	const struct snapshot_credentials *saved;
-	bool reads_acls;   /* ACLs are enabled, and the caller's token works */
-	bool keeps_logins; /* another step recreates all tokens and auth methods (consul/security/owner_acls.h) */
+	bool reads_acls;   /* Whether ACLs are enabled and the caller's token works. */
+	bool keeps_logins; /* Whether another step recreates all tokens and auth methods (consul/security/owner_acls.h). */
 
 	struct client_tokens tokens;
 	struct auth_methods methods;
 	struct mesh_ca mesh;
-	struct login_tokens logins; /* those that exist after the restore, and the lost ones */
+	struct login_tokens logins; /* The login tokens that exist after the restore, and the lost ones. */
 	bool are_logins_known;
 	struct strv unchecked;
 };
 
-/* Before the restore. Fails only when it is interrupted. */
+/* Reads the clients' credentials. Call it before the restore. Fails only when interrupted. */
 int restore_clients_read(const struct acl_caller *caller, struct restore_clients *clients, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds the lines for the plan. */
+/* Adds the lines that describe the effects on clients, for the plan. */
 void restore_clients_describe(const struct restore_clients *clients, struct strv *lines);
 
-/* After the restore. Fails only when it is interrupted, or if the Lease is lost. */
+/* Repairs the clients' credentials. Call it after the restore. Fails only when interrupted, or if the Lease is lost. */
 int restore_clients_repair(const struct acl_caller *caller, struct restore_clients *clients,
 			   const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
-/* After the repair, adds the lines that say what does not work, and the commands that fix it, in the required order. */
+/*
+ * Adds lines that describe what still does not work after the repair, with the commands that fix it in the required
+ * order.
+ */
 void restore_clients_conclude(const struct restore_clients *clients, struct strv *lines);
 
 void restore_clients_release(struct restore_clients *clients);

@@ -1,4 +1,6 @@
-/* `kubectl consul snapshot restore --key-prefix`: shows which keys are missing or differ, asks, and writes only those.
+/*
+ * Implements `kubectl consul snapshot restore --key-prefix`. The command shows which keys are missing or differ, asks
+ * for confirmation, and writes only those keys.
  */
 #include "cmd/common/choose_server.h"
 #include "cmd/common/confirm.h"
@@ -11,7 +13,7 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-/* Of each status, before the question. A dry run shows all. */
+/* The plan lists at most this many keys for each status. A dry run lists all keys. */
 #define NAMES_SHOWN ((size_t)10)
 
 struct keys_run {
@@ -23,7 +25,10 @@ struct keys_run {
 	struct saved_keys keys;
 };
 
-/* After the question, the leader may be another server. */
+/*
+ * Chooses the server to send requests to. This is called again after the confirmation, because the leader may have
+ * changed.
+ */
 static int find_server(struct keys_run *run, struct err *err)
 {
 	const struct server *server;
@@ -121,7 +126,10 @@ static void print_plan(const struct keys_run *run)
 	fflush(run->context->output);
 }
 
-/* A prefix without keys is probably a typing mistake, or the snapshot is too new. Nothing is written then. */
+/*
+ * Fails if a prefix matches no key in the snapshot, so that nothing is written. The prefix is probably mistyped, or the
+ * snapshot was taken after the keys were lost.
+ */
 static int check_prefixes(const struct keys_run *run, struct err *err)
 {
 	const struct strv *prefixes = &run->keys.prefixes;
@@ -162,7 +170,7 @@ static int read_file(struct keys_run *run, struct err *err)
 	return check_prefixes(run, err);
 }
 
-/* Fails if Consul rejected a key. */
+/* Fails if Consul rejected any key, with a hint for each kind of rejection. */
 static int check_rejected(const struct saved_keys *keys, struct err *err)
 {
 	static const struct {
@@ -233,7 +241,7 @@ static int run_steps(struct keys_run *run, struct err *err)
 
 	if (read_file(run, err) < 0 || connect_open(context, &run->cluster, err) < 0 || find_server(run, err) < 0)
 		return -1;
-	/* Without a token, Consul does not say that it hides keys: all would seem to be missing. */
+	/* Without a token, Consul hides keys without reporting that it does, so all keys would appear to be missing. */
 	if (!access_token(&run->cluster->access) && !run->keys.caller.server->view.self_known) {
 		err_set(err, ERR_FORBIDDEN, "cannot compare the keys: the servers refuse requests without a token");
 		return err_hint(err, "give a token with key:write on the whole prefix: --token-file FILE");

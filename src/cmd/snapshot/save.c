@@ -1,4 +1,6 @@
-/* `kubectl consul snapshot save`: Consul's data to a file or to standard output. */
+/*
+ * Implements `kubectl consul snapshot save`, which writes a snapshot of Consul's data to a file or to standard output.
+ */
 #include "cmd/cmd.h"
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
@@ -11,7 +13,7 @@
 #include "util/str.h"
 
 #define TIMEOUT_MS  ((int64_t)15 * 60 * 1000)
-#define PROGRESS_MS ((int64_t)100) /* between two changes of what is shown */
+#define PROGRESS_MS ((int64_t)100) /* The interval between progress updates. */
 
 struct save_options {
 	bool overwrite;
@@ -43,7 +45,7 @@ static void show_progress(void *context, uint64_t total)
 	live_show(&run->live, block, block);
 }
 
-/* CLUSTER-TIME.snap, in the present directory */
+/* Returns the default file name, CLUSTER-TIME.snap, as a new string. */
 static char *default_name(const struct cluster_state *state)
 {
 	_cleanup_free_ char *time = clock_format_rfc3339(state->taken_at);

@@ -1,4 +1,7 @@
-/* `kubectl consul snapshot schedule`: a CronJob that saves snapshots to a claim or a remote, and keeps the newest. */
+/*
+ * Implements `kubectl consul snapshot schedule`, which creates a CronJob that saves snapshots to a PVC or an rclone
+ * remote, and deletes old snapshots.
+ */
 #include "cmd/schedule.h"
 
 #include <assert.h>
@@ -27,7 +30,7 @@
 #include "util/str.h"
 
 #define TIMEOUT_MS ((int64_t)60 * 1000)
-/* For the size of a snapshot. */
+/* Limits the time for taking a snapshot to measure its size. */
 #define MEASURE_MS ((int64_t)20 * 1000)
 
 const struct option schedule_option_table[] = {
@@ -93,8 +96,8 @@ struct schedule_run {
 	struct consul_cluster *cluster;
 	struct cluster_state state;
 	const struct server *server;
-	cJSON *last; /* of schedule_read_last */
-	cJSON *set;  /* the servers' workload */
+	cJSON *last; /* The result of schedule_read_last. */
+	cJSON *set;  /* The servers' StatefulSet or other workload. */
 	struct job_access access;
 	int64_t deadline_ms;
 };
@@ -134,7 +137,10 @@ static int find_other_way(struct schedule_run *run, struct schedule_settings *se
 	return 0;
 }
 
-/* To servers of `deploy`, the jobs use the Service of clients, and the authority in the Secret. */
+/*
+ * Determines how the jobs connect to the servers. For servers created by `deploy`, the jobs use the client Service and
+ * the CA in the cluster's Secret.
+ */
 static int find_way(struct schedule_run *run, struct schedule_settings *servers, struct err *err)
 {
 	_cleanup_free_ char *path = schedule_object_path(run->cluster, KUBE_SERVICES, "-client");
@@ -171,7 +177,10 @@ static const struct apply_object *cron_job_of(const struct apply_list *list)
 	return job;
 }
 
-/* Before the first change. A file that is deployed again and again has its jobs tried only when they change. */
+/*
+ * Runs the checks that come before the first change. If the schedule comes from a values file, which may be deployed
+ * repeatedly, the jobs are tested only when their pod template changes.
+ */
 static int check(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
 	const struct schedule_options *options = run->options;
@@ -179,7 +188,10 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	const cJSON *template = json_at(job->json, SCHEDULE_TEMPLATE);
 	struct kube_client *client = run->cluster->client;
 
-	/* Beside servers of `deploy`, users may have made the claim themselves, for a volume of their choice. */
+	/*
+	 * For servers created by `deploy`, an existing PVC is accepted, because users may create it themselves to
+	 * choose the volume.
+	 */
 	ARRAY_FOR_EACH (object, list->items, list->count)
 		if (object->live && !manifest_is_ours(object->live) && (object == job || !manifest_is_ours(run->set))) {
 			err_set(err, ERR_REFUSED, "%s exists, and `snapshot schedule` has not made it",
@@ -227,7 +239,10 @@ static int move_hand_edits(const struct schedule_run *run, const struct apply_ob
 	return 0;
 }
 
-/* The copy only counts while there is no CronJob, so a user may lack the right to delete it. */
+/*
+ * Deletes the copy of the schedule that `uninstall` kept. A failure is only a warning, because the copy is ignored
+ * while the CronJob exists.
+ */
 static void delete_copy(const struct schedule_run *run)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -236,7 +251,7 @@ static void delete_copy(const struct schedule_run *run)
 		cmd_notify(run->context, "Warning: %s", failure.message);
 }
 
-/* Replaces the hint of a conflict, because `snapshot schedule` has no --force-conflicts. Returns -1. */
+/* Replaces the hint in a conflict error, because `snapshot schedule` has no --force-conflicts option. Returns -1. */
 static int hint_at_owner(const struct apply_object *object, struct err *err)
 {
 	_cleanup_(owner_release) struct owner owner = { 0 };
@@ -276,7 +291,10 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 	return move_hand_edits(run, cron_job_of(list), err);
 }
 
-/* The bytes that the claim has, or will have; negative: not known. */
+/*
+ * Returns the current or requested size of the PVC in bytes, whichever is larger, or a negative number if it is
+ * unknown.
+ */
 static double claim_bytes(const struct apply_object *object)
 {
 	const cJSON *claim = object->create_only && object->live ? object->live : object->json;
@@ -286,7 +304,10 @@ static double claim_bytes(const struct apply_object *object)
 	return capacity > requested ? capacity : requested;
 }
 
-/* Takes a snapshot only to count its bytes. If that fails, the jobs still warn. Fails only when interrupted. */
+/*
+ * Warns if the PVC is too small for the snapshots to keep. Takes a snapshot only to measure its size. If that fails, no
+ * warning is printed here, but the jobs warn later. Fails only when interrupted.
+ */
 static int warn_of_size(const struct schedule_run *run, int64_t keep, double room, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;

@@ -1,4 +1,7 @@
-/* The schedule that a cluster has: finds, shows and removes it, and releases held snapshots. No server needs to run. */
+/*
+ * Finds, shows and removes a cluster's existing snapshot schedule, and releases held snapshots. These operations work
+ * even if no server is running.
+ */
 #include <inttypes.h>
 
 #include "cmd/common/choose_server.h"
@@ -22,7 +25,10 @@ static int64_t deadline_of(const struct cmd_context *context)
 	return clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
 }
 
-/* Without --name, the servers give the name; if they are gone, the only schedule of the namespace does. */
+/*
+ * Determines the cluster's name if --name was not specified. The name comes from the servers or, if there are no
+ * servers, from the only schedule in the namespace.
+ */
 static int find_name(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -106,7 +112,10 @@ void schedule_warn_if_off(const struct cmd_context *context, const struct consul
 
 /* ------------------------------------------------------------------------------------------------ --show */
 
-/* Returns 0 if the jobs do not report it, or if they cannot be listed. */
+/*
+ * Returns the time of the last saved snapshot. Returns 0 if the jobs do not report that time, or if the jobs cannot be
+ * listed.
+ */
 static int64_t read_saved_at(const struct cmd_context *context, const struct consul_cluster *cluster,
                              const cJSON *cron_job)
 {
@@ -205,7 +214,10 @@ int schedule_delete_object(const struct cmd_context *context, const struct consu
 	return 0;
 }
 
-/* The Secret stays until Consul has deleted its token, so that a later run can do that. */
+/*
+ * Deletes the jobs' ACL token and its Secret. The Secret is kept until Consul has deleted the token, so that a later
+ * run can try again.
+ */
 static int remove_token(const struct cmd_context *context, struct consul_cluster *cluster, bool is_real,
                         struct err *err)
 {
@@ -261,7 +273,7 @@ int schedule_remove(const struct cmd_context *context, struct consul_cluster *cl
 
 /* --------------------------------------------------------------------------------------------- --release */
 
-/* Takes a snapshot only to count what the cluster contains. */
+/* Takes a snapshot, without storing it, to count the cluster's current data. */
 static int measure(const struct cmd_context *context, struct consul_cluster *cluster, struct snapshot_info *ret_info,
                    struct err *err)
 {
@@ -280,8 +292,9 @@ static int measure(const struct cmd_context *context, struct consul_cluster *clu
 }
 
 /*
- * No stored snapshot may show that the data is back, so the release records the current numbers for the next job.
- * Prints whether that job will notice a repeated loss, and sets *ret_is_known accordingly. Fails only when interrupted.
+ * Counts the cluster's current data. `--release` records these counts for the next job, because there may be no stored
+ * snapshot yet that shows the restored data. Prints whether the next job will detect a repeated loss, and sets
+ * *ret_is_known if the data could be counted. Fails only when interrupted.
  */
 static int read_present_data(const struct cmd_context *context, const struct places *places,
                              struct snapshot_info *ret_info, bool *ret_is_known, struct err *err)
@@ -316,8 +329,9 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 }
 
 /*
- * Only up to the newest snapshot that was shown: a later loss is held again. Losses beyond the limit of holds are
- * released too, because the next job would otherwise hold them instead.
+ * Releases the holds only up to the newest snapshot that was shown, so snapshots are held again after a later data
+ * loss. Losses that exceed --max-holds are also released, because the next job would otherwise hold their snapshots
+ * instead.
  */
 int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 {

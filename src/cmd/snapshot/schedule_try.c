@@ -1,10 +1,13 @@
-/* Before a schedule is made: what its job would find at three in the morning. */
+/*
+ * Tests the jobs' access to the servers and the remote before a schedule is created, so that problems appear now
+ * instead of when the first job runs.
+ */
 #include "cmd/schedule.h"
 #include "consul/model/redact.h"
 #include "consul/backup/temporary_pod.h"
 #include "util/clock.h"
 
-/* For each pod: its node pulls the image first. */
+/* This is the timeout for each test pod. It includes the time to pull the image. */
 #define TRY_MS ((int64_t)5 * 60 * 1000)
 
 void schedule_print_warnings(const struct cmd_context *context, const char *output)

@@ -1,4 +1,7 @@
-/* `kubectl consul snapshot verify`: rehearses a restore in a throwaway server, and compares that with the file. */
+/*
+ * Implements `kubectl consul snapshot verify`, which restores a snapshot into a temporary server, and compares the
+ * server's data with the file.
+ */
 #include <inttypes.h>
 
 #include "cmd/common/connect.h"
@@ -25,10 +28,15 @@ static const struct option verify_option_table[] = {
 	{ 0 },
 };
 
-/* Other kinds may differ without a loss: a leader adds its own node, and converts intentions. */
+/*
+ * Only these kinds of data are compared. Other kinds can differ even if nothing was lost, because a leader adds its own
+ * node and converts intentions.
+ */
 static const enum snapshot_kind compared[] = { SNAPSHOT_KEYS, SNAPSHOT_SERVICES, SNAPSHOT_TOKENS };
 
-/* The pod is made like the servers' pods. With --image there need not be any. */
+/*
+ * Reads the servers' workload, on which the temporary pod is modeled. With --image, the servers do not need to exist.
+ */
 static int read_servers(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_set,
                         struct err *err)
 {
@@ -84,7 +92,7 @@ static int rehearse(const struct cmd_context *context, const struct snapshot_fil
 	return err_wrap(err, "%s was not verified", file->shown);
 }
 
-/* Returns whether the server has less than the file. */
+/* Appends the table that compares the counts. Returns true if the restored server has less data than the file. */
 static bool add_counts(const struct cmd_context *context, const struct snapshot_info *saved,
                        const struct snapshot_info *restored, struct buf *out)
 {
@@ -113,7 +121,7 @@ static int report(const struct cmd_context *context, const struct snapshot_file 
 	_cleanup_free_ char *version = str_visible(rehearsal->version ? rehearsal->version : "Consul", 0);
 	_cleanup_buf_ struct buf table = BUF_TEXT;
 	const bool lacks = is_counted && add_counts(context, saved, restored, &table);
-	/* Keys go with a node only if a session holds them. */
+	/* Removing a node deletes keys only if a session holds them. */
 	const bool is_explained =
 	    rehearsal->has_removed_nodes && restored->counts[SNAPSHOT_TOKENS] >= saved->counts[SNAPSHOT_TOKENS] &&
 	    (restored->counts[SNAPSHOT_KEYS] >= saved->counts[SNAPSHOT_KEYS] || saved->counts[SNAPSHOT_SESSIONS] > 0);
