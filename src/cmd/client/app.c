@@ -1,4 +1,6 @@
-/* `kubectl consul client app`: a Secret with Consul's variables for one service. */
+/*
+ * Implements `kubectl consul client app`, which creates a Secret with Consul's environment variables for one service.
+ */
 #include <zlib.h>
 
 #include "consul/model/inventory/client_secrets.h"
@@ -40,7 +42,7 @@ static const struct option app_option_table[] = {
 	{ 0 },
 };
 
-/* As Consul takes it for a service identity, and short enough for DNS. */
+/* Checks that Consul accepts the name for a service identity, and that the name is short enough for a DNS label. */
 static int check_name(const char *name, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(name, SERVICE_NAME_MAX);
@@ -74,7 +76,7 @@ static int check_options(const struct client_options *options, struct err *err)
 			return err_set(err, ERR_USAGE,
 			               "--key-prefix must be the beginning of keys, such as web/, without a / before "
 			               "it or a * after it");
-		/* HCL reads no escapes after "${". */
+		/* HCL does not process escape sequences after "${", so such a prefix cannot be quoted in a policy. */
 		if (str_has_odd(prefix) || str_has_control(prefix) || strstr(prefix, "${"))
 			return err_set(err, ERR_USAGE, "--key-prefix cannot contain invisible characters or \"${\"");
 	}
@@ -88,8 +90,11 @@ static int check_options(const struct client_options *options, struct err *err)
 /* ------------------------------------------------------------------------------------------- rights */
 
 /*
- * One policy for each prefix, so that its rules never change. A session belongs to the node of the agent that takes it,
- * which may be any. `consul lock` begins by asking the agent for its name. texts owns the strings.
+ * Returns the ACL policy for a key prefix. Each prefix has its own policy, so the rules of a policy never need to
+ * change. The strings of the result are owned by `texts`.
+ *
+ * The policy allows sessions on all nodes, because a session belongs to the node of whichever agent creates it. The
+ * policy also allows agent:read, because `consul lock` first queries the agent for its node name.
  */
 static struct acl_grant grant_for_keys(const char *prefix, struct strv *texts)
 {
@@ -140,7 +145,10 @@ static int check_key_rights(const struct client_run *run, struct err *err)
 	return client_check_rights(run, sentence, rights, LOCK_RIGHTS + prefixes->count, err);
 }
 
-/* A rule for a single name does not show in the rights that were checked. */
+/*
+ * Prints the token's other policies and roles. They can contain rules for individual names, which the permission checks
+ * above do not detect.
+ */
 static int tell_policies(const struct client_run *run, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *token = NULL;

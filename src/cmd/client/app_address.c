@@ -1,4 +1,7 @@
-/* Where `client app` leads an application: to the client agent on its node if such agents run, else to the servers. */
+/*
+ * Chooses the Consul address for `client app`. By default, an application connects to the client agent on its node if
+ * client agents are running, and to the servers otherwise.
+ */
 #include <inttypes.h>
 
 #include "consul/model/inventory/client_secrets.h"
@@ -16,8 +19,9 @@
 #define KEY_SSL     "CONSUL_HTTP_SSL"
 
 /*
- * HashiCorp's chart opens a port of each node for its agents. With auto_encrypt their certificates are of the mesh's
- * CA, which the Secret does not have. New string; NULL: there is no such port.
+ * Returns the URL of the host port that HashiCorp's chart opens for its client agents, as a new string, or NULL if
+ * there is no usable port. The HTTPS port is not usable with auto_encrypt, because the mesh CA then signs the agents'
+ * certificates, and the Secret does not contain that CA.
  */
 static char *address_on_node(const cJSON *daemon_set)
 {
@@ -31,7 +35,7 @@ static char *address_on_node(const cJSON *daemon_set)
 	return http > 0 ? xasprintf("http://$(HOST_IP):%" PRId64, http) : NULL;
 }
 
-/* What the choice depends on. */
+/* Holds the requests for the objects that determine which address is chosen. */
 struct objects {
 	const struct kube_call *secret, *service, *agents;
 };
@@ -96,7 +100,7 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 		               : objects->agents->err.message);
 		return err_hint(err, "give --through servers, or set up the agents: kubectl consul explain clients");
 	}
-	/* A Secret cannot have the address of the node. */
+	/* The node's address differs from pod to pod, so it goes into the printed pod spec instead of the Secret. */
 	if (run->secret.uses_agent)
 		json_set(is_ours ? texts : run->values, is_ours ? KEY_ADDRESS : "node_address", json_string(address));
 	if (client_secret_is_edited(secret, KEY_ADDRESS))
@@ -109,7 +113,10 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	return 0;
 }
 
-/* The Secret has the CA for either way, so that the way can change while pods mount it. */
+/*
+ * Adds the servers' address and TLS settings to `texts`. The Secret contains the CA even if the application uses a
+ * client agent, so that the user can switch between agent and servers while pods have the Secret mounted.
+ */
 static int add_servers(struct client_run *run, const char *service, cJSON *texts, struct err *err)
 {
 	_cleanup_free_ char *host = xasprintf("%s.%s.svc", service, run->state.namespace_name);
@@ -127,7 +134,9 @@ static int add_servers(struct client_run *run, const char *service, cJSON *texts
 	return 0;
 }
 
-/* Returns a key of the existing Secret as a new string, or NULL if the Secret or the key does not exist. */
+/*
+ * Returns the value of a key in the existing Secret as a new string, or NULL if the Secret or the key does not exist.
+ */
 static char *present_text(const cJSON *secret, const char *key)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
@@ -147,7 +156,10 @@ static void split_url(cJSON *object, const char *address_key, const char *ssl_ke
 	json_set(object, address_key, json_string(address_without_scheme(url)));
 }
 
-/* CONSUL_HTTP_SSL belongs to the address, so it does not change if the user has edited the address. */
+/*
+ * Applies the address format. CONSUL_HTTP_SSL belongs with the address, so it is left unchanged if the user has edited
+ * the address.
+ */
 static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts, struct strv *advice)
 {
 	_cleanup_secret_ char *address = present_text(secret, KEY_ADDRESS), *ssl = present_text(secret, KEY_SSL);
@@ -164,7 +176,7 @@ static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts
 		strv_add(advice, "For python-consul and Patroni, which reject a URL, add --address-format host-port.");
 }
 
-/* An edited address is not shown, because it can contain a password. */
+/* Prints the chosen address. An address that the user has edited is not shown, because it can contain a password. */
 static void print_address(const struct client_run *run, const cJSON *secret, const cJSON *texts)
 {
 	const char *on_node = json_string_at(run->values, "node_address");

@@ -1,4 +1,6 @@
-/* Warns if NetworkPolicies keep an application's namespace from the address that `client app` has chosen. */
+/*
+ * Warns if NetworkPolicies block traffic from an application's namespace to the address that `client app` has chosen.
+ */
 #include "consul/health/app/policy_advice.h"
 #include "consul/model/ports.h"
 #include "consul/model/tls/encryption.h"
@@ -7,7 +9,10 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* ret_some is set if the policies allow the flow only for pods with certain labels. */
+/*
+ * Returns true if the policies deny the flow, and adds their names to `names`. In that case, *ret_some is true if only
+ * pods without labels are known to be denied, so pods with certain labels may still be allowed.
+ */
 static bool is_denied(const cJSON *policies, struct kube_flow flow, enum kube_direction direction, struct strv *names,
                       bool *ret_some)
 {
@@ -62,7 +67,10 @@ int client_check_network(const struct client_run *run, struct err *err)
 	const struct kube_call *workload, *ingress, *egress, *source, *destination;
 	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)run->port };
 
-	/* Other agents are reached through a host port, for which Kubernetes does not define the effect of policies. */
+	/*
+	 * Agents that the plugin did not create are reached through a host port. Kubernetes does not define how
+	 * NetworkPolicies affect host ports.
+	 */
 	if (uses_agent && !statefulset_is_ours(&run->state.set))
 		return 0;
 	workload = kube_batch_get(

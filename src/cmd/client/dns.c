@@ -1,4 +1,7 @@
-/* `kubectl consul client dns`: lets Consul's DNS answer under ACLs, and prints the block for CoreDNS. */
+/*
+ * Implements `kubectl consul client dns`, which allows Consul's DNS to resolve names when ACLs are enabled, and prints
+ * the configuration block for CoreDNS.
+ */
 #include "consul/model/tls/client_copy.h"
 #include "consul/model/tls/encryption.h"
 #include "consul/model/parse.h"
@@ -23,7 +26,7 @@ static const struct option dns_option_table[] = {
 	{ 0 },
 };
 
-/* *ret_service stays NULL if there is none. */
+/* Reads a Service. If the Service does not exist, the function succeeds and leaves *ret_service NULL. */
 static int read_service(const struct client_run *run, const char *name, cJSON **ret_service, struct err *err)
 {
 	_cleanup_free_ char *path = kube_object_path(KUBE_SERVICES, run->state.namespace_name, name);
@@ -35,7 +38,11 @@ static int read_service(const struct client_run *run, const char *name, cJSON **
 	return 0;
 }
 
-/* In the Service of `deploy`, or of HashiCorp's chart with or without dns.proxy. CoreDNS forwards only to addresses. */
+/*
+ * Finds the cluster IP and the DNS port, and adds them to run->values. They come from the Service created by `deploy`,
+ * or from the DNS Service or DNS proxy Service of HashiCorp's chart. CoreDNS can forward only to IP addresses, not to
+ * names.
+ */
 static int find_address(struct client_run *run, struct err *err)
 {
 	const bool is_ours = statefulset_is_ours(&run->state.set);
@@ -69,7 +76,11 @@ static int find_address(struct client_run *run, struct err *err)
 	return 0;
 }
 
-/* Only opens what is closed: the servers may have a token for DNS. If ACLs allow by default, it prepares for deny. */
+/*
+ * Attaches the DNS policy to the anonymous token, or detaches it for --remove. The policy is not attached if DNS
+ * queries already succeed, because the servers may have their own token for DNS. However, if the default ACL policy is
+ * "allow", the policy is attached in preparation for a change to "deny".
+ */
 static int set_policy(struct client_run *run, struct err *err)
 {
 	static const char *const changes[2][2] = { { "is not a policy of", "removed from" },

@@ -1,4 +1,7 @@
-/* `kubectl consul client machine`: a configuration directory for a client agent outside Kubernetes. */
+/*
+ * Implements `kubectl consul client machine`, which writes a configuration directory for a client agent outside
+ * Kubernetes.
+ */
 #include "consul/deploy/machine_record.h"
 #include "consul/observe/inventory.h"
 #include "consul/security/machine_token.h"
@@ -8,7 +11,7 @@
 #include "util/format.h"
 #include "util/random.h"
 
-#define DATE_LENGTH 10 /* of an RFC 3339 time */
+#define DATE_LENGTH 10 /* The length of the date part of an RFC 3339 time. */
 
 static const struct option machine_option_table[] = {
 	CLIENT_OPTION(overwrite, OPTION_FLAG, "overwrite",
@@ -81,7 +84,10 @@ static int check_options(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
-/* A member that is known to run in no pod is an agent that already runs on a machine, and it keeps its name. */
+/*
+ * Refuses the name if the gossip member with that name runs, or may run, in a pod. A member that is known to run
+ * outside any pod is the machine's existing agent, which can keep its name.
+ */
 static int check_member_has_no_pod(const struct machine_run *run, const struct member *member, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -110,7 +116,9 @@ static int check_member_has_no_pod(const struct machine_run *run, const struct m
 	return err_hint(err, "choose another name for the machine%s%s", gaps.count > 0 ? "\n" : "", reasons);
 }
 
-/* The token can change the node and the service that have the machine's name, so they must not belong to anything else.
+/*
+ * Checks that nothing else uses the machine's name. The machine's token can modify the node and the service with that
+ * name, so they must not belong to anything else.
  */
 static int check_name_is_free(struct machine_run *run, struct err *err)
 {
@@ -266,8 +274,9 @@ static int make_files(struct machine_run *run, struct err *err)
 }
 
 /*
- * The files get their names only when their token works, and the record changes last, so that it never describes a
- * certificate that was not written. A run that is interrupted in between leaves a token that the next run finds.
+ * Writes the files, creates the token, and records the machine. The files get their final names only after the token in
+ * them is valid. The record is updated last, so that it never describes a certificate that was not written. If the
+ * command is interrupted after it has created the token, the next run finds and reuses that token.
  */
 static int write_all(struct machine_run *run, struct err *err)
 {

@@ -13,23 +13,23 @@
 struct machine_directory {
 	char *path;
 	bool overwrites;
-	bool is_new; /* this run has created the directory */
+	bool is_new; /* Whether this run created the directory. */
 	struct private_file files[MACHINE_FILES];
 };
 
 void machine_directory_init(struct machine_directory *directory, const char *path, bool overwrites);
 
-/* Checks that no existing file is in the way. Changes nothing. */
+/* Checks that the files can be written without replacing anything that must be kept. Changes nothing. */
 int machine_directory_check(const struct machine_directory *directory, struct err *err) __attribute__((warn_unused_result));
 
 /* Creates the directory if necessary, and writes the files under temporary names. */
 int machine_directory_prepare(struct machine_directory *directory, const struct machine_files *files, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Gives the files their names. */
+/* Renames the temporary files to their final names. */
 int machine_directory_commit(struct machine_directory *directory, struct err *err) __attribute__((warn_unused_result));
 
-/* Removes the temporary files, and a new directory that is still empty. */
+/* Removes the temporary files. Also removes the directory if this run created it and it is still empty. */
 void machine_directory_release(struct machine_directory *directory);
 
 #endif

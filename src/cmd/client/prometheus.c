@@ -1,4 +1,7 @@
-/* `kubectl consul client prometheus`: a token for metrics, what scrapes the servers, and the alert rules. */
+/*
+ * Implements `kubectl consul client prometheus`, which creates a token for metrics, and prints the scrape configuration
+ * and the alerting rules.
+ */
 #include <inttypes.h>
 
 #include "consul/model/tls/encryption.h"
@@ -10,7 +13,10 @@
 enum format { FORMAT_OPERATOR, FORMAT_SCRAPE_CONFIG, FORMAT_RULES };
 static const char *const format_choices[] = { "operator", "scrape-config", "rules", NULL };
 
-/* The first Consul that is known to have all metrics of the rules: 1.M. The fewest servers that tolerate a failure. */
+/*
+ * Consul 1.RULES_MINOR is the oldest version that is known to have all metrics that the rules use. TOLERANT_SIZE is the
+ * smallest number of servers that tolerates a failure.
+ */
 enum { RULES_MINOR = 14, TOLERANT_SIZE = 3 };
 
 static const struct option prometheus_option_table[] = {
@@ -49,7 +55,7 @@ static int check_servers(const struct client_run *run, struct err *err)
 		           "Warning: the rules are for Consul 1.%d and newer. With these servers they may fire "
 		           "wrongly, or never.",
 		           RULES_MINOR);
-	/* hashicorp/consul, issue 23812 */
+	/* The missing metrics are reported in hashicorp/consul, issue 23812. */
 	if (str_starts_with(run->self->version, "2.0."))
 		cmd_notify(run->context, "Warning: the official Consul 2.0.3 offers no metrics of raft, and other 2.0 "
 		                         "releases may not. Then ConsulRepeatedElections and ConsulSlowCommits never "
@@ -62,7 +68,7 @@ static int check_servers(const struct client_run *run, struct err *err)
 	return 0;
 }
 
-/* Which pods are scraped, and at which port. */
+/* Adds the selector of the pods to scrape, and the name of their port, to run->values. */
 static int add_targets(struct client_run *run, struct err *err)
 {
 	const struct kube_container *container = run->caller.server->container;
@@ -89,7 +95,10 @@ static int add_targets(struct client_run *run, struct err *err)
 	return 0;
 }
 
-/* When `health` begins to warn of such a certificate: in whole days, or else in hundredths of one. */
+/*
+ * Returns how many days before the certificate expires `health` starts to warn. The result is a whole number, or is
+ * rounded down to two decimals if it is less than one day.
+ */
 static double warning_days(const struct certificate *certificate)
 {
 	const int64_t warning_s = certificate->known ? certificate_warning_s(certificate) : CERTIFICATE_WARN_S;
@@ -137,7 +146,7 @@ static int run_prometheus(const struct cmd_context *context, int *ret_exit_code,
 	(void)ret_exit_code;
 	if (client_open(&run, err) < 0)
 		return -1;
-	/* One Prometheus may watch the clusters of several namespaces. */
+	/* The name includes the namespace, because one Prometheus may monitor clusters in several namespaces. */
 	name = str_equal(run.state.namespace_name, run.state.set.name)
 	           ? xasprintf("%s-prometheus", run.state.set.name)
 	           : xasprintf("%s-%s-prometheus", run.state.namespace_name, run.state.set.name);

@@ -1,6 +1,9 @@
 /*
- * run.h - what the kinds of `client` share. They work on any cluster, and change none of its Kubernetes objects. What the
- * user is to apply goes to standard output, from a file in texts/ (util/template.h); all else to standard error.
+ * run.h - contains the code that the subcommands of `client` share.
+ *
+ * The subcommands work on any cluster, and do not modify the cluster's own Kubernetes objects. Text for the user to
+ * apply comes from a template in texts/ (see util/template.h), and goes to standard output. All other messages go to
+ * standard error.
  */
 #ifndef CMD_CLIENT_RUN_H
 #define CMD_CLIENT_RUN_H
@@ -38,46 +41,62 @@ struct client_options {
 
 struct client_run {
 	const struct cmd_context *context;
-	const struct client_options *options; /* client_open sets it to the options of context, if it is NULL */
+	const struct client_options *options; /* If NULL, client_open sets this to the options of `context`. */
 	struct consul_cluster *cluster;
 	struct cluster_state state;
-	const struct self *self;  /* of the leader */
-	struct acl_caller caller; /* the same */
+	const struct self *self;  /* The leader's settings. */
+	struct acl_caller caller; /* Sends ACL requests to the leader. */
 	struct progress progress;
-	struct client_secret secret; /* a kind sets what is its own */
-	int64_t port; /* of the HTTP API, for other pods */
-	char *token; /* secret; that of the Secret, once it is written */
-	cJSON *values; /* for the texts */
+	struct client_secret secret; /* Each subcommand sets the kind, name, token key and grant. */
+	int64_t port; /* The port on which other pods reach the HTTP API. */
+	char *token; /* The token in the Secret, once it is written. Never log it. */
+	cJSON *values; /* The values for the placeholders in the templates. */
 };
 
-/* Finds the leader: ERR_UNAVAILABLE. run starts with context, and is released in any case. */
+/*
+ * Connects to the cluster, finds the leader, and initializes `run`. Fails with ERR_UNAVAILABLE if no leader responds.
+ * The caller must set run->context first, and must call client_release even after a failure.
+ */
 int client_open(struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 void client_release(struct client_run *run);
 
 /*
- * If the servers have HTTPS: adds their authority to texts as "ca.crt", and "tls" and "server_name" to the values. ERR_REFUSED:
- * they want a client certificate.
+ * If the servers use HTTPS, adds their CA to `texts` as "ca.crt", and adds "tls" and "server_name" to run->values.
+ * Fails with ERR_REFUSED if the servers require a client certificate.
  */
 int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) __attribute__((warn_unused_result));
 
-/* Says what a token may do: rights, unless the ACLs allow more. */
+/*
+ * Prints `rights`, a sentence that describes a token's permissions. If ACLs are disabled or allow by default, reports
+ * that instead or in addition.
+ */
 void client_tell_rights(const struct client_run *run, const char *rights);
 
-/* The same for run->token, if Consul grants it all these rights; else what it denies, or that this was not checked. */
+/*
+ * Checks whether Consul grants all `rights` to run->token, and prints `sentence` using client_tell_rights if it does.
+ * Otherwise, warns about each denied permission, or reports that the check was not possible. Fails only when
+ * interrupted.
+ */
 int client_check_rights(const struct client_run *run, const char *sentence, struct acl_right *rights, size_t count,
 			struct err *err) __attribute__((warn_unused_result));
 
-/* The name of another object of HashiCorp's chart: "consul-dns" for the suffix "-dns". New string. */
+/*
+ * Returns the name of another object in HashiCorp's chart as a new string, for example "consul-dns" for the suffix
+ * "-dns".
+ */
 char *client_chart_name(const struct client_run *run, const char *suffix) __attribute__((warn_unused_result));
 
 /*
- * app_address.c: chooses between the servers and the client agents, and adds the variables for that to texts, and to the
- * values. Prints the address, and adds to advice what the user should know about it.
+ * Chooses between the servers and the client agents, and adds the corresponding variables to `texts` and run->values.
+ * Prints the address, and adds notes about it for the user to `advice`. Defined in app_address.c.
  */
 int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* app_network.c: warns if NetworkPolicies deny the way that client_add_address has chosen. Fails only when interrupted. */
+/*
+ * Warns if NetworkPolicies block traffic to the address that client_add_address has chosen. Fails only when
+ * interrupted. Defined in app_network.c.
+ */
 int client_check_network(const struct client_run *run, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -16,7 +16,9 @@ static const struct acl_grant read_only = {
 	         "session_prefix \"\" { policy = \"read\" }",
 };
 
-/* Opens the run for the token's Secret. The caller frees *ret_name after the run. */
+/*
+ * Calls client_open, and sets up run->secret for the UI token. The caller frees *ret_name after it has released `run`.
+ */
 static int open_run(struct client_run *run, char **ret_name, struct err *err)
 {
 	static const struct client_options defaults;
@@ -47,7 +49,10 @@ static int check_rights(const struct client_run *run, struct err *err)
 	    rights, ARRAY_SIZE(rights), err);
 }
 
-/* Like the management token in `ui`, the token is never written to a pipe or a file. */
+/*
+ * Prints how to log in. The token itself is printed only to a terminal, never to a pipe or a file. `ui` treats the
+ * management token in the same way.
+ */
 static void print_login(const struct client_run *run)
 {
 	const struct cmd_context *context = run->context;

@@ -1,4 +1,7 @@
-/* `kubectl consul ui --create-token` and `--revoke-token`: a read-only ACL token in the Secret NAME-ui-token. */
+/*
+ * Implements `kubectl consul ui --create-token` and `--revoke-token`, which manage a read-only ACL token in the Secret
+ * NAME-ui-token.
+ */
 #ifndef CMD_CLIENT_UI_TOKEN_H
 #define CMD_CLIENT_UI_TOKEN_H
 
