@@ -1,5 +1,6 @@
 /*
- * cmd/health/all_namespaces.h - `health -A`: every Consul cluster that the user may see, the worst first.
+ * cmd/health/all_namespaces.h - implements `health -A`, which checks every Consul cluster that the user can read, and
+ * lists the least healthy first.
  */
 #ifndef CMD_HEALTH_ALL_NAMESPACES_H
 #define CMD_HEALTH_ALL_NAMESPACES_H
@@ -17,43 +18,47 @@
 #include "util/str.h"
 #include "util/term.h"
 
-/* One cluster. */
+/* Holds the result for one cluster. */
 struct health_one {
-	struct cluster_state state; /* at least with the names */
+	struct cluster_state state; /* Contains at least the namespace and the name, even after a failure. */
 	struct assessment assessment;
-	char *failure;              /* why it could not be checked; NULL: it was */
+	char *failure;              /* The reason why the cluster could not be checked, or NULL. */
 };
 
 struct health_all {
-	struct health_one **items; /* the worst first, then by namespace and name */
+	struct health_one **items; /* Sorted by verdict (worst first), then by namespace and name. */
 	size_t count;
-	struct strv unread;        /* namespaces that the user may not read */
+	struct strv unread;        /* The namespaces that the user has no permission to read. */
 };
 
 #define HEALTH_ALL_INIT { 0 }
 void health_all_release(struct health_all *all);
 
 /*
- * Finds and checks them, all at the same time. Fails if they cannot be searched for, not if one cannot be checked. A cluster in
- * a namespace that the user may not read is left out. like: for its client, access and deadline.
+ * Finds all clusters and checks them in parallel. Fails if the search for clusters fails, but not if a single cluster
+ * cannot be checked. Clusters in namespaces that the user cannot read are omitted. `like` supplies the API client, the
+ * access settings and the deadline.
  */
 int health_all_observe(const struct consul_cluster *like, struct health_all *ret_all, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The worst verdict; HEALTHY if there is no cluster. */
+/* Returns the worst verdict, or HEALTHY if there are no clusters. */
 enum verdict health_all_verdict(const struct health_all *all);
 
 bool health_all_has_client_fault(const struct health_all *all);
 
-/* A line for each cluster. */
+/* Appends a table with one row for each cluster. */
 void health_all_screen(const struct health_all *all, bool with_header, const struct term *term, struct buf *out);
 
-/* "2 clusters: 1 DEGRADED, 1 HEALTHY; DEGRADED a/consul CON107". New string. */
+/*
+ * Returns a summary such as "2 clusters: 1 DEGRADED, 1 HEALTHY; DEGRADED a/consul CON107". The caller frees the result.
+ */
 char *health_all_line(const struct health_all *all) __attribute__((warn_unused_result));
 
 /*
- * apiVersion, kind "HealthList", items: an object as of consul/health/output/json.h for each cluster that was checked;
- * failures: .namespace .name .message of the others; unreadNamespaces. Owned by the caller.
+ * Returns a JSON object of kind "HealthList", which the caller owns. "items" has an object for each cluster that was
+ * checked, as described in consul/health/output/json.h. "failures" has the namespace, name and error message of each
+ * other cluster. "unreadNamespaces" lists the namespaces that could not be read.
  */
 cJSON *health_all_json(const struct health_all *all) __attribute__((warn_unused_result));
 

@@ -1,5 +1,6 @@
 /*
- * cmd/health/output.h - the formats of `health -o`, and the output in each. Pure.
+ * cmd/health/output.h - parses the value of `health -o`, and produces the output in each format. This code sends no
+ * requests.
  */
 #ifndef CMD_HEALTH_OUTPUT_H
 #define CMD_HEALTH_OUTPUT_H
@@ -27,41 +28,48 @@ enum health_format {
 	HEALTH_OPENMETRICS,
 };
 
-/* As users type them, in this order, ended by NULL; the one with a template ends in "=". Completion offers them. */
+/*
+ * Lists the format names in the order of enum health_format, and is NULL-terminated. The format that takes a template
+ * ends in "=". Shell completion offers these names.
+ */
 extern const char *const health_format_names[];
 
 struct health_output {
 	enum health_format format;
-	bool allow_missing;     /* of keys in a template */
-	bool fails_on_clients; /* for nagios: a client fault is a WARNING */
-	struct jsonpath *path;  /* of HEALTH_JSONPATH */
+	bool allow_missing;     /* Whether missing keys in a template are ignored. */
+	bool fails_on_clients; /* Whether the nagios format reports a client fault as WARNING. */
+	struct jsonpath *path;  /* The parsed template, for HEALTH_JSONPATH. */
 };
 
 #define HEALTH_OUTPUT_INIT { 0 }
 
 /*
- * Reads the value of -o; template: the value of --template for `-o jsonpath`, or NULL. ERR_USAGE, with kubectl's message:
- * unknown format, no template, or an invalid one.
+ * Parses the value of -o. `template` is the value of --template for `-o jsonpath`, or NULL. Fails with ERR_USAGE and
+ * kubectl's message if the format is unknown, or if the template is missing or invalid.
  */
 int health_output_parse(const char *text, const char *template, struct health_output *ret_output, struct err *err)
 	__attribute__((warn_unused_result));
 void health_output_release(struct health_output *output);
 
-/* Whether it is a screen for people, whose lines fit the terminal. */
+/* Returns true for the human-readable formats, whose lines are fitted to the terminal. */
 bool health_output_is_screen(const struct health_output *output);
 
-/* Whether --watch supports it. */
+/* Returns true if --watch supports the format. */
 bool health_output_can_watch(const struct health_output *output);
 
 /*
- * Adds the output in a format that is not a screen. stream: one of many; JSON is then one line, YAML a document with "---".
- * ERR_INVALID: the template does not match the report. On a terminal, control characters from the cluster are escaped.
+ * Appends the report in a machine-readable format. If `stream` is true, the report is one of a series: JSON is printed
+ * on one line, and a YAML document starts with "---". On a terminal, control characters from the cluster are escaped.
+ * Fails with ERR_INVALID if the template does not match the report.
  */
 int health_output_add(const struct health_output *output, const struct cluster_state *state,
 		      const struct assessment *assessment, bool stream, const struct term *term, struct buf *out,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* The same for any object, in JSON, in YAML or by a template: other formats are not for lists. */
+/*
+ * health_output_is_object returns true for JSON, YAML and jsonpath, the formats that can print any object.
+ * health_output_add_object appends `json` in one of these formats, in the same way as health_output_add.
+ */
 bool health_output_is_object(const struct health_output *output);
 int health_output_add_object(const struct health_output *output, const cJSON *json, bool stream, const struct term *term,
                              struct buf *out, struct err *err) __attribute__((warn_unused_result));

@@ -9,8 +9,10 @@
 #include "util/mem.h"
 #include "util/table.h"
 
-/* For all clusters together, which are asked at the same time: a silent one is not waited for longer. Many take longer
- * to read. */
+/*
+ * All clusters are queried in parallel, and SILENT_MS limits the wait for unresponsive servers. EACH_MS is added for
+ * each cluster, because many clusters take longer to read.
+ */
 #define SILENT_MS ((int64_t)5 * 1000)
 #define EACH_MS   ((int64_t)50)
 
@@ -36,7 +38,10 @@ static enum verdict verdict_of(const struct health_one *one)
 	return one->failure ? VERDICT_UNKNOWN : one->assessment.verdict;
 }
 
-/* UNKNOWN is as bad as CRITICAL, but says less. */
+/*
+ * Returns the sort rank of a verdict. UNKNOWN is as serious as CRITICAL, but ranks below it because it is less
+ * informative.
+ */
 static int badness(enum verdict verdict)
 {
 	static const int order[] = {
@@ -58,7 +63,7 @@ static int compare(const void *a, const void *b)
 
 /* -------------------------------------------------------------------------------------------- looking */
 
-/* Its servers are also in another StatefulSet, and it was checked with that. */
+/* Returns true if this StatefulSet was already checked as part of a cluster that spans several StatefulSets. */
 static bool is_known(const struct health_all *all, const char *namespace_name, const char *name)
 {
 	for (size_t i = 0; i < all->count; i++) {
@@ -71,7 +76,11 @@ static bool is_known(const struct health_all *all, const char *namespace_name, c
 	return false;
 }
 
-/* Takes one over. name: of its workload. 0 also if it could not be checked: then with the failure. */
+/*
+ * Adds the result `one` to the list, and takes ownership of it. `name` is the name of the cluster's workload. A cluster
+ * that could not be checked is added with its failure, or is omitted if it is forbidden or no longer exists. Fails only
+ * when interrupted.
+ */
 static int add(struct health_all *all, struct health_one *one, const char *name, struct err *failure, struct err *err)
 {
 	bool is_left_out = failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND;
@@ -152,7 +161,7 @@ bool health_all_has_client_fault(const struct health_all *all)
 
 /* -------------------------------------------------------------------------------------------- showing */
 
-/* Returns the codes that the verdict comes from, and the codes of client faults. */
+/* Returns the codes of the findings that determine the verdict, and the codes of client faults, as a new string. */
 static char *codes_of(const struct health_one *one)
 {
 	const struct findings *findings = &one->assessment.findings;

@@ -7,7 +7,7 @@
 #include "util/clock.h"
 #include "util/json.h"
 
-/* The default of --timeout. */
+/* This is the default of --timeout. */
 #define TIMEOUT_MS ((int64_t)90 * 1000)
 
 #define WANTS                                                                                                          \
@@ -33,7 +33,11 @@ static int check_options(const struct cmd_context *context, const struct health_
 	return 0;
 }
 
-/* Returns the index of the only cluster, or of the only one in the namespace of the application's address, or -1. */
+/*
+ * Returns the index of the only cluster. If there are several, returns the index of the only cluster in the namespace
+ * that the application's Consul address refers to, or else in the application's own namespace. Returns -1 if there is
+ * no unique match.
+ */
 static ptrdiff_t choose_cluster(const struct found_clusters *found, const struct app *app)
 {
 	_cleanup_free_ char *named = app->settings.host ? route_namespace_of(app->settings.host) : NULL;
@@ -51,7 +55,10 @@ static ptrdiff_t choose_cluster(const struct found_clusters *found, const struct
 	return chosen;
 }
 
-/* err is the failure to find servers. chosen is the only cluster to suggest, or -1. */
+/*
+ * Adds a hint with example commands to err, which is the error from the search for servers. `chosen` is the index of
+ * the only cluster to suggest, or -1 to suggest several.
+ */
 static int suggest_clusters(const struct consul_cluster *cluster, const struct found_clusters *found, ptrdiff_t chosen,
                             const struct app_reference *reference, struct err *err)
 {
@@ -78,8 +85,9 @@ static int suggest_clusters(const struct consul_cluster *cluster, const struct f
 }
 
 /*
- * A user often gives the application's namespace, or none. If that namespace has no servers, the cluster is looked up
- * in all namespaces. The user's own ACL token is never sent to a cluster that the user has not named.
+ * Finds and observes the servers. Users often pass the application's namespace to -n, or omit -n. If that namespace has
+ * no servers, the function searches all namespaces. The user's own ACL token is never sent to a cluster that the user
+ * did not select.
  */
 static int observe_servers(const struct cmd_context *context, struct consul_cluster *cluster, const struct app *app,
                            struct found_clusters *found, struct consul_cluster *other, struct cluster_state *state,

@@ -9,7 +9,7 @@
 
 #define TEMPLATE_PREFIX "jsonpath="
 
-/* In the order of enum health_format. */
+/* The names must be in the order of enum health_format. */
 const char *const health_format_names[] = { "table",     "wide",   "name",        "json", "yaml",
 	                                    "jsonpath=", "nagios", "openmetrics", NULL };
 
@@ -68,7 +68,10 @@ bool health_output_can_watch(const struct health_output *output)
 
 /* ------------------------------------------------------------------------------------------- printing */
 
-/* Line breaks and tabs come from the template; other control characters come from the cluster, and are escaped. */
+/*
+ * Appends the text with its control characters escaped, because they come from the cluster. Line breaks and tabs are
+ * kept, because they come from the template.
+ */
 static void add_harmless(const char *text, struct buf *out)
 {
 	while (*text) {
