@@ -1,17 +1,17 @@
 /*
- * cmd/cmd.h - what a subcommand is, what it gets, and how one is found and run.
+ * cmd/cmd.h - defines a subcommand and its context, and finds and runs subcommands.
  *
- * A subcommand is one file src/cmd/NAME.c that ends in one constant, `const struct command cmd_NAME`, and its place in the
- * table of src/cmd/cli/commands.c. Help, the overview, the man page and completion come from that constant, and from the
- * command's entry in src/manual/reference/commands.md. A command turns options into one call below and prints the result; it
- * holds no logic a test would want.
+ * Each subcommand is a file src/cmd/NAME.c that defines one constant, `const struct command cmd_NAME`, and has an entry
+ * in the table in src/cmd/cli/commands.c. The help, the overview, the man page and shell completion are generated from
+ * that constant and from the command's entry in src/manual/reference/commands.md. A command only translates its options
+ * into a call to the lower layers, and prints the result. Logic that needs unit tests belongs in the lower layers.
  *
- * A command that talks to a cluster gets its cluster from connect_open (cmd/common/connect.h), with the global options (-n,
- * --name, …) taken care of. choose_server (cmd/common/choose_server.h) gives a server that answers; a command that changes
- * a cluster uses cmd/common/change.h.
+ * A command that accesses a cluster calls connect_open (cmd/common/connect.h), which applies the global options such as
+ * -n and --name. choose_server (cmd/common/choose_server.h) returns a server that responds. A command that changes a
+ * cluster uses cmd/common/change.h.
  *
- * Results go to context->output (standard output), progress and warnings to context->messages (standard error). Errors are
- * returned; only main prints them.
+ * Results go to context->output (standard output). Progress and warnings go to context->messages (standard error).
+ * Commands return errors, and only main prints them.
  */
 #ifndef CMD_CMD_H
 #define CMD_CMD_H
@@ -25,172 +25,199 @@
 #include "util/option.h"
 #include "util/term.h"
 
-/* What kind of thing an operand or an option's value is: how it is completed (cmd/cli/complete.h). */
+/* Selects how the shell completes an operand or an option's value (see cmd/cli/complete.h). */
 enum complete {
 	COMPLETE_NOTHING,
 	COMPLETE_FILE,
 	COMPLETE_DIRECTORY,
-	COMPLETE_CONTEXT, /* of the kubeconfig; likewise the next two */
+	COMPLETE_CONTEXT, /* This and the next two kinds come from the kubeconfig. */
 	COMPLETE_CLUSTER,
 	COMPLETE_USER,
-	COMPLETE_NAMESPACE,     /* of the cluster */
-	COMPLETE_STORAGE_CLASS, /* the same */
+	COMPLETE_NAMESPACE,     /* The namespaces in the Kubernetes cluster. */
+	COMPLETE_STORAGE_CLASS, /* The StorageClasses in the Kubernetes cluster. */
 	COMPLETE_SET,           /* StatefulSets in the namespace that run Consul servers */
-	COMPLETE_SERVER,        /* their pods */
-	COMPLETE_REMAINS,       /* servers that are gone, of which something is left */
+	COMPLETE_SERVER,        /* The pods of the Consul servers. */
+	COMPLETE_REMAINS,       /* Deleted servers that still have entries to remove. */
 	COMPLETE_WORKLOAD,      /* [NAMESPACE/]KIND/NAME, in any namespace */
-	COMPLETE_SIZE,          /* a good number of servers */
-	COMPLETE_TOPIC, /* of explain */
+	COMPLETE_SIZE,          /* A recommended number of servers. */
+	COMPLETE_TOPIC, /* A topic of `explain`. */
 	COMPLETE_COMMAND,
 };
 
-/* Exit codes beyond those of errors (err_exit_code: 1, 4 refused by a safety rule, 124 timeout, 130 interrupted). */
+/*
+ * Lists the exit codes for results that are not errors. The exit codes for errors come from err_exit_code: 1 for a
+ * general error, 4 for a refusal by a safety rule, 124 for a timeout, and 130 for an interruption.
+ */
 enum cmd_exit {
 	CMD_EXIT_FINE = 0,
 	CMD_EXIT_CRITICAL = 2,
 	CMD_EXIT_DEGRADED = 3,
-	CMD_EXIT_DIFFERS = 1, /* of `diff`, as of `kubectl diff` */
+	CMD_EXIT_DIFFERS = 1, /* `diff` found differences, as in `kubectl diff`. */
 	CMD_EXIT_DIFF_FAILED = 2,
 };
 
-/* What a command gets. All of it is borrowed and outlives the run. */
+/*
+ * Holds everything that a command needs in order to run. All pointers are borrowed, and remain valid until the command
+ * returns.
+ */
 struct cmd_context {
 	const struct program *program;
 	const struct command *command;
-	const char *title;                   /* "kubectl consul health": for messages and Kubectl-Command */
-	const struct global_options *global; /* parsed */
-	const void *options;                 /* the command's own struct, parsed (command->options_size bytes) */
-	const struct option_words *words;    /* operands; which options were given */
+	/* The full command, such as "kubectl consul health", for messages and the Kubectl-Command header. */
+	const char *title;
+	const struct global_options *global; /* The parsed global options. */
+	const void *options;                 /* The command's own parsed options (command->options_size bytes). */
+	const struct option_words *words;    /* The operands, and which options the user passed. */
 	const struct cmd_environment *environment;
-	struct connection *connection;       /* for cmd/common/connect.h */
+	struct connection *connection;       /* The connection state, used by cmd/common/connect.h. */
 	FILE *output;
 	FILE *messages;
-	int input_fd;                        /* standard input: answers are read from it */
+	int input_fd;                        /* Standard input, from which confirmations are read. */
 	struct term output_term;
 	struct term messages_term;
-	int interrupt_fd;                    /* readable after Ctrl-C or SIGTERM: for loop_set_interrupt */
+	int interrupt_fd;                    /* Becomes readable after Ctrl-C or SIGTERM; see loop_set_interrupt. */
 };
 
 struct command {
-	const char *name;     /* "health"; "snapshot save" of the group "snapshot" */
-	const char *alias;    /* another word that runs it, and is not in help or completion; NULL: none */
-	bool is_group;        /* the next word completes the name; without one, run prints the help */
-	const char *group;    /* heading in the overview, "Other Commands"; NULL: not listed there */
-	const char *summary;  /* one line, no full stop */
-	const char *also;     /* "members list": words that users may type instead; NULL: none */
-	const char *operands; /* usage: "CODE...", NULL: none are allowed */
-	size_t operands_min;  /* fewer, or more than max: a usage error before run is called */
+	const char *name;     /* For example "health", or "snapshot save" in the group "snapshot". */
+	const char *alias;    /* Another name for the command, hidden from help and completion, or NULL. */
+	bool is_group;        /* Whether the next word selects a subcommand. Without one, `run` prints the help. */
+	const char *group;    /* The heading in the overview, or NULL to omit the command there. */
+	const char *summary;  /* A one-line description without a final period. */
+	const char *also;     /* Space-separated words for which this command is suggested, or NULL. */
+	const char *operands; /* The operands in the usage line, such as "CODE...", or NULL if there are none. */
+	size_t operands_min;  /* An operand count outside this range is a usage error, and `run` is not called. */
 	size_t operands_max;
-	bool passes_operands;                 /* to another program: what follows the first operand is none of our options */
-	enum complete operand;                /* what kind of thing each of them is */
-	const char *const *operand_choices;   /* those there are, ended by NULL; NULL: not listed */
-	const struct option *options; /* its own table; NULL: none */
-	size_t options_size;          /* of the struct the table fills; it starts as zeros */
-	int failure_code;             /* the exit code of errors that would have 1; 0: 1 */
+	bool passes_operands;                 /* If true, all words after the first operand are passed to another program. */
+	enum complete operand;                /* How the shell completes the operands. */
+	const char *const *operand_choices;   /* The NULL-terminated list of valid operands, or NULL. */
+	const struct option *options; /* The command's option table, or NULL if it has no options. */
+	size_t options_size;          /* The size of the zero-initialized struct that the option table fills. */
+	int failure_code;             /* If not 0, the exit code for errors that would otherwise exit with 1. */
 
 	/*
-	 * Does it. -1 with err, or 0: then *ret_exit_code (0 on entry) is the process's exit code. Writes to
-	 * output are checked once at the end by main; a command that goes on for long ends when
-	 * ferror(context->output) says that its reader is gone.
+	 * Runs the command. Returns -1 and sets err on failure. Otherwise returns 0, and *ret_exit_code, which is 0 on
+	 * entry, becomes the exit code of the process.
+	 *
+	 * main checks once, at the end, whether writing the output succeeded. A long-running command must stop when
+	 * ferror(context->output) shows that the reader has closed the pipe.
 	 */
 	int (*run)(const struct cmd_context *context, int *ret_exit_code, struct err *err);
 
 	/*
-	 * Where words (without the command's name; perhaps they could not be parsed) ask for an output that tells of
-	 * failures in its own way: does so, and returns 0. Otherwise -1, err as it was. NULL: main tells.
+	 * Reports an error in an output format that has its own way of showing failures, such as nagios. `words` holds
+	 * the arguments without the command's name, and may be invalid. If the arguments request such a format, the
+	 * function prints the error and returns 0. Otherwise, it returns -1 and leaves err unchanged. If this pointer
+	 * is NULL, main prints the error.
 	 */
 	int (*fail)(const struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err);
 };
 
-/* A command's long help. */
+/* Holds the long help text of a command. */
 struct command_help {
-	const char *name;        /* the command's; NULL ends a table */
-	const char *description; /* paragraphs; NULL: the summary */
-	const char *examples;    /* lines: "# comment" and command, an empty line between two examples; NULL: none */
+	const char *name;        /* The command's name. NULL marks the end of a table. */
+	const char *description; /* Paragraphs of text, or NULL to use the summary. */
+	const char *examples;    /* Examples separated by empty lines, each with a "# comment" line and a command, or NULL. */
 };
 
 struct program {
-	const char *name;                     /* as the user typed it: "kubectl consul" */
-	const char *path;                     /* argv[0]; NULL: unknown */
-	const char *description;              /* first lines of the overview */
-	const struct command *const *commands; /* in the order of the overview, ended by NULL */
-	const struct command_help *help_texts; /* NULL: none */
+	const char *name;                     /* The name as the user typed it, such as "kubectl consul". */
+	const char *path;                     /* argv[0], or NULL if it is unknown. */
+	const char *description;              /* The first lines of the overview. */
+	const struct command *const *commands; /* A NULL-terminated list, in the order of the overview. */
+	const struct command_help *help_texts; /* The table of long help texts, or NULL. */
 };
 
-/* All of them, in the order of the overview, ended by NULL; and the program's description. */
+/*
+ * cmd_commands lists all commands in the order of the overview, and is NULL-terminated. cmd_description is the text at
+ * the top of the overview.
+ */
 extern const struct command *const cmd_commands[];
 extern const char cmd_description[];
 
-/* Made from src/manual/reference/commands.md. */
+/* This table is generated from src/manual/reference/commands.md. */
 extern const struct command_help cmd_help_texts[];
 
-/* --help, which every command has. */
+/* This table defines --help, which every command accepts. */
 extern const struct option cmd_help_option_table[];
 
 /*
- * Finds the command among words (argv without the program's name, ended by NULL), parses, and runs it.
- * context comes with program, environment, output, messages, their terms and interrupt_fd; the rest is filled
- * here. Without a command, and with --help, help is printed. Returns as command->run does.
+ * Finds the command in `words`, parses its options, and runs it. `words` is the NULL-terminated argv without the
+ * program name. The caller sets the program, environment, output, messages, both terminals and interrupt_fd in
+ * `context`, and this function sets the other members. Prints help if no command is specified, or for --help. The
+ * return value is the same as for command->run.
  */
 int cmd_dispatch(struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The run of a group. */
+/* Serves as the `run` function of every command group. */
 int cmd_run_group(const struct cmd_context *context, int *ret_exit_code, struct err *err);
 
-/* The command of this name, or NULL. */
+/* Returns the command with this name, or NULL. */
 const struct command *cmd_find(const struct program *program, const char *name);
 
-/* The command of a group that word completes, or NULL. */
+/*
+ * Returns the subcommand of `group` that is named `word`, or NULL. If `group` is NULL, searches the top-level commands.
+ */
 const struct command *cmd_find_in(const struct program *program, const struct command *group, const char *word);
 
-/* "save" for "snapshot save" if the command is of this group (NULL: of none); else NULL. Borrowed. */
+/*
+ * Returns the last word of the command's name, such as "save" for "snapshot save", or NULL if the command does not
+ * belong to `group`. A NULL group stands for the top level. The result is borrowed.
+ */
 const char *cmd_word_in(const struct command *group, const struct command *command);
 
-/* "kubectl consul" for a path that ends in kubectl-consul, otherwise the path's last part. New string. */
+/*
+ * Returns "kubectl consul" if the path ends in kubectl-consul, and otherwise the last component of the path. The caller
+ * frees the result.
+ */
 char *cmd_program_name(const char *argv0) __attribute__((warn_unused_result));
 
-/* The command's long help; all members are NULL if it has none. */
+/* Returns the command's long help. All members are NULL if the command has no long help. */
 struct command_help cmd_find_help(const struct program *program, const struct command *command);
 
 /* Prints the overview, or one command's help. */
 void cmd_print_overview(const struct cmd_context *context);
 void cmd_print_help(const struct cmd_context *context, const struct command *command);
 
-/* Prints the one line of `version` and --version. */
+/* Prints the version line for `version` and --version. */
 void cmd_print_version(const struct cmd_context *context);
 
 /*
- * An error for the user: err_text, then "hint: …". Hints of usage errors are in kubectl's words, without "hint:". Control
- * characters are made visible. On a terminal, lines without a command are wrapped between words.
+ * Formats an error for the user: the result of err_text, followed by "hint: ...". For usage errors, the hint has no
+ * "hint:" prefix, as in kubectl. Control characters are escaped. On a terminal, lines that contain no command are
+ * wrapped between words.
  */
 void cmd_error_text(const struct err *err, const struct term *term, struct buf *out);
 
-/* Adds a line, wrapped in the same way; the further lines begin with indent. */
+/* Appends a line to `out`, wrapped as in cmd_error_text. Continuation lines start with `indent`. */
 void cmd_add_line(struct buf *out, const struct term *term, const char *text, const char *indent);
 void cmd_add_linef(struct buf *out, const struct term *term, const char *indent, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
 
-/* Prints a line on context->messages; on a terminal it is wrapped as cmd_error_text does it. */
+/* Prints a line to context->messages. On a terminal, the line is wrapped as in cmd_error_text. */
 void cmd_notify(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Ends the line on which a terminal shows the ^C, if err is that of an interrupt. */
+/* If err is an interruption, prints a newline after the ^C that the terminal has echoed. */
 void cmd_end_line(const struct cmd_context *context, const struct err *err);
 
-/* Adds the candidates (ended by NULL) that are most similar to word; none if none is similar. */
+/*
+ * Adds the candidates that are most similar to `word` to `list`. Adds nothing if no candidate is similar. `candidates`
+ * is NULL-terminated.
+ */
 void cmd_suggest(const char *word, const char *const *candidates, struct strv *list);
 
 /* Sets ERR_USAGE with MESSAGE, and "Did you mean this?" with the suggestions if there are any. Returns -1. */
 int cmd_unknown(struct err *err, const char *message, const struct strv *suggestions);
 
-/* cmd_unknown for a word that is no command, or none of this group (NULL: of the program). */
+/* Calls cmd_unknown for a word that is not a subcommand of `group`, or not a top-level command if `group` is NULL. */
 int cmd_unknown_command(const struct program *program, const struct command *group, const char *word, struct err *err);
 
-/* The choices of --dry-run. */
+/* Lists the values of --dry-run. */
 enum cmd_dry_run { CMD_DRY_RUN_NONE, CMD_DRY_RUN_CLIENT, CMD_DRY_RUN_SERVER };
 extern const char *const cmd_dry_run_choices[]; /* "none", "client", "server" */
 
-/* Rows that several commands have; member is the enum in the command's struct. */
+/* Defines an option that several commands share. member_ is the enum member in the command's options struct. */
 #define CMD_OPTION_DRY_RUN(type_, member_)                                                                             \
 	OPTION(type_, member_, OPTION_CHOICE, "dry-run", .choices = cmd_dry_run_choices,                               \
 	       .default_text = "none", .bare_text = "client",                                                          \

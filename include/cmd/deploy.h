@@ -1,6 +1,6 @@
 /*
- * cmd/deploy.h - the core of `deploy` and `upgrade`: options in, objects applied and servers replaced. Its parts are in
- * src/cmd/deploy.
+ * cmd/deploy.h - declares the code that `deploy` and `upgrade` share. This code reads the options, applies the objects,
+ * and replaces servers. The implementation is in src/cmd/deploy.
  */
 #ifndef CMD_DEPLOY_H
 #define CMD_DEPLOY_H
@@ -21,15 +21,15 @@ enum deploy_output { DEPLOY_OUTPUT_YAML, DEPLOY_OUTPUT_JSON, DEPLOY_OUTPUT_NAME 
 
 enum deploy_show { DEPLOY_SHOW_NOTHING, DEPLOY_SHOW_STORED, DEPLOY_SHOW_ALL };
 
-/* Of --secrets. */
+/* Lists the values of --secrets. */
 enum deploy_secrets_part { DEPLOY_SECRETS_ALL, DEPLOY_SECRETS_NONE, DEPLOY_SECRETS_ONLY };
 
-/* What a run does. All but the first and the last change no server. */
+/* Selects what a run does. Only DEPLOY_APPLY and DEPLOY_ROTATE change servers. */
 enum deploy_mode {
 	DEPLOY_APPLY,
 	DEPLOY_PREFLIGHT,
 	DEPLOY_DIFF,
-	DEPLOY_PRINT, /* -o */
+	DEPLOY_PRINT, /* Print the objects (-o). */
 	DEPLOY_PRINT_CLIENT,
 	DEPLOY_SHOW_VALUES,
 	DEPLOY_SCHEMA,
@@ -48,7 +48,7 @@ struct deploy_options {
 	bool no_tls;
 	struct authority_files authority;
 	const char *key_in_use_path;
-	int print_client; /* enum clients_kind, if the option was given */
+	int print_client; /* The enum clients_kind to print, for DEPLOY_PRINT_CLIENT. */
 	struct agent_choices agent_choices;
 	bool reset_acls;
 	bool preflight;
@@ -68,25 +68,29 @@ struct deploy_options {
 	enum cmd_dry_run dry_run;
 	enum deploy_output output;
 
-	/* From the others. */
+	/* The following members are derived from the options above, or set by the command. */
 	enum deploy_mode mode;
-	bool is_upgrade; /* the verb: no cluster is created */
-	bool is_diff;    /* the verb: it refuses what deploy would, and its exit code says whether anything differs */
-	struct values_file file;          /* owned; other members borrow from it */
-	struct schedule_options schedule; /* counts if is_of_file is set */
+	bool is_upgrade; /* The command is `upgrade`, which never creates a cluster. */
+	bool is_diff;    /* The command is `diff`. It refuses whatever `deploy` refuses, and its exit code reports differences. */
+	struct values_file file;          /* Owned by this struct. Other members point into it. */
+	struct schedule_options schedule; /* Valid only if schedule.is_of_file is set. */
 };
 
-/* Both tables begin with the options in the table of settings. They are filled before main starts, and never change. */
+/*
+ * The option tables of `deploy` and `diff` both start with the options from the table of settings. They are filled
+ * before main starts, and do not change afterwards.
+ */
 #define DEPLOY_OPTIONS_MAX 64
 extern struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];
-extern const char *const deploy_client_choices[]; /* by enum clients_kind */
+extern const char *const deploy_client_choices[]; /* Indexed by enum clients_kind. */
 
-/* The groups of other commands' options in the values file. */
+/* Lists the sections of the values file that hold the options of other commands. */
 extern const struct values_options deploy_file_options[];
 
 /*
- * The options of `deploy` as parsed, then the keys of the values file, with the members below "from the others" filled in.
- * ERR_USAGE: they cannot be combined. The caller releases ret_options->file in any case.
+ * Copies the parsed options of `deploy`, merges in the keys of the values file, and sets the derived members (`mode`
+ * and the members after it). Fails with ERR_USAGE if the options cannot be combined. The caller must release
+ * ret_options->file, even after a failure.
  */
 int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
     __attribute__((warn_unused_result));
@@ -94,11 +98,17 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 /* Returns whether the options print objects in a way that works without a cluster. */
 bool deploy_prints_on_client(const struct deploy_options *options);
 
-/* Does what options say, to the StatefulSet of this name. Not for DEPLOY_SCHEMA and DEPLOY_ROTATE. */
+/*
+ * Runs the operation that `options` describes on the StatefulSet `set_name`. Must not be called for DEPLOY_SCHEMA or
+ * DEPLOY_ROTATE.
+ */
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
                int *ret_exit_code, struct err *err) __attribute__((warn_unused_result));
 
-/* The commands that take the servers to upgrade->image, one on each line. New string. */
+/*
+ * Returns the commands that upgrade the servers step by step to upgrade->image, one per line. The caller frees the
+ * result.
+ */
 char *deploy_next_versions(struct command_target target, const struct deploy_options *options,
 			   const struct upgrade *upgrade) __attribute__((warn_unused_result));
 

@@ -1,4 +1,4 @@
-/* cmd/schedule.h - the schedule for snapshots: the core of `snapshot schedule`, and a part of `deploy`. */
+/* cmd/schedule.h - manages the snapshot schedule, for `snapshot schedule` and for `deploy`. */
 #ifndef CMD_SCHEDULE_H
 #define CMD_SCHEDULE_H
 
@@ -8,7 +8,7 @@
 #include "cmd/cmd.h"
 #include "consul/backup/schedule.h"
 
-/* The key of the values file that has those of these options. */
+/* This is the section of the values file that holds the schedule's options. */
 #define SCHEDULE_KEY "snapshotSchedule"
 
 struct schedule_options {
@@ -19,12 +19,12 @@ struct schedule_options {
 	bool release;
 	bool yes;
 	enum cmd_dry_run dry_run;
-	bool overwrites; /* what others have edited */
+	bool overwrites; /* Whether to overwrite fields that others have edited. */
 };
 
 extern const struct option schedule_option_table[];
 
-/* The rows for a struct snapshot_remote, but that of its path. */
+/* Defines the options that fill a struct snapshot_remote, except for its path. */
 #define SCHEDULE_REMOTE_OPTIONS(type_, member_)                                                                        \
 	OPTION(type_, member_.secret, OPTION_STRING, "remote-secret", .key = "remoteSecret", .value_name = "NAME",     \
 	       .help = "Secret with the rclone configuration, either in the key rclone.conf or as environment "        \
@@ -35,17 +35,20 @@ extern const struct option schedule_option_table[];
 	OPTION(type_, member_.image, OPTION_STRING, "rclone-image", .key = "rcloneImage", .value_name = "IMAGE",       \
 	       .help = "Container image that provides rclone and sh. Defaults to " RCLONE_IMAGE ".")
 
-/* Notes in the request which of the options were given whose zero is a value. */
+/* Records in the request which options the user passed, for the options where zero or false is a valid value. */
 void schedule_note_given(struct schedule_request *request, const struct option_words *words);
 
-/* ERR_USAGE. Pure. */
+/* Validates the options without sending any requests. Fails with ERR_USAGE. */
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
 
-/* Tries the remote and the servers from pods like the template's. Without a remote, missing rights are only a warning. */
+/*
+ * Tests access to the remote and to the servers, using temporary pods created from the template. If there is no remote,
+ * missing permissions for the test cause only a warning.
+ */
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Prints the lines "warning: ..." of a script's output. */
+/* Prints the lines of a script's output that start with "warning: ". */
 void schedule_print_warnings(const struct cmd_context *context, const char *output);
 
 /* Prints that the schedule has not saved a snapshot yet, and the command that starts a job now. */
@@ -53,7 +56,7 @@ void schedule_notify_no_backup(const struct cmd_context *context, const struct c
 
 /* ------------------------------------------------------------ schedule_present.c: no server needs to run */
 
-/* schedule_read_last, which also finds the cluster's name if the user has given none. */
+/* Calls schedule_read_last. If the user did not specify the cluster's name, also looks up that name. */
 int schedule_find(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -63,7 +66,10 @@ int schedule_find(const struct cmd_context *context, struct consul_cluster *clus
  */
 void schedule_warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster);
 
-/* Deletes the object NAME-snapshot if this program has made it, and prints that. shown: its kind, as kubectl names it. */
+/*
+ * Deletes the object NAME-snapshot if the plugin created it, and reports the deletion. `shown` is the object's kind as
+ * kubectl prints it. If is_real is false, this is a dry run.
+ */
 int schedule_delete_object(const struct cmd_context *context, const struct consul_cluster *cluster, enum kube_resource resource,
 			   const char *shown, bool is_real, struct err *err) __attribute__((warn_unused_result));
 
@@ -76,7 +82,7 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 
 /* ------------------------------------------------------------------------------------------------ all */
 
-/* Does what options say. Making a schedule needs a server that answers. */
+/* Runs the operation that the options select. Creating a schedule requires a server that responds. */
 int schedule_run(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 	__attribute__((warn_unused_result));
 

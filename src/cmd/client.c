@@ -1,4 +1,7 @@
-/* `kubectl consul client`: the group, and the kinds whose core is deploy's. The other kinds are in src/cmd/client. */
+/*
+ * Defines the `kubectl consul client` command group, and the subcommands that use the code of `deploy` to generate
+ * their output. The other subcommands are in src/cmd/client.
+ */
 #include "client/run.h"
 #include "cmd/deploy.h"
 #include "consul/deploy/clients.h"

@@ -1,8 +1,9 @@
 /*
- * `completion install|uninstall`: the link that kubectl needs for completion with TAB.
+ * Implements `completion install` and `completion uninstall`, which manage the symbolic link that kubectl needs for tab
+ * completion.
  *
- * It stands beside the name that this program was started by, not beside what that name leads to: krew puts a symlink
- * into its bin directory, and only that is on PATH.
+ * The link is created next to the path with which the plugin was started, without resolving symbolic links. The reason
+ * is that krew installs a symbolic link in its bin directory, and only that directory is on PATH.
  */
 #include <assert.h>
 #include <errno.h>
@@ -24,9 +25,9 @@
 
 static const char *const action_choices[] = { "install", "uninstall", NULL };
 
-/* Where everything is. Owns its strings. */
+/* Holds the paths of the plugin and of the completion link. The struct owns its strings. */
 struct paths {
-	char *program; /* the name of this program's file, or of the link that leads to it: "kubectl-consul" */
+	char *program; /* The file name of the plugin or of a link to it, such as "kubectl-consul". */
 	char *directory;
 	char *target; /* directory/program */
 	char *link;   /* directory/kubectl_complete-consul */
@@ -40,7 +41,10 @@ static void paths_release(struct paths *paths)
 	free(paths->link);
 }
 
-/* The directory of PATH that name is started from: a new string, or NULL. An empty entry is the current directory. */
+/*
+ * Returns the first directory in `path` that contains the executable `name`, as a new string, or NULL. An empty entry
+ * in PATH means the current directory.
+ */
 static char *find_on_path(const char *path, const char *name)
 {
 	_cleanup_strv_ struct strv directories = STRV_INIT;
@@ -79,8 +83,8 @@ static int find_paths(const struct cmd_context *context, struct paths *ret_paths
 
 enum found {
 	FOUND_NOTHING,
-	FOUND_OURS, /* it leads to this program */
-	FOUND_OLD,  /* a link to a kubectl-consul that is another, or has gone */
+	FOUND_OURS, /* The file is, or links to, this executable. */
+	FOUND_OLD,  /* A link to a different or deleted kubectl-consul. */
 	FOUND_FOREIGN,
 };
 
@@ -117,7 +121,7 @@ static int foreign(const struct paths *paths, struct err *err)
 	return err_hint(err, "check it with ls -l %s, and remove it if you do not need it", link);
 }
 
-/* What to do where nothing may be written. */
+/* Sets the error for a link that cannot be created, replaced or removed, with a hint for working around it. */
 static int cannot(const struct paths *paths, const char *what, struct err *err)
 {
 	int reason = errno;
@@ -172,7 +176,10 @@ static int install(const struct cmd_context *context, const struct paths *paths,
 	}
 	if (found == FOUND_OLD && unlink(paths->link) < 0)
 		return cannot(paths, "replace", err);
-	/* relative: both may move together, and krew's link is followed to whatever version it leads to */
+	/*
+	 * The link is relative, so that both files can be moved together, and so that it follows krew's link to
+	 * whichever version is installed.
+	 */
 	if (symlink(paths->program, paths->link) < 0)
 		return cannot(paths, "create", err);
 	notify(context, paths, found == FOUND_OLD ? "replaced: it linked to another file" : "created");

@@ -1,4 +1,4 @@
-/* `kubectl consul deploy`: creates a cluster, or changes it. */
+/* Implements `kubectl consul deploy`, which creates or updates a cluster. */
 #include "cmd/deploy.h"
 
 #include "cmd/rotate.h"

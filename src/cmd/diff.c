@@ -1,4 +1,7 @@
-/* `kubectl consul diff`: what `deploy` would change. The core is deploy's: cmd/deploy.h. */
+/*
+ * Implements `kubectl consul diff`, which shows what `deploy` would change. It uses the same code as `deploy`
+ * (cmd/deploy.h).
+ */
 #include "cmd/deploy.h"
 
 static int run_diff(const struct cmd_context *context, int *ret_exit_code, struct err *err)

@@ -1,4 +1,7 @@
-/* `kubectl consul exec`: Consul's own command in a server's container, or a program on the user's machine. */
+/*
+ * Implements `kubectl consul exec`, which runs the consul CLI in a server's container, or a program on the user's
+ * machine.
+ */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
@@ -20,7 +23,10 @@
 #include "util/str.h"
 #include "util/system.h"
 
-/* Most bytes of standard input. Snapshots are larger: this command does not restore them. */
+/*
+ * Limits the size of standard input, in bytes. Snapshots can be larger, but this command is not meant for restoring
+ * them.
+ */
 #define INPUT_MAX ((size_t)16 * 1024 * 1024)
 #define PIECE     ((size_t)64 * 1024)
 
@@ -50,7 +56,7 @@ static const struct option exec_option_table[] = {
 	{ 0 },
 };
 
-/* "kv put a -", "acl policy create -rules=-" */
+/* Returns true if an argument refers to standard input, as in "kv put a -" or "acl policy create -rules=-". */
 static bool reads_input(const struct strv *arguments)
 {
 	for (size_t i = 0; i < arguments->count; i++)
@@ -96,7 +102,10 @@ static int read_input(const struct cmd_context *context, struct buf *input, stru
 	return 0;
 }
 
-/* Where the reader is gone, as with `| head`, there is nothing more to do. */
+/*
+ * Writes the command's output. If the reader has closed the pipe, as with `| head`, fails with ERR_INTERRUPTED to stop
+ * the command.
+ */
 static int print_output(void *context, const void *data, size_t length, struct err *err)
 {
 	FILE *output = context;
@@ -118,7 +127,10 @@ static const char *file_of(const char *argument)
 	return file_exists(value) ? value : NULL;
 }
 
-/* Consul's error does not say that it has looked for the file in the pod. */
+/*
+ * Prints a hint if the command failed to find a file, because Consul's error does not mention that it looked for the
+ * file in the pod.
+ */
 static void explain_missing_file(const struct cmd_context *context, const struct server *server,
                                  const char *error_output)
 {
@@ -161,7 +173,7 @@ static int run_in(const struct cmd_context *context, struct consul_cluster *clus
 	*ret_exit_code = command.exit_code < 0 ? 0 : command.exit_code;
 	if (command.exit_code > 0)
 		explain_missing_file(context, server, buf_text(&command.error_output));
-	/* Main sees the closed output, and ends as other programs do. */
+	/* If the output was closed, main detects that and exits as other programs do on a broken pipe. */
 	if (status < 0 && ferror(context->output) && err->kind == ERR_INTERRUPTED) {
 		err_release(err);
 		return 0;
@@ -172,7 +184,7 @@ static int run_in(const struct cmd_context *context, struct consul_cluster *clus
 /* ------------------------------------------------------------------------------------------ --local */
 
 struct local {
-	int ended[2]; /* a pipe: closing it interrupts whatever waits on the loop */
+	int ended[2]; /* A pipe. Closing its write end interrupts any wait on the event loop. */
 	bool has_ended;
 	int exit_code;
 };
@@ -187,7 +199,10 @@ static void on_end(void *context, const struct process_end *end)
 	close(local->ended[1]);
 }
 
-/* They replace what the user has set for other clusters. Consul takes an empty variable as one that is not set. */
+/*
+ * Adds Consul's environment variables, which override any values that the user has set for other clusters. Consul
+ * treats an empty variable as unset.
+ */
 static void add_variables(const struct forward *forward, const char *token, struct strv *variables)
 {
 	const struct exec_options *options = forward->context->options;
@@ -196,7 +211,10 @@ static void add_variables(const struct forward *forward, const char *token, stru
 	strv_addf(variables, "CONSUL_HTTP_ADDR=%s",
 	          options->address_format == ADDRESS_FORMAT_HOST_PORT ? address_without_scheme(address) : address);
 	strv_addf(variables, "CONSUL_HTTP_SSL=%s", forward->endpoint.https ? "true" : "false");
-	/* As in our own tunnels: this one ends at the pod's loopback. */
+	/*
+	 * The certificate is not verified, as in the plugin's own tunnels, because the tunnel ends at the pod's
+	 * loopback address.
+	 */
 	if (forward->endpoint.https)
 		strv_add(variables, "CONSUL_HTTP_SSL_VERIFY=false");
 	if (token) {
@@ -205,7 +223,10 @@ static void add_variables(const struct forward *forward, const char *token, stru
 	}
 }
 
-/* Ctrl-C during a login ends forward_serve, too. The program may need the tunnel after that, to save its work. */
+/*
+ * Serves the tunnel until the local program exits. forward_serve also returns if the user presses Ctrl-C during a
+ * login, so it is called again: the program may still need the tunnel to save its work.
+ */
 static void serve_until_end(struct forward *forward, const struct local *local)
 {
 	struct loop *loop = kube_client_loop(forward->cluster->client);

@@ -1,4 +1,4 @@
-/* `explain`: the pages of the manual, what a finding means, what a word means. Offline. */
+/* Implements `explain`, which prints a page of the manual, or explains a finding or a term. It needs no cluster. */
 #include "cmd/cli/manual.h"
 #include "cmd/cmd.h"
 
@@ -23,14 +23,17 @@ static const struct option option_table[] = {
 	{ 0 },
 };
 
-/* A page of the manual, a finding or a word of the screens: the others are NULL. Borrowed. */
+/*
+ * Refers to one topic, which is a page of the manual, a finding, or a glossary term. The other members are NULL. The
+ * pointers are borrowed.
+ */
 struct subject {
 	const struct manual_page *page;
 	const struct finding_kind *kind;
 	const struct glossary_word *word;
 };
 
-/* What was asked for. */
+/* Holds the topics that the user requested. */
 struct selection {
 	struct subject *subjects;
 	size_t count;
@@ -142,7 +145,7 @@ static void add_words(const struct cmd_context *context, struct buf *out)
 	buf_addc(out, '\n');
 }
 
-/* Wrapped, but for lines that are indented: those are there to be pasted. */
+/* Appends the text with word wrapping. Indented lines are not wrapped, because users copy and paste them. */
 static void add_explanation(const char *text, const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;

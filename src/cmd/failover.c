@@ -1,4 +1,7 @@
-/* `kubectl consul failover`: crashes one server on purpose, and reports with times what the cluster does. */
+/*
+ * Implements `kubectl consul failover`, which crashes one server on purpose, and reports how the cluster reacts and how
+ * long each step takes.
+ */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -21,7 +24,7 @@
 #include "util/str.h"
 #include "util/yaml.h"
 
-/* Of each round. */
+/* This is the default timeout for each round. */
 #define TIMEOUT_MS ((int64_t)2 * 60 * 1000)
 #define ROUNDS_MAX 100
 
@@ -73,23 +76,23 @@ static const struct option failover_option_table[] = {
 
 /* -------------------------------------------------------------------------------------------------- the run */
 
-/* One run of `failover`. */
+/* Holds the state of one run of `failover`. */
 struct failover {
-	struct change_run base;     /* its time limit is that of each round */
-	struct drill_options drill; /* which server, and until when */
-	char *agreed;   /* the pod that the user has confirmed, for the first round; NULL: no question was asked */
-	int64_t wanted; /* rounds */
-	struct drill_round *rounds; /* as many; those with a crash come first */
-	size_t count;               /* rounds with a crash */
+	struct change_run base;     /* Its timeout applies to each round separately. */
+	struct drill_options drill; /* The server to crash, and the deadline. */
+	char *agreed;               /* The pod that the user confirmed for the first round, or NULL with --yes. */
+	int64_t wanted;             /* The requested number of rounds. */
+	struct drill_round *rounds; /* An array of `wanted` rounds. The first `count` have crashed a server. */
+	size_t count;               /* The number of rounds that have crashed a server. */
 	bool probes;
-	struct kv_probe *probe; /* of the present round; NULL: none */
+	struct kv_probe *probe; /* The probe of the current round, or NULL. */
 };
 
-/* Time for the probe's first write and read. */
+/* Limits the time for the probe's first write and read. */
 #define PROBE_START_MS ((int64_t)15 * 1000)
-/* Time to look up and remove its keys. */
+/* Limits the time for verifying and deleting the probe's keys. */
 #define PROBE_STOP_MS ((int64_t)8 * 1000)
-/* The same after Ctrl-C, while the user waits. */
+/* This shorter limit replaces PROBE_STOP_MS after Ctrl-C, because the user is waiting. */
 #define PROBE_STOP_AT_ONCE_MS ((int64_t)3 * 1000)
 
 /* Starts the time limit of the next round. */
@@ -111,7 +114,7 @@ static void show_wait(void *context, const char *text)
 	live_show(&failover->base.live, block, line);
 }
 
-/* One line for each event; a terminal also shows in a block what is still missing. */
+/* Prints one line for each event. On a terminal, also shows a live block with the events that have not happened yet. */
 static void notify(void *context, const struct drill *drill, unsigned marks)
 {
 	struct failover *failover = context;
@@ -140,7 +143,10 @@ static void notify(void *context, const struct drill *drill, unsigned marks)
 
 /* ------------------------------------------------------------------------------------------------- the probe */
 
-/* Leadership may have moved while the user thought about the answer: the yes was for the pod that was named. */
+/*
+ * Checks that `pod` is the pod that the user confirmed. The leader may have changed while the prompt was waiting for
+ * input.
+ */
 static int check_agreed(const struct failover *failover, const char *pod, struct err *err)
 {
 	if (failover->count > 0 || !failover->agreed || str_equal(pod, failover->agreed))
@@ -164,7 +170,7 @@ static int prepare(void *context, const struct cluster_state *state, const char 
 	return err_wrap(err, "no server was crashed: the probe cannot start");
 }
 
-/* Its keys are removed after Ctrl-C, too. */
+/* Stops the probe and deletes its keys, even after Ctrl-C. */
 static int stop_probe(struct failover *failover, bool interrupted, struct drill_round *round, struct err *err)
 {
 	struct loop *loop = kube_client_loop(failover->base.cluster->client);
@@ -219,7 +225,7 @@ static void print_object(const struct failover *failover, const struct cluster_s
 	fputs(text, failover->base.context->output);
 }
 
-/* What was measured. first: the state before the drills, used if the last observation fails. */
+/* Prints the measurements. `first` is the state before the first round, and is used if the final observation fails. */
 static int report(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	struct change_run *base = &failover->base;
@@ -229,7 +235,7 @@ static int report(struct failover *failover, const struct cluster_state *first, 
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	int status;
 
-	/* The last observation is reported even if the time is up. */
+	/* Clear the deadline, so that the final state is reported even after a timeout. */
 	base->cluster->deadline_ms = 0;
 	status = base->ops.observe(base->ops.context, &last, err);
 	if (status == 0)
@@ -268,7 +274,10 @@ static int check_nothing_lost(const struct failover *failover, struct err *err)
 	return 0;
 }
 
-/* After a failure: what was done before, and what continues by itself. */
+/*
+ * Reports, after a failure, which rounds were completed and what the cluster continues to do on its own. Always returns
+ * -1.
+ */
 static int notify_left(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	const struct cmd_context *context = failover->base.context;
@@ -280,7 +289,7 @@ static int notify_left(struct failover *failover, const struct cluster_state *fi
 	cmd_end_line(context, err);
 	if (failover->count == 0)
 		return -1;
-	if (err->kind != ERR_TIMEOUT) /* which says it itself */
+	if (err->kind != ERR_TIMEOUT) /* A timeout error already contains this information. */
 		failover_screen_left(&last->drill, &context->messages_term, &out);
 	fputs(buf_text(&out), context->messages);
 	if (err->kind != ERR_INTERRUPTED)
@@ -307,7 +316,7 @@ static int save(struct failover *failover, const struct cluster_state *first, st
 	                        err);
 }
 
-/* The confirmation, and everything after it. Each round observes the cluster again. */
+/* Asks for confirmation, runs the rounds, and prints the results. Each round observes the cluster again. */
 static int carry_out(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	int status = change_approve(&failover->base, NULL, NULL, err);
@@ -317,7 +326,7 @@ static int carry_out(struct failover *failover, const struct cluster_state *firs
 	failover->drill.deadline_ms = failover->base.deadline_ms;
 	if (status == 0)
 		status = save(failover, first, err);
-	/* The results of the rounds stay, also after a failure. */
+	/* The results of completed rounds are kept even if a later round fails. */
 	while (status == 0 && (int64_t)failover->count < failover->wanted)
 		status = run_round(failover, err);
 	change_give_lease_back(&failover->base);
@@ -342,7 +351,10 @@ static void add_notes(const struct failover_options *options, const struct clust
 	change_screen_notes(&notes, term, out);
 }
 
-/* The user must see the plan before the question, wherever standard output goes; JSON and YAML never contain it. */
+/*
+ * Prints the plan. The plan goes to standard error if the output is JSON or YAML, or if standard output is redirected
+ * and the user must see the plan before the confirmation prompt.
+ */
 static void print_plan(const struct failover *failover, const struct cluster_state *state, const char *pod,
                        const struct strv *losses)
 {

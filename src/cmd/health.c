@@ -1,4 +1,7 @@
-/* `kubectl consul health`: observe, assess, print; once, repeatedly, or until the cluster is healthy. */
+/*
+ * Implements `kubectl consul health`, which observes and assesses the cluster and prints the result. It checks once,
+ * repeatedly, or until the cluster is healthy.
+ */
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
@@ -17,16 +20,19 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* The default of --timeout for one check. */
+/* This is the default of --timeout for a single check. */
 #define CHECK_TIMEOUT_MS ((int64_t)15 * 1000)
-/* After that, unless --timeout is given: a silent server must not leave the other checks without time. */
+/*
+ * Unless the user passes --timeout, the diagnostics get this much extra time, so that an unresponsive server cannot use
+ * up the time for the other checks.
+ */
 #define DIAGNOSTICS_MS ((int64_t)15 * 1000)
-/* The default of --timeout for --wait. */
+/* This is the default of --timeout for --wait. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
-/* Between two checks of --watch and --wait; of all clusters. */
+/* These are the intervals between checks with --watch and --wait, for one cluster and for --all-namespaces. */
 #define INTERVAL_MS     1000
 #define ALL_INTERVAL_MS 5000
-/* For one check of all clusters. */
+/* This is the default timeout for one check with --all-namespaces. */
 #define ALL_TIMEOUT_MS ((int64_t)60 * 1000)
 
 enum fail_on { FAIL_ON_DEGRADED, FAIL_ON_CRITICAL, FAIL_ON_CLIENTS };
@@ -89,7 +95,7 @@ static const struct option health_option_table[] = {
 	{ 0 },
 };
 
-/* One run. */
+/* Holds the state of one run of `health`. */
 struct health {
 	const struct cmd_context *context;
 	const struct health_options *options;
@@ -97,11 +103,11 @@ struct health {
 	struct consul_cluster *cluster;
 };
 
-/* The result of one check. */
+/* Holds the result of one check. */
 struct check {
 	struct cluster_state state;
 	struct assessment assessment;
-	struct health_all all; /* instead, with --all-namespaces */
+	struct health_all all; /* Replaces `state` and `assessment` with --all-namespaces. */
 	enum verdict verdict;
 	bool has_client_fault;
 };
@@ -127,7 +133,10 @@ static unsigned wants_of(const struct health *health)
 	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP | OBSERVE_HOLDERS : 0);
 }
 
-/* deadline_ms: of all checks. */
+/*
+ * Runs one check. grace_ms limits the observation of the servers, and deadline_ms is the deadline for the whole
+ * command.
+ */
 static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadline_ms, struct check *ret_check,
                          struct err *err)
 {
@@ -142,7 +151,10 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	}
 	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
 		return -1;
-	/* Repeated checks would start processes in the containers every second. */
+	/*
+	 * Skip the closer examination with --watch and --wait, because it would start processes in the containers every
+	 * second.
+	 */
 	if (health->options->watch || health->options->wait)
 		assess(&ret_check->state, &ret_check->assessment);
 	else if (examine(health->cluster, &ret_check->state, &ret_check->assessment, err) < 0)
@@ -152,7 +164,7 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	return 0;
 }
 
-/* With --fail-on=clients, a client fault counts like the verdict DEGRADED. */
+/* Returns the verdict that determines the exit code. With --fail-on=clients, a client fault is treated as DEGRADED. */
 static enum verdict effective_verdict(const struct health *health, const struct check *check)
 {
 	if (check->verdict == VERDICT_HEALTHY && check->has_client_fault && health->options->fail_on == FAIL_ON_CLIENTS)
@@ -160,7 +172,10 @@ static enum verdict effective_verdict(const struct health *health, const struct 
 	return check->verdict;
 }
 
-/* Pods that are still starting are no fault, but --wait --fail-on=clients waits for them. */
+/*
+ * Returns true if --wait can stop waiting. Client pods that are still starting are not a fault, but --wait
+ * --fail-on=clients waits for them.
+ */
 static bool has_arrived(const struct health *health, const struct check *check)
 {
 	const struct inventory *inventory = &check->state.inventory;
@@ -215,7 +230,7 @@ static int add_object(const struct health *health, const struct check *check, bo
 	return health_output_add_object(&health->output, json, stream, term, out, err);
 }
 
-/* stream: one of many. */
+/* Prints the result of a check. `stream` is true if the result is one of a series, as with --watch. */
 static int print_check(const struct health *health, const struct check *check, bool stream, struct err *err)
 {
 	const struct cmd_context *context = health->context;
@@ -236,13 +251,16 @@ static int print_check(const struct health *health, const struct check *check, b
 struct watch_run {
 	struct health *health;
 	struct term_live live;
-	char *last; /* what was printed last, to print changes only */
+	char *last; /* The previous summary line, used to print only changes. */
 	bool has_checked;
 	bool healthy;
 	int exit_code;
 };
 
-/* The verdict line and the codes of findings. If it differs, the cluster has changed. */
+/*
+ * Returns the verdict line followed by the finding codes, as a new string. --watch detects changes by comparing these
+ * lines.
+ */
 static char *change_line(const struct check *check, const struct term *term)
 {
 	_cleanup_buf_ struct buf line = BUF_TEXT, codes = BUF_TEXT;
@@ -302,7 +320,7 @@ static void show_failure(struct watch_run *run, const struct err *failure)
 		fprintf(context->messages, "%s\n", line);
 }
 
-/* Shows an error, and goes on, if the next check may succeed. */
+/* Runs and shows one check. If the check fails with an error that may be temporary, shows the error and returns 0. */
 static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *err)
 {
 	struct health *health = run->health;
@@ -311,7 +329,7 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
 	int status = check_cluster(health, timeout_ms, deadline_ms, &check, &failure);
 
-	/* The end of the time has cut this check short: the one before it says more. */
+	/* If the deadline cut this check short, keep the result of the previous check, which is more informative. */
 	if (run->has_checked && clock_monotonic_ms() >= deadline_ms - INTERVAL_MS / 10 &&
 	    (status == 0 ? check.verdict != VERDICT_HEALTHY : failure.kind == ERR_TIMEOUT))
 		return 0;
@@ -378,14 +396,14 @@ static int check_repeatedly(struct health *health, int *ret_exit_code, struct er
 	if (options->wait)
 		deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
 	if (watch(health, deadline_ms, ret_exit_code, err) == 0) {
-		/* After --wait the object is the last one. */
+		/* With --wait, machine-readable output is printed only once, from a final check. */
 		if (options->wait && !health_output_is_screen(&health->output))
 			return check_once(health, ret_exit_code, err);
 		return 0;
 	}
 	if (!options->watch || err->kind != ERR_INTERRUPTED)
 		return -1;
-	/* Ctrl-C ends --watch normally. */
+	/* Ctrl-C is the normal way to stop --watch, so no error is printed. */
 	cmd_end_line(context, err);
 	*ret_exit_code = err_exit_code(err);
 	err_release(err);
@@ -431,7 +449,7 @@ static int run_health(const struct cmd_context *context, int *ret_exit_code, str
 	return status;
 }
 
-/* Whether the last -o is nagios. */
+/* Returns true if the last -o option in `words` selects the nagios format. */
 static bool asks_for_nagios(char *const *words)
 {
 	const struct option_set sets[] = { { health_option_table, NULL }, { global_option_table, NULL } };
@@ -452,7 +470,10 @@ static bool asks_for_nagios(char *const *words)
 	return str_equal(output, health_format_names[HEALTH_NAGIOS]);
 }
 
-/* A monitoring system reads one line of standard output, also after an error; exit code 1 would mean a warning. */
+/*
+ * Reports an error in the nagios format. A monitoring system reads one line from standard output even after an error,
+ * and would interpret exit code 1 as a warning.
+ */
 static int fail_health(const struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
 {
 	_cleanup_free_ char *line = NULL, *shown = NULL;

@@ -1,11 +1,11 @@
-/* The overview, a command's help, and `help`. */
+/* Prints the overview of commands and the help for each command, and implements `help`. */
 #include "cmd/cmd.h"
 
 #include "cmd/cli/manual.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define NAME_WIDTH 15 /* of the column of names in the overview */
+#define NAME_WIDTH 15 /* The width of the name column in the overview. */
 
 static void print(const struct cmd_context *context, const struct buf *text)
 {
@@ -24,10 +24,13 @@ static void add_global_pointer(const struct cmd_context *context, struct buf *ou
 	buf_addc(out, '\n');
 }
 
-/* One group after the other, in the order of the table; a summary's second line stands below its first one. */
+/*
+ * Appends the commands under their group headings, in the order of the table. A wrapped summary is aligned with its
+ * first line.
+ */
 static void add_commands(const struct program *program, size_t width, struct buf *out)
 {
-	static const char indent[] = "                  "; /* "  NAME " */
+	static const char indent[] = "                  "; /* As wide as the name column with its margins. */
 	const char *group = NULL;
 
 	for (size_t i = 0; program->commands[i]; i++) {
@@ -70,7 +73,7 @@ static void add_examples(const char *examples, struct buf *out)
 	buf_addc(out, '\n');
 }
 
-/* Of a group. */
+/* Appends the list of a group's subcommands. */
 static void add_members(const struct program *program, const struct command *group, struct buf *out)
 {
 	buf_adds(out, "Available Commands:\n");

@@ -1,4 +1,4 @@
-/* `kubectl consul logs`: what all servers write, in one stream by time. */
+/* Implements `kubectl consul logs`, which merges the logs of all servers into one stream, sorted by time. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -15,7 +15,7 @@
 
 #define TIMEOUT_MS  ((int64_t)30 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
-/* How often servers that are new are looked for. */
+/* With --follow, the command looks for new servers once in this many polls. */
 #define ROUNDS_PER_OBSERVATION 10
 #define TAIL                   20
 
@@ -43,19 +43,19 @@ static const struct option logs_option_table[] = {
 	{ 0 },
 };
 
-/* One server whose log is read. */
+/* Describes one server whose log is read. */
 struct source {
 	char *pod;
 	char *container;
-	struct log_line last; /* that was shown or skipped; text NULL: none was */
+	struct log_line last; /* The last line that was shown or skipped. Its text is NULL if there is none. */
 };
 
-/* With --errors: the lines of all servers that have one pattern. */
+/* Groups the lines of all servers that match the same pattern, for --errors. */
 struct repeated {
 	char *pattern;
 	struct log_line first;
-	struct strv pods; /* that have logged it again */
-	int64_t count;    /* of those lines that were not told yet */
+	struct strv pods; /* The pods that logged the message again. */
+	int64_t count;    /* The number of repetitions that have not been reported yet. */
 	int64_t last_s;
 };
 
@@ -65,11 +65,11 @@ struct logs {
 	struct consul_cluster *cluster;
 	struct source *sources;
 	size_t source_count;
-	int64_t begun_s;   /* by the API server's clock */
-	bool is_following; /* the first round is over */
+	int64_t begun_s;   /* The start time of the command, by the API server's clock. */
+	bool is_following; /* Whether the first poll has finished. */
 	struct repeated *errors;
 	size_t error_count;
-	struct strv causes; /* that were told */
+	struct strv causes; /* The causes that have already been printed. */
 };
 
 /* --------------------------------------------------------------------------------------------- servers */
@@ -136,7 +136,10 @@ static int find_servers(struct logs *logs, bool first, struct err *err)
 
 /* -------------------------------------------------------------------------------------------- reading */
 
-/* --tail 0 reads each server's last line without showing it: what follows that line is new. */
+/*
+ * Returns true during the first poll with --tail 0. That poll reads each server's last line without showing it, so that
+ * later polls can tell which lines are new.
+ */
 static bool is_skipping(const struct logs *logs)
 {
 	return !logs->is_following && logs->options->tail == 0 && option_was_given(logs->context->words, "tail");
@@ -152,7 +155,10 @@ static char *log_path(const struct logs *logs, const struct source *source)
 		                        .timestamps = true };
 
 	if (logs->is_following) {
-		/* In whole seconds: what was shown is left out again. */
+		/*
+		 * sinceTime has a resolution of one second, so lines that were already shown are returned again.
+		 * take_log filters them out.
+		 */
 		query.since_time = source->last.text ? source->last.second : logs->begun_s;
 	} else {
 		query.since_s = (options->since_ms + 999) / 1000;
@@ -164,7 +170,10 @@ static char *log_path(const struct logs *logs, const struct source *source)
 	return kube_log_path(logs->cluster->namespace_name, source->pod, &query);
 }
 
-/* A server that has no log, or not yet, does not hide those of the others. */
+/*
+ * Adds the new lines of one server to `lines`. If the server has no log yet, prints the error without failing, so that
+ * the logs of the other servers are still shown.
+ */
 static void take_log(struct logs *logs, size_t index, const struct kube_call *call, struct log_lines *lines)
 {
 	struct source *source = &logs->sources[index];
@@ -183,7 +192,7 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 	log_lines_add(lines, unfolded ? unfolded : text, index, after);
 }
 
-/* No log can be read, and there is none to wait for. */
+/* Returns true if no server's log can be read, and there is no reason to wait for one. */
 static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
 {
 	for (size_t i = 0; i < logs->source_count; i++)
@@ -233,7 +242,7 @@ static void notify_repeats(const struct logs *logs, struct repeated *error)
 	strv_release(&error->pods);
 }
 
-/* Each cause once, after the first line that has it. */
+/* Prints the known cause of a log line. Each cause is printed only once, after the first line that matches it. */
 static void notify_cause(struct logs *logs, const struct log_line *line)
 {
 	const struct log_pattern *pattern = log_pattern_of(line->text);
@@ -268,7 +277,10 @@ static void count_error(struct logs *logs, const struct log_line *line)
 		    (struct repeated){ .pattern = TAKE(pattern), .first = log_line_copy(line) };
 }
 
-/* From this one on; with only_repeated, those that came again after they were shown. */
+/*
+ * Prints the errors, starting at index `first`. If only_repeated is true, prints only the errors that occurred again
+ * after they were shown.
+ */
 static void show_errors(struct logs *logs, size_t first, bool only_repeated)
 {
 	for (size_t i = first; i < logs->error_count; i++) {
@@ -349,7 +361,7 @@ static int run_logs(const struct cmd_context *context, int *ret_exit_code, struc
 		return err_set(err, ERR_USAGE, "--follow and --previous exclude each other");
 	status = run(&logs, err);
 	show_errors(&logs, 0, true);
-	/* Ctrl-C is how --follow ends: nothing has failed. */
+	/* Ctrl-C is the normal way to stop --follow, so no error is printed. */
 	if (logs.options->follow && err->kind == ERR_INTERRUPTED) {
 		*ret_exit_code = err_exit_code(err);
 		err_release(err);

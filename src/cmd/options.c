@@ -1,4 +1,4 @@
-/* `options`: the options of every command. */
+/* Implements `options`, which lists the options that every command accepts. */
 #include "cmd/cmd.h"
 
 static int run_options(const struct cmd_context *context, int *ret_exit_code, struct err *err)

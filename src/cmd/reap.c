@@ -1,4 +1,7 @@
-/* `kubectl consul reap`: removes servers that are gone from gossip and raft; what dead pods have left is in reap/. */
+/*
+ * Implements `kubectl consul reap`, which removes dead servers from gossip and Raft. The code that removes entries left
+ * by dead pods is in reap/.
+ */
 #include "cmd/cmd.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/health/diagnosis.h"

@@ -1,4 +1,7 @@
-/* `kubectl consul recover`: continues a cluster that has lost its quorum for good with the servers that are left. */
+/*
+ * Implements `kubectl consul recover`, which restores a cluster that has permanently lost quorum, using the remaining
+ * servers.
+ */
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
@@ -15,11 +18,11 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* How long to wait for HEALTHY when all servers vote. */
+/* Limits the wait for the verdict HEALTHY after all servers have become voters. */
 #define SETTLES_MS          ((int64_t)30 * 1000)
 #define OBSERVE_INTERVAL_MS ((int64_t)1000)
 #define TIMEOUT_MS          ((int64_t)15 * 60 * 1000)
-/* How often the progress of a copy is shown: on a terminal, and elsewhere. */
+/* These are the intervals between progress updates during a copy, on a terminal and otherwise. */
 #define REDRAW_MS ((int64_t)100)
 #define LINE_MS   ((int64_t)5000)
 
@@ -49,19 +52,22 @@ static const struct option recover_option_table[] = {
 	{ 0 },
 };
 
-/* One run. */
+/* Holds the state of one run of `recover`. */
 struct recover_run {
-	struct change_run base; /* the connection, the operations, the screen */
+	struct change_run base; /* The connection, the cluster operations and the live display. */
 	const struct recover_options *options;
 	struct change_output output;
 	struct recovery_observation observation;
-	bool saved;        /* --save is done */
-	bool has_snapshot; /* --snapshot is done */
-	int64_t shown_ms;  /* the progress of a copy */
-	bool begun;        /* something was, or may have been, changed */
+	bool saved;        /* Whether the Raft directory has been saved. */
+	bool has_snapshot; /* Whether --snapshot has been handled. */
+	int64_t shown_ms;  /* The time at which the progress of a copy was last shown. */
+	bool begun;        /* Whether anything was, or may have been, changed. */
 };
 
-/* "recover --force --save DIR --yes": the options that still have to be carried out. New string. */
+/*
+ * Returns the arguments that resume the recovery, such as "recover --force --save DIR --yes". Options whose work is
+ * finished are omitted. The caller frees the result.
+ */
 static char *command_words(const struct recover_run *run)
 {
 	const char *omitted[4] = { "yes" };
@@ -87,7 +93,10 @@ static struct recovery_apply_options options_of(struct recover_run *run)
 
 /* -------------------------------------------------------------------------------------------- carrying it out */
 
-/* Each part of a recovery takes longer with more data. */
+/*
+ * Extends the deadline in proportion to the size of the Raft data, because each step of a recovery takes longer with
+ * more data.
+ */
 static void renew_clock(struct recover_run *run)
 {
 	const struct recovery_server *best = run->observation.recovery.best;
@@ -111,7 +120,7 @@ static void show_copied(void *context, uint64_t total)
 	change_notify(&run->output, &(struct reconcile_event){ .kind = RECONCILE_WAITING, .text = text });
 }
 
-/* A raft_copy.check_log. */
+/* Implements raft_copy.check_log. Fails if the server's last log index or term has changed since the plan was made. */
 static int check_log(void *context, struct err *err)
 {
 	struct recover_run *run = context;
@@ -168,8 +177,9 @@ static int save_raft(struct recover_run *run, const char *directory, struct err 
 }
 
 /*
- * Without a leader the snapshot has the data of this one server. If that has restarted since, it has not applied its
- * log, and makes no snapshot: then its raft directory is the copy.
+ * Saves the snapshot for --snapshot. Without a leader, the snapshot contains only the data of the server with the
+ * newest log. If that server has restarted since the quorum was lost, it has not applied its log and cannot create a
+ * snapshot. In that case, its Raft directory is saved instead.
  */
 static int save_snapshot(struct recover_run *run, struct err *err)
 {
@@ -200,7 +210,10 @@ static struct goal all_vote(const struct recover_run *run)
 	return (struct goal){ .kind = GOAL_SCALE, .replicas = run->observation.state.set.replicas, .force = true };
 }
 
-/* The cluster has a leader: now the other servers have to join. No plan is shown, since they may be restarting. */
+/*
+ * Makes the other servers join, after the cluster has elected a leader. No plan is shown, because those servers may
+ * still be restarting.
+ */
 static int complete(struct recover_run *run, struct err *err)
 {
 	struct change_run *base = &run->base;
@@ -220,7 +233,10 @@ static int complete(struct recover_run *run, struct err *err)
 	return status;
 }
 
-/* Gossip can bring the goodbye of a server's former pod late, when all servers vote already. */
+/*
+ * Returns true if a server must join again. The "leave" message from a server's previous pod can arrive late through
+ * gossip, after all servers have become voters.
+ */
 static bool must_join_again(const struct recover_run *run, const struct cluster_state *state)
 {
 	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
@@ -230,7 +246,10 @@ static bool must_join_again(const struct recover_run *run, const struct cluster_
 	return decision.kind == DECISION_STEP && decision.step.kind == STEP_JOIN;
 }
 
-/* The result, even if the time is up: a server that has just begun to vote is ready some seconds later. */
+/*
+ * Waits briefly for the verdict HEALTHY and prints the result, even if the deadline has passed. The pod of a new voter
+ * needs a few seconds to become ready.
+ */
 static int report(struct recover_run *run, bool may_join, struct err *err)
 {
 	struct change_run *base = &run->base;
@@ -269,7 +288,7 @@ static void print_commands(const struct recover_run *run)
 	fflush(run->base.context->output);
 }
 
-/* What was done, and the command that continues. */
+/* Reports whether anything was changed, and adds the command that resumes the recovery to err. */
 static void notify_how_to_go_on(struct recover_run *run, struct err *err)
 {
 	_cleanup_free_ char *words = command_words(run);
@@ -314,7 +333,10 @@ static int carry_out(struct recover_run *run, struct err *err)
 
 /* --------------------------------------------------------------------------------------------- the plan */
 
-/* The registrations of a server without its data are lost already: the catalog only still lists them. */
+/*
+ * Adds notes about what applications will lose. The registrations of a server that has lost its data are already lost,
+ * even though the catalog still lists them.
+ */
 static int note_applications(struct recover_run *run, struct err *err)
 {
 	struct recovery *recovery = &run->observation.recovery;

@@ -1,4 +1,7 @@
-/* `kubectl consul replace`: servers get new, empty volumes, one at a time, and copy the data from the leader. */
+/*
+ * Implements `kubectl consul replace`, which gives servers new, empty volumes, one at a time. Each server then copies
+ * the data from the leader.
+ */
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
@@ -9,7 +12,7 @@
 #include "util/str.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
-/* A server on a younger claim may still be copying the data. */
+/* A server whose PVC is newer than this may still be copying the data. */
 #define JOINING_S ((int64_t)60 * 60)
 
 struct replace_options {
@@ -33,7 +36,7 @@ static const struct option replace_option_table[] = {
 	{ 0 },
 };
 
-/* The claims to delete. */
+/* Holds the PVCs to delete. */
 struct choice {
 	struct consul_cluster *cluster;
 	struct strv names;
@@ -64,7 +67,10 @@ static int refuse_unclaimed(const struct cluster_state *state, const struct serv
 	return err_label(err, "refused");
 }
 
-/* An earlier run has given the server a new volume, and was interrupted before the server could vote. */
+/*
+ * Returns true if an earlier run appears to have given the server a new volume, and was interrupted before the server
+ * became a voter.
+ */
 static bool is_joining(const struct cluster_state *state, const struct server *server, const struct kube_claim *claim)
 {
 	const struct kube_container *container = server->container;
@@ -105,7 +111,10 @@ static int choose(const struct cmd_context *context, const struct cluster_state 
 	return 0;
 }
 
-/* A class, a quota or a claim may have changed while the user read the plan. */
+/*
+ * Checks again that the new volumes can be created. A StorageClass, a quota or a PVC may have changed while the user
+ * was reading the plan.
+ */
 static int check_volumes_again(void *context, struct err *err)
 {
 	const struct choice *choice = context;

@@ -1,4 +1,7 @@
-/* `kubectl consul report`: one archive for a ticket (consul/report/archive.h). */
+/*
+ * Implements `kubectl consul report`, which saves a diagnostic archive to attach to a support ticket (see
+ * consul/report/archive.h).
+ */
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
@@ -39,10 +42,10 @@ struct report_run {
 	const struct report_options *options;
 	struct consul_cluster *cluster;
 	struct cluster_state state;
-	bool is_observed; /* else the state has little more than the StatefulSet */
+	bool is_observed; /* If false, `state` contains little more than the StatefulSet. */
 	struct report_archive archive;
 	struct term_live live;
-	char *path; /* "-": standard output */
+	char *path; /* The output file, or "-" for standard output. */
 	struct private_file file;
 	uint64_t size;
 };
@@ -55,7 +58,10 @@ static void show_step(struct report_run *run, const char *line)
 		live_show(&run->live, line, line);
 }
 
-/* Before the screen wraps them: a secret on two lines would not be found. */
+/*
+ * Redacts secrets in the findings. This must happen before the text is wrapped, because a secret that is split across
+ * two lines would not be found.
+ */
 static void redact_in_findings(struct redactor *redactor, struct findings *findings)
 {
 	for (struct finding *finding = findings->items; finding < findings->items + findings->count; finding++) {
@@ -84,7 +90,10 @@ static int add_health(struct report_run *run, struct err *err)
 	return 0;
 }
 
-/* Fails if there is no cluster to report on. */
+/*
+ * Observes the cluster. Fails only if no cluster is found or the user interrupts. Other errors are recorded in the
+ * archive.
+ */
 static int observe_cluster(struct report_run *run, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -113,7 +122,7 @@ static int collect_versions(struct report_run *run, struct err *err)
 	kubernetes = json_string_at(server, "gitVersion");
 	context.output = open_memstream(&own, &length);
 	if (!context.output)
-		abort(); /* no memory */
+		abort(); /* Out of memory. */
 	cmd_print_version(&context);
 	fclose(context.output);
 	report_add(&run->archive, NULL, "versions.txt",
@@ -142,7 +151,7 @@ static bool is_to_output(const struct report_run *run)
 	return str_equal(run->path, "-");
 }
 
-/* "consul-report-2026-01-31T100000Z". A new string. */
+/* Returns a name such as "consul-report-2026-01-31T100000Z". The caller frees the result. */
 static char *directory_name(int64_t time_s)
 {
 	_cleanup_free_ char *time = clock_format_rfc3339(time_s);

@@ -1,4 +1,7 @@
-/* `kubectl consul restart`: restarts servers one at a time, the leader last. restart/agents.c handles --agents. */
+/*
+ * Implements `kubectl consul restart`, which restarts the servers one at a time, the leader last. restart/agents.c
+ * handles --agents.
+ */
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
 #include "cmd/common/connect.h"
@@ -41,7 +44,10 @@ static const struct option restart_option_table[] = {
 	{ 0 },
 };
 
-/* Right after a `helm upgrade` Kubernetes may not have noticed the new template yet. */
+/*
+ * Observes the cluster, and waits until the StatefulSet controller has processed the current generation. Right after
+ * `helm upgrade`, the controller may not have seen the new pod template yet.
+ */
 static int observe_noticed(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
 	struct poller poller = poller_on(cluster, AGAIN_MS, clock_monotonic_ms() + NOTICE_MS);
@@ -64,7 +70,7 @@ static bool runs_other_image(const struct cluster_state *state, const char *imag
 	return false;
 }
 
-/* The check of `upgrade`, for an update that is held back. */
+/* Applies the version check of `upgrade` to an update that a partition holds back. */
 static int check_version(const struct cmd_context *context, struct consul_cluster *cluster, struct cluster_state *state,
                          struct err *err)
 {
@@ -149,7 +155,10 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 		change.older_than_s = change.goal.created_before;
 		return change_run(context, &change, err);
 	}
-	/* By template alone, so that a second run leaves out the servers that have the update. */
+	/*
+	 * Select servers only by their revision, not by their age, so that a second run skips the servers that are
+	 * already updated.
+	 */
 	change.goal.created_before = 0;
 	change.goal.held_revision = state.set.update_revision;
 	return check_version(context, cluster, &state, err) < 0 ? -1 : change_run(context, &change, err);

@@ -1,4 +1,4 @@
-/* `kubectl consul rotate`. */
+/* Implements `kubectl consul rotate`. */
 #include "cmd/common/ca_notes.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
@@ -62,18 +62,18 @@ struct rotate_run {
 	const struct rotation *rotation;
 	struct consul_cluster *cluster;
 	struct key_pair authority;
-	char *key_in_use; /* secret */
+	char *key_in_use; /* The private key of the current CA. Wiped when freed. */
 	struct term_live live;
 	struct progress progress;
 	struct renew_result renewed;
-	struct strv secrets; /* of clients that have the CA */
-	struct strv steps;   /* the lines that say what the user must do for the clients */
-	bool has_own_agents; /* those of `client agent` */
-	bool prefers_pause;  /* for the clients */
-	bool was_paused;     /* by an earlier run */
-	bool cannot_mark;    /* so the next run will not know of a pause */
-	bool has_changed;    /* the present rotation has told of a change */
-	bool would_write;    /* in a dry run: it has passed its checks */
+	struct strv secrets; /* The client Secrets that contain the CA. */
+	struct strv steps;   /* The lines that tell the user how to update the clients. */
+	bool has_own_agents; /* Whether agents created by `client agent` exist. */
+	bool prefers_pause;  /* Whether to pause by default, so that clients can be updated. */
+	bool was_paused;     /* Whether an earlier run paused the rotation. */
+	bool cannot_mark;    /* Setting an annotation failed, so the next run will not detect a pause. */
+	bool has_changed;    /* Whether the current rotation has reported a change. */
+	bool would_write;    /* Whether a dry run passed its checks and reached the first write. */
 	int64_t deadline_ms;
 };
 
@@ -93,7 +93,10 @@ static const char *datacenter_of(const struct cluster_state *state)
 	return MANIFEST_DATACENTER;
 }
 
-/* An annotation of the StatefulSet, for `health`. A rotation does not need it: fails only when interrupted. */
+/*
+ * Sets or removes the StatefulSet annotation that tells `health` that a rotation is in progress. The rotation does not
+ * depend on the annotation, so this function fails only when interrupted.
+ */
 static int mark(struct rotate_run *run, const char *annotation, const char *value, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
@@ -112,7 +115,10 @@ static bool changes_ca(const struct rotate_run *run)
 
 typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, struct err *err);
 
-/* The mark stays unless the rotation has ended, or was refused before it began. */
+/*
+ * Runs `rotate` with the in-progress annotation set. The annotation is removed only if the rotation finishes, or is
+ * refused before it changes anything.
+ */
 static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
 {
 	const char *annotation =
@@ -139,7 +145,10 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 	return -1;
 }
 
-/* A script is never paused unasked: it would take the change for done. */
+/*
+ * Finds the clients that need the new CA, and decides whether to pause for them. Without a terminal, the rotation
+ * pauses only with --pause, because a script would assume that the rotation had finished.
+ */
 static void find_clients(struct rotate_run *run, const struct cluster_state *state)
 {
 	const struct cmd_context *context = run->context;
@@ -198,7 +207,10 @@ static int run_gossip_key(struct rotate_run *run, struct cluster_state *state, s
 	return rotate_gossip_key(cluster->client, state, &cluster->access, &run->progress, run->deadline_ms, err);
 }
 
-/* The `rotate` command for a rotation, even if the user ran an older spelling such as `deploy --rotate-ca`. */
+/*
+ * Returns the arguments of the `rotate` command for a rotation, as a new string, even if the user ran an older form
+ * such as `deploy --rotate-ca`.
+ */
 static char *words_to_go_on(const struct rotate_run *run, const struct rotation *rotation, const char *const *omitted)
 {
 	struct option_words words = { .given = run->context->words->given };
@@ -285,7 +297,7 @@ static void print_planned_clients(const struct rotate_run *run)
 		      context->output);
 }
 
-/* All checks that come before the first change. */
+/* Runs all checks that come before the first change, and prints what the rotation would do. */
 static int dry_run(struct rotate_run *run, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
@@ -319,7 +331,10 @@ static int refuse_owned(const struct rotation *rotation, const struct cluster_st
 	return owner_refuse(state, "a rotation", &way, err);
 }
 
-/* Before the Lease, which would be all that is left in a namespace without servers. */
+/*
+ * Finds the servers, and refuses if another tool manages them. This runs before the Lease is acquired, so that no Lease
+ * is left behind in a namespace without servers.
+ */
 static int find_servers(const struct cmd_context *context, struct rotate_run *run, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -365,7 +380,10 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		cluster_unlock(run.cluster);
 		live_end(&run.live, run.cluster);
 	}
-	/* Also if the gossip key has failed after that: the next run will not know of the new CA. */
+	/*
+	 * Print the steps for the clients even if the gossip key rotation failed afterwards, because the next run
+	 * cannot tell that the CA is new.
+	 */
 	if (run.renewed.is_paused)
 		print_pause(&run);
 	else if (run.renewed.bundle)

@@ -1,4 +1,4 @@
-/* `kubectl consul scale N`: changes the number of servers, one at a time. */
+/* Implements `kubectl consul scale N`, which changes the number of servers, one server at a time. */
 #include <inttypes.h>
 
 #include "cmd/cmd.h"
@@ -37,7 +37,7 @@ static const struct option scale_option_table[] = {
 	{ 0 },
 };
 
-/* N, or --replicas=N. */
+/* Reads the number of servers from the operand N or from --replicas=N. */
 static int read_number(const struct cmd_context *context, int64_t *ret_number, struct err *err)
 {
 	const struct scale_options *options = context->options;

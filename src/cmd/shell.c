@@ -1,4 +1,7 @@
-/* `kubectl consul shell`: a shell in a server's container, where the consul command works at once. */
+/*
+ * Implements `kubectl consul shell`, which opens a shell in a server's container, with the environment set up for the
+ * consul CLI.
+ */
 #include "cmd/cmd.h"
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
@@ -10,7 +13,7 @@
 
 #define PREPARE_MS ((int64_t)15 * 1000)
 
-/* $0 is the file with the environment, which is read once. */
+/* In this script, $0 is the file with the environment variables. The file is deleted after it has been read. */
 static const char start_shell[] = ". \"$0\"; rm -f \"$0\"\n"
                                   "[ -z \"$CONSUL_HTTP_TOKEN\" ] || unset CONSUL_HTTP_TOKEN_FILE\n"
                                   "if command -v bash >/dev/null; then exec bash; fi\n"

@@ -1,4 +1,4 @@
-/* `kubectl consul snapshot`: only the group of its commands. */
+/* Defines the `kubectl consul snapshot` command group. The subcommands are in src/cmd/snapshot. */
 #include "cmd/cmd.h"
 
 const struct command cmd_snapshot = {

@@ -1,4 +1,4 @@
-/* `kubectl consul ui`: Consul's web interface in the browser, by a local port. */
+/* Implements `kubectl consul ui`, which opens Consul's web interface in the browser through a local port. */
 
 #include "client/ui_token.h"
 #include "cmd/cmd.h"
@@ -61,7 +61,10 @@ static void on_browser_end(void *context, const struct process_end *end)
 	(void)end;
 }
 
-/* One that cannot be started is no failure: the address is on the screen. */
+/*
+ * Opens the address in a browser. It is not an error if the browser cannot be started, because the address has already
+ * been printed.
+ */
 static void open_browser(struct ui *ui, const char *address)
 {
 	const char *const argv[] = { BROWSER, address, NULL };
@@ -76,7 +79,10 @@ static void open_browser(struct ui *ui, const char *address)
 		ui->browser = NULL;
 }
 
-/* The token of the Secret, to be pasted into "Log in". Never into a pipe or a file. */
+/*
+ * Prints the token from the cluster's Secret, for the "Log in" form. The token itself is printed only to a terminal,
+ * never to a pipe or a file.
+ */
 static void print_token(const struct ui *ui, const struct cluster_state *state, const struct server *server)
 {
 	const struct cmd_context *context = ui->context;
@@ -132,7 +138,7 @@ static int serve(const struct cmd_context *context, int *ret_exit_code, struct e
 		         .forward = { .context = context, .pod = options->pod } };
 	int status = run(&ui, err);
 
-	/* Ctrl-C is how it ends: nothing has failed. */
+	/* Ctrl-C is the normal way to stop the command, so no error is printed. */
 	if (err->kind == ERR_INTERRUPTED && ui.forward.port) {
 		cmd_end_line(context, err);
 		*ret_exit_code = err_exit_code(err);

@@ -1,4 +1,7 @@
-/* `kubectl consul uninstall`: deletes what `deploy` made; data and keys only if they are named. */
+/*
+ * Implements `kubectl consul uninstall`, which deletes the objects that `deploy` created. Data and keys are deleted
+ * only with --delete-data and --delete-keys.
+ */
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
@@ -21,20 +24,23 @@
 #define TIMEOUT_MS  ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS ((int64_t)500)
 
-/* What is deleted only on demand. */
+/* Groups the objects by when they are deleted: always, with --delete-data, or with --delete-keys. */
 enum part { PART_CLUSTER, PART_DATA, PART_KEYS };
 
 enum how {
-	BY_LABEL,    /* of the program */
-	OF_SERVERS,  /* made by the StatefulSet, without that label: by those of the servers, and by name */
-	IF_SERVED,   /* by label; a version of the API that some versions of Kubernetes do not have */
-	IF_POSSIBLE, /* the same, and users with older roles may not list it */
+	BY_LABEL,    /* Found by the plugin's managed-by label. */
+	OF_SERVERS,  /* Created by the StatefulSet without that label. Found by the servers' labels and by name. */
+	IF_SERVED,   /* Like BY_LABEL, but some Kubernetes versions do not serve this API version. */
+	IF_POSSIBLE, /* Like IF_SERVED, and users with older roles may not be allowed to list it. */
 };
 
-/* In the order of deletion: the servers first, so that they leave while their Service is there. */
+/*
+ * Lists the kinds in the order of deletion. The servers come first, so that they can leave the cluster while their
+ * Service still exists.
+ */
 static const struct kind {
 	enum kube_resource resource;
-	const char *shown; /* as kubectl names it */
+	const char *shown; /* The kind as kubectl prints it. */
 	enum part part;
 	enum how how;
 } kinds[] = {
@@ -78,13 +84,13 @@ static const struct option uninstall_option_table[] = {
 	{ 0 },
 };
 
-/* One object of the cluster. */
+/* Describes one Kubernetes object that belongs to the cluster. */
 struct found {
 	const struct kind *kind;
-	enum part part; /* that of its kind; the record belongs to the data, and what goes anyway to the cluster */
+	enum part part; /* Usually the kind's part; see take_item for the exceptions. */
 	char *name;
 	char *uid;
-	char *volume; /* of a claim; NULL: none */
+	char *volume; /* The PersistentVolume of a PVC, or NULL. */
 };
 
 struct uninstall {
@@ -92,14 +98,14 @@ struct uninstall {
 	const struct uninstall_options *options;
 	struct found *objects;
 	size_t object_count;
-	cJSON *set, *record; /* NULL: there is none */
-	cJSON *schedule;     /* the CronJob for snapshots; the same */
+	cJSON *set, *record; /* The StatefulSet and the ConfigMap that records its settings, or NULL. */
+	cJSON *schedule;     /* The CronJob for snapshots, or NULL. */
 	struct machines machines;
-	bool is_recorded;     /* the record has the StatefulSet as it was at its end */
-	bool owns_claims;     /* Kubernetes would delete claims with the StatefulSet */
-	struct strv doomed;   /* claims of servers that Kubernetes deletes with their pods, whatever the options say */
-	struct strv retained; /* volumes that outlive their claims */
-	bool volumes_unread;  /* it is not known whether they do */
+	bool is_recorded;     /* Whether the record matches the StatefulSet's final state. */
+	bool owns_claims;     /* Whether deleting the StatefulSet would also delete PVCs. */
+	struct strv doomed;   /* Server PVCs that Kubernetes deletes with their pods, regardless of the options. */
+	struct strv retained; /* PersistentVolumes that remain after their PVCs are deleted. */
+	bool volumes_unread;  /* Whether the reclaim policy of a volume could not be read. */
 };
 
 static void forget_objects(struct uninstall *uninstall)
@@ -132,7 +138,10 @@ static char *list_path(const struct uninstall *uninstall, const struct kind *kin
 	return kube_selector_path(kind->resource, uninstall->base.cluster->namespace_name, selector);
 }
 
-/* Charts give their pods and claims the same labels, but other names. */
+/*
+ * Returns true if the name belongs to a pod or PVC of this cluster. Labels are not enough, because Helm charts use the
+ * same labels with other names.
+ */
 static bool is_of_servers(const struct uninstall *uninstall, const struct kind *kind, const char *name)
 {
 	_cleanup_free_ char *base =
@@ -141,7 +150,10 @@ static bool is_of_servers(const struct uninstall *uninstall, const struct kind *
 	return kube_ordinal(base, name) >= 0;
 }
 
-/* Kubernetes 1.21 to 1.24 list a PodDisruptionBudget in both versions. */
+/*
+ * Returns true if the object was already found. Kubernetes 1.21 to 1.24 list a PodDisruptionBudget under both API
+ * versions.
+ */
 static bool is_known(const struct uninstall *uninstall, const char *uid)
 {
 	for (size_t i = 0; i < uninstall->object_count; i++)
@@ -150,7 +162,10 @@ static bool is_known(const struct uninstall *uninstall, const char *uid)
 	return false;
 }
 
-/* Kubernetes makes it the owner for persistentVolumeClaimRetentionPolicy.whenDeleted: Delete. */
+/*
+ * Returns true if the StatefulSet owns the PVC. Kubernetes sets this owner if
+ * persistentVolumeClaimRetentionPolicy.whenDeleted is Delete.
+ */
 static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *claim)
 {
 	const cJSON *owner;
@@ -162,7 +177,10 @@ static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *clai
 	return false;
 }
 
-/* It was deleted, and only a pod still holds it; or it belongs to a pod, as with whenScaled: Delete. */
+/*
+ * Returns true if Kubernetes will delete the object in any case. Either the object is already being deleted and only
+ * waits for a pod, or a pod owns it, as with the retention policy whenScaled: Delete.
+ */
 static bool goes_anyway(const cJSON *item)
 {
 	const cJSON *owner;
@@ -232,14 +250,14 @@ static void take_list(struct uninstall *uninstall, const struct kind *kind, cons
 	}
 }
 
-/* Whether the failure means only that there are no such objects. */
+/* Returns true if the error from listing this kind can be treated as an empty list. */
 static bool may_fail(const struct kind *kind, const struct err *err)
 {
 	return (err->kind == ERR_NOT_FOUND && kind->how >= IF_SERVED) ||
 	       (err->kind == ERR_FORBIDDEN && kind->how == IF_POSSIBLE);
 }
 
-/* Of Secrets the metadata only. */
+/* Lists the cluster's objects. For Secrets, only the metadata is requested. */
 static int find_objects(struct uninstall *uninstall, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
@@ -271,7 +289,10 @@ static bool goes(const struct uninstall *uninstall, const struct found *object)
 	return false;
 }
 
-/* Few users may read PersistentVolumes. */
+/*
+ * Finds the PersistentVolumes with the reclaim policy Retain. A failed request is not an error, because few users are
+ * allowed to read PersistentVolumes.
+ */
 static int read_volumes(struct uninstall *uninstall, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch =
@@ -386,7 +407,10 @@ static void print_plan(const struct uninstall *uninstall)
 	fflush(output);
 }
 
-/* Differs if the user would have seen another plan, or the servers were changed. */
+/*
+ * Returns a fingerprint of the plan as a new string. The fingerprint changes if the plan or the StatefulSet's spec
+ * changes.
+ */
 static char *plan_key(const struct uninstall *uninstall)
 {
 	struct buf key = BUF_TEXT;
@@ -417,7 +441,10 @@ static int save(struct uninstall *uninstall, struct err *err)
 	                        base->context->output, err);
 }
 
-/* Users with older roles may not write it. Then one that is out of date goes: the next deploy must not trust it. */
+/*
+ * Saves the cluster's settings in the record ConfigMap. Users with older roles may not be allowed to write it. In that
+ * case, an outdated record is deleted, so that the next deploy does not rely on it.
+ */
 static int save_record(struct uninstall *uninstall, struct err *err)
 {
 	const struct change_run *base = &uninstall->base;
@@ -455,7 +482,10 @@ static int save_schedule(const struct uninstall *uninstall, struct err *err)
 	return 0;
 }
 
-/* As `kubectl delete --cascade=orphan`: the claims lose their owner, and so do the pods. */
+/*
+ * Deletes only the StatefulSet, like `kubectl delete --cascade=orphan`. Its PVCs and pods lose their owner, and are not
+ * deleted.
+ */
 static int delete_set_alone(struct uninstall *uninstall, const char *path, const char *uid, struct err *err)
 {
 	_cleanup_free_ char *body = json_text_take(
@@ -487,7 +517,10 @@ static int delete_object(struct uninstall *uninstall, const struct found *object
 	return 0;
 }
 
-/* A pod or a revision whose StatefulSet was deleted alone; others stay. */
+/*
+ * Deletes a pod or ControllerRevision that the plugin created and that no longer has an owner. Other objects are left
+ * alone.
+ */
 static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, struct err *err)
 {
 	const char *name = json_string_at(item, "metadata.name"), *uid = json_string_at(item, "metadata.uid");
@@ -505,8 +538,10 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 }
 
 /*
- * A later cluster of this name would take them for its own history. Without a current record they stay: then they are
- * what says best what the cluster was. Users with older roles may not delete them.
+ * Deletes the orphaned ControllerRevisions, because a later cluster with the same name would adopt them as its own
+ * history. If the data is kept and there is no current record, the caller skips this step, because the revisions are
+ * then the best description of the cluster. It is not an error if a user with an older role is not allowed to delete
+ * them.
  */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {
@@ -524,7 +559,7 @@ static int delete_revisions(struct uninstall *uninstall, struct err *err)
 	return 0;
 }
 
-/* Deletes those that Kubernetes would leave. */
+/* Counts the remaining server pods, and deletes the orphaned pods that Kubernetes would not delete. */
 static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *err)
 {
 	const struct kind pods = { KUBE_PODS, "pod", PART_CLUSTER, OF_SERVERS };
@@ -557,7 +592,10 @@ static int fail_with_pods(const struct uninstall *uninstall, int count, struct e
 	    "kubectl get pods {namespace} shows them; if `deploy` did not create them, delete their cluster first");
 }
 
-/* The servers leave the cluster and write what they have; a claim that goes earlier would only wait for them. */
+/*
+ * Waits until the server pods have terminated. The servers need time to leave the cluster and write their data, and
+ * Kubernetes would not remove a PVC before its pod anyway.
+ */
 static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
@@ -588,7 +626,10 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 
 		if (!goes(uninstall, object))
 			continue;
-		/* Pods that are not from `deploy` keep their claims: the wait for them fails. */
+		/*
+		 * If pods that `deploy` did not create use the PVCs, this wait times out, so those PVCs are not
+		 * deleted.
+		 */
 		if (!has_waited && object->kind != &kinds[0]) {
 			if (wait_for_pods(uninstall, err) < 0)
 				return -1;
@@ -600,7 +641,10 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 	return has_waited ? 0 : wait_for_pods(uninstall, err);
 }
 
-/* Without this time the next deploy only knows less, so a user may lack the right. */
+/*
+ * Records the time at which the servers stopped. The next deploy also works without this time, so the function fails
+ * only when interrupted.
+ */
 static int record_stop(const struct uninstall *uninstall, struct err *err)
 {
 	const struct consul_cluster *cluster = uninstall->base.cluster;
@@ -612,7 +656,7 @@ static int record_stop(const struct uninstall *uninstall, struct err *err)
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
-/* The Lease is held. It goes at the end. */
+/* Deletes the objects, and finally the Lease. The caller must hold the Lease. */
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
@@ -641,7 +685,7 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 
 /* ------------------------------------------------------------------------------------------------ running */
 
-/* Names the servers that the namespace has instead. */
+/* Reports that there is nothing to delete. If the namespace has other Consul servers, the hint names them. */
 static int fail_without_objects(const struct uninstall *uninstall, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -717,7 +761,10 @@ static int run(struct uninstall *uninstall, struct err *err)
 		return -1;
 	if (change_begin(base, err) < 0)
 		return -1;
-	/* Never another cluster than the one that is named: a second run must not find the next one. */
+	/*
+	 * Use only the named cluster, without discovery. Otherwise, a second run could find and delete another cluster
+	 * in the namespace.
+	 */
 	base->cluster = connect_set(base->context, base->context->global->name);
 	change_begin_clock(base);
 	if (make_plan(uninstall, err) < 0)

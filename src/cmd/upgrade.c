@@ -1,4 +1,7 @@
-/* `kubectl consul upgrade`: another version of Consul for a cluster that exists. The core is deploy's: cmd/deploy.h. */
+/*
+ * Implements `kubectl consul upgrade`, which changes the Consul version of an existing cluster. It uses the same code
+ * as `deploy` (cmd/deploy.h).
+ */
 #include "cmd/common/connect.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
@@ -39,7 +42,7 @@ static const struct option upgrade_option_table[] = {
 	{ 0 },
 };
 
-/* That of the servers' pods; NULL: there is no pod. Borrowed. */
+/* Returns the image of the servers' pods, or NULL if there are no pods. The result is borrowed. */
 static const char *image_of(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++)
@@ -48,7 +51,10 @@ static const char *image_of(const struct cluster_state *state)
 	return NULL;
 }
 
-/* "1.8.7 and 1.10.12"; NULL: no server reports one. New string. */
+/*
+ * Returns the servers' versions, such as "1.8.7 and 1.10.12", or NULL if no server reports a version. The caller frees
+ * the result.
+ */
 static char *versions_of(const struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv versions = STRV_INIT;
@@ -82,7 +88,7 @@ static void add_chart(const struct cluster_state *state, const struct upgrade *u
 		strv_add(lines, "server.image then overrules global.image: remove it at the next upgrade of the chart");
 }
 
-/* The owner's steps to the next version on the way. */
+/* Adds the steps that upgrade to the next version on the upgrade path, using the tool that manages the servers. */
 static void add_owners_way(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
 {
 	_cleanup_free_ char *way = upgrade->images.count > 1 ? upgrade_way(upgrade) : NULL;
@@ -142,7 +148,7 @@ static void print_owners_way(const struct cmd_context *context, const struct clu
 	fprintf(context->output, "\n%s", buf_text(&out));
 }
 
-/* The present version, and the way to the default. */
+/* Prints the current version, and the upgrade path to the plugin's default version. */
 static int show(const struct cmd_context *context, const struct cluster_state *state, struct err *err)
 {
 	static const struct deploy_options plain = { 0 };

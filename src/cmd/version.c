@@ -1,4 +1,4 @@
-/* `version`: which program this is. Offline. */
+/* Implements `version`, which prints the plugin's version. It needs no cluster. */
 #include "cmd/cmd.h"
 
 #include "util/json.h"
@@ -52,7 +52,7 @@ void cmd_print_version(const struct cmd_context *context)
 	fprintf(context->output, "%s %s (%s)\n", context->program->name, VERSION_TEXT, PLATFORM);
 }
 
-/* The keys are those of `kubectl version -o json`, so that the same scripts read both. */
+/* Uses the same keys as `kubectl version -o json`, so that scripts can parse both outputs in the same way. */
 static void print_json(FILE *output)
 {
 	_cleanup_json_ cJSON *json =

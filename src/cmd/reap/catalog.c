@@ -16,28 +16,28 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* After that time of removing, Consul and the pods are read again. */
+/* After entries have been removed for this long, Consul and the pods are read again. */
 #define FRESH_MS ((int64_t)30 * 1000)
-/* Between two lines of progress, where there is no terminal. */
+/* This is the interval between progress lines if the output is not a terminal. */
 #define LINE_EVERY_MS ((int64_t)5 * 1000)
 
 enum { UUID_LENGTH = 36 };
 
-/* One read. */
+/* Holds the result of reading Consul's entries and the pods once. */
 struct survey {
 	struct cluster_state state;
 	struct catalog catalog;
-	struct entry_list wanted; /* sorted by entry_compare */
-	struct strv unused;       /* names of --dead */
-	struct strv gone_pods;    /* see struct catalog_request */
-	int64_t read_ms;          /* when the read ended */
+	struct entry_list wanted; /* The entries of the requested kinds, sorted by entry_compare. */
+	struct strv unused;       /* The names passed to --dead that had no effect. */
+	struct strv gone_pods;    /* See struct catalog_request. */
+	int64_t read_ms;          /* The time at which the read finished. */
 };
 
 struct reap_run {
 	struct change_run base;
 	const struct reap_options *options;
-	struct survey plan; /* what the user agrees to; its entries get the outcomes */
-	struct err refusal; /* why the first entry could not be removed */
+	struct survey plan; /* The entries that the user confirms. Their outcomes are recorded here. */
+	struct err refusal; /* The error for the first entry that could not be removed. */
 	size_t planned, done;
 	int64_t told_ms;
 };
@@ -58,7 +58,7 @@ static int compare_entries(const void *a, const void *b)
 	return entry_compare(*(struct catalog_entry *const *)a, *(struct catalog_entry *const *)b);
 }
 
-/* The entry of the list that is the same as like; NULL: none. */
+/* Returns the entry in the list that compares equal to `like`, or NULL. */
 static struct catalog_entry *find(const struct entry_list *list, const struct catalog_entry *like)
 {
 	struct catalog_entry **found =
@@ -116,7 +116,10 @@ static bool is_out_of_reach(const struct catalog_entry *entry)
 	return entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent && !entry->node->agent_pod;
 }
 
-/* The user may have given the secret of a token in place of its accessor. New string. */
+/*
+ * Returns the names as a list in a new string. UUIDs are hidden, because the user may have passed a token's secret
+ * instead of its accessor ID.
+ */
 static char *names_text(const struct strv *names)
 {
 	_cleanup_strv_ struct strv shown = STRV_INIT;
@@ -173,7 +176,10 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);
 }
 
-/* The user must see the plan before the question, wherever standard output goes. */
+/*
+ * Prints the plan. If the user must confirm it and standard output is redirected or is JSON, the plan goes to standard
+ * error.
+ */
 static void print_plan(const struct reap_run *run, const struct strv *notes)
 {
 	const struct cmd_context *context = run->base.context;
@@ -197,7 +203,10 @@ static void print_plan(const struct reap_run *run, const struct strv *notes)
 	fflush(aside ? context->messages : context->output);
 }
 
-/* A line for each entry: a tree of all of them would take more memory than everything else. */
+/*
+ * Prints the JSON output with one line per entry. Building a single JSON tree for all entries would use more memory
+ * than the rest of the command.
+ */
 static void print_json(const struct reap_run *run, const struct strv *notes)
 {
 	const struct cluster_state *state = &run->plan.state;
@@ -223,7 +232,11 @@ static void print_json(const struct reap_run *run, const struct strv *notes)
 
 /* -------------------------------------------------------------------------------------------- removing */
 
-/* Proxies first: some are known to be dead only while their instance is listed. todo has room for all. */
+/*
+ * Fills `todo` with the planned entries that are still dead, and returns their number. `todo` must be large enough for
+ * all planned entries. Proxies come first, because some proxies can be recognized as dead only while their service
+ * instance is still registered.
+ */
 static size_t choose(struct reap_run *run, const struct survey *now, struct catalog_entry **todo)
 {
 	size_t count = 0;
@@ -257,7 +270,7 @@ static void show_progress(struct reap_run *run)
 	live_show(&run->base.live, block, line);
 }
 
-/* Reads again, and removes for as long as that read is fresh. */
+/* Reads the entries again, and removes dead entries until that data is older than FRESH_MS. */
 static int remove_round(struct reap_run *run, struct err *err)
 {
 	_cleanup_(survey_release) struct survey now = { .state = CLUSTER_STATE_INIT };
@@ -267,7 +280,10 @@ static int remove_round(struct reap_run *run, struct err *err)
 	int status = 0;
 
 	change_renew_clock(&run->base, 0);
-	/* The list is read again in any case, but a fresh NotFound is not requested twice. */
+	/*
+	 * The pod list is always read again, but a pod for which the API server recently returned NotFound is not
+	 * requested again.
+	 */
 	if (clock_monotonic_ms() - run->plan.read_ms < FRESH_MS)
 		strv_add_all(&now.gone_pods, &run->plan.gone_pods);
 	if (read_survey(run, &now, err) < 0)

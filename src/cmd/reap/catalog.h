@@ -1,5 +1,6 @@
 /*
- * catalog.h - `reap --services`, `--agents` and `--tokens`: reads, shows the plan, asks, reads again, and removes.
+ * catalog.h - implements `reap --services`, `--agents` and `--tokens`. The command reads the entries, shows the plan,
+ * asks for confirmation, reads the entries again, and removes the dead ones.
  */
 #ifndef CMD_REAP_CATALOG_H
 #define CMD_REAP_CATALOG_H
@@ -19,7 +20,10 @@ struct reap_options {
 	enum change_dry_run dry_run;
 };
 
-/* context has these options. Of change the goal does not count. ERR_FAILED: a dead entry could not be removed. */
+/*
+ * Removes the entries left by dead pods. context->options must be a struct reap_options. change->goal is ignored. Fails
+ * with ERR_FAILED if a dead entry could not be removed.
+ */
 int reap_catalog(const struct cmd_context *context, const struct change *change, struct err *err)
 	__attribute__((warn_unused_result));
 

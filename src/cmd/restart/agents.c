@@ -10,7 +10,7 @@
 #include "util/format.h"
 #include "util/table.h"
 
-/* Without --timeout, each agent has this much time to come back with its services. */
+/* Without --timeout, each agent has this much time to restart and register its services again. */
 #define AGENT_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 
 static const struct table_column columns[] = {
@@ -31,7 +31,7 @@ static void add_step(struct table *table, const struct agent_step *step, size_t 
 	table_addf(table, "%zu%s", own->locked_keys.count, is_unknown || own->locks_gap ? "+" : "");
 }
 
-/* The user must see the plan before the question, even if standard output is redirected. */
+/* Prints the plan. If the user must confirm it and standard output is redirected, the plan goes to standard error. */
 static void print_plan(const struct change_run *run, const struct agents_restart *restart)
 {
 	const struct cmd_context *context = run->context;
@@ -81,7 +81,10 @@ static void show_wait(void *context, const char *text, bool again)
 	}
 }
 
-/* The command names nodes instead of pods, because a restarted agent has a new pod name. */
+/*
+ * Adds the command that resumes the restart to err. The command lists nodes instead of pods, because a restarted agent
+ * has a new pod name.
+ */
 static int hint_to_resume(const struct change_run *run, const struct agents_plan *plan, struct err *err)
 {
 	struct cmd_context context = *run->context;
@@ -95,8 +98,10 @@ static int hint_to_resume(const struct change_run *run, const struct agents_plan
 	return printed_hint_command(err, cluster_target(run->cluster), "to resume", arguments);
 }
 
-/* No second plan is needed after the question, because the run checks each step and deletes only the pods that were
- * shown. */
+/*
+ * Asks for confirmation and restarts the agents. The plan is not computed again after the confirmation, because each
+ * step is checked when it runs, and only the pods that were shown are deleted.
+ */
 static int carry_out(struct change_run *run, struct agents_restart *restart, struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -161,7 +166,10 @@ int restart_agents(const struct cmd_context *context, const struct restart_agent
 
 /* ------------------------------------------------------------------------- agents named without --agents */
 
-/* Returns the words of the command that restarts what name refers to, or NULL if it refers to no agent. */
+/*
+ * Returns the arguments of the command that restarts the agents that `name` refers to, as a new string. Returns NULL if
+ * `name` refers to no agent in this workload.
+ */
 static char *words_for(const struct inventory_workload *workload, const char *name)
 {
 	_cleanup_free_ char *word = shell_quote(name);
