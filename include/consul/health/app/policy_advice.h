@@ -1,4 +1,7 @@
-/* consul/health/app/policy_advice.h - how to allow a connection to Consul that NetworkPolicies deny. Pure. */
+/*
+ * consul/health/app/policy_advice.h - explains how to allow a connection to Consul that NetworkPolicies deny. This
+ * module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_APP_POLICY_ADVICE_H
 #define CONSUL_HEALTH_APP_POLICY_ADVICE_H
 
@@ -8,11 +11,14 @@
 struct policy_denial {
 	const struct kube_flow *flow;
 	enum kube_direction direction;
-	const struct strv *policies; /* the names of the policies that isolate the pod */
-	const cJSON *selector;       /* the labels of the isolated pods; NULL for all pods of their namespace */
+	const struct strv *policies; /* The names of the policies that isolate the pod. */
+	const cJSON *selector;       /* The labels of the isolated pods, or NULL for all pods in their namespace. */
 };
 
-/* Returns a sentence that says what to change, as a new string, and adds the commands for that change. */
+/*
+ * Returns a sentence that describes what to change, and appends the commands for that change to commands. The caller
+ * frees the string.
+ */
 char *policy_advice(const struct policy_denial *denial, const struct cluster_state *state, struct strv *commands)
 	__attribute__((warn_unused_result));
 

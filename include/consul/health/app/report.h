@@ -1,4 +1,7 @@
-/* consul/health/app/report.h - judges each step of an application's path to Consul (consul/model/app/app.h). Pure. */
+/*
+ * consul/health/app/report.h - evaluates each step of an application's path to Consul (consul/model/app/app.h). This
+ * module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_APP_REPORT_H
 #define CONSUL_HEALTH_APP_REPORT_H
 
@@ -9,35 +12,37 @@ enum app_step_id { APP_POD, APP_SERVERS, APP_ADDRESS, APP_NETWORK, APP_TLS, APP_
 
 enum app_result {
 	APP_NOT_CHECKED,
-	APP_NOT_USED, /* the step does not apply, like TLS for an http address */
+	APP_NOT_USED, /* The step does not apply, for example TLS with an http address. */
 	APP_OK,
-	APP_WARNING, /* it may be a fault, but the observations do not prove one */
+	APP_WARNING, /* There may be a fault, but the observations do not prove it. */
 	APP_FAILED,
 };
 
-/* The texts can contain names from the cluster, and are not yet safe to print. */
+/*
+ * The result of one step. Its texts can contain names from the cluster, and must be sanitized before they are printed.
+ */
 struct app_step {
 	enum app_result result;
-	char *detail;     /* a few words */
-	char *cause;      /* complete sentences, or NULL */
-	struct strv next; /* commands, in the order in which to run them */
-	bool is_independent; /* the pod's failure cannot be the effect of another step's failure */
+	char *detail;     /* A summary of a few words. */
+	char *cause;      /* An explanation in complete sentences, or NULL. */
+	struct strv next; /* The suggested commands, in the order in which to run them. */
+	bool is_independent; /* Whether the pod's failure cannot have been caused by the failure of another step. */
 };
 
 enum app_verdict {
 	APP_VERDICT_OK,
-	APP_VERDICT_FAILED,  /* at least one step has failed */
-	APP_VERDICT_UNKNOWN, /* no step has failed, but neither the address nor DNS was seen to lead to the cluster */
+	APP_VERDICT_FAILED,  /* At least one step failed. */
+	APP_VERDICT_UNKNOWN, /* No step failed, but the address could not be checked. */
 };
 
 struct app_report {
 	enum app_verdict verdict;
 	char *summary;
 	struct app_step steps[APP_STEPS];
-	struct strv log; /* the last few different lines about Consul; safe to print */
+	struct strv log; /* The last few distinct log lines about Consul. They are safe to print. */
 };
 
-/* Fills a struct of zeros. Never fails. */
+/* Runs all steps and fills ret_report, which must be zero-initialized. This function never fails. */
 void app_judge(const struct app *app, const struct cluster_state *state, const struct assessment *assessment,
 	       struct app_report *ret_report);
 void app_report_release(struct app_report *report);
@@ -46,7 +51,7 @@ const char *app_step_name(enum app_step_id step);       /* "address" */
 const char *app_result_name(enum app_result result);    /* "not checked" */
 const char *app_verdict_name(enum app_verdict verdict); /* "FAILED" */
 
-/* Returns the report as an object of the kind ApplicationHealth. The caller owns it. */
+/* Returns the report as a JSON object of kind ApplicationHealth. The caller owns the object. */
 cJSON *app_report_json(const struct app_report *report, const struct app *app, const struct cluster_state *state)
 	__attribute__((warn_unused_result));
 

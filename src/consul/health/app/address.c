@@ -1,4 +1,4 @@
-/* The step "address": whether the application's address leads to an agent that has a leader. */
+/* The "address" step checks whether the application's Consul address leads to an agent that has a leader. */
 #include <inttypes.h>
 
 #include "consul/model/parse.h"
@@ -85,7 +85,10 @@ static enum listening listening_of(const struct app *app)
 	return found;
 }
 
-/* A tunnel ends at the pod's loopback address, so it cannot reach an agent that listens only on the pod's address. */
+/*
+ * Returns whether the agent listens on the pod's IP address. The caller has found the port closed on the pod's loopback
+ * address, where a tunnel connects, so a tunnel cannot reach such an agent.
+ */
 static bool listens_only_on_pod_address(const struct app *app)
 {
 	_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
@@ -101,7 +104,10 @@ static bool listens_only_on_pod_address(const struct app *app)
 	return agent.on_pod_address;
 }
 
-/* Points the application to the servers' HTTPS port if they have one. */
+/*
+ * Recommends the servers' HTTPS port if they have one that the application could use. Otherwise, adds the command that
+ * edits the address.
+ */
 static void next_working_port(const struct judge *judge)
 {
 	const struct app *app = judge->app;
@@ -136,7 +142,10 @@ static void judge_closed_port(const struct judge *judge, const char *pod)
 	}
 }
 
-/* A node-local address can work for the checked pod, but not for a pod on another node. */
+/*
+ * Fails the step and returns true if another pod of the application runs on a node without a ready agent. A node-local
+ * address can work for the checked pod, but not for a pod on another node.
+ */
 static bool judge_other_nodes(const struct judge *judge)
 {
 	const struct app *app = judge->app;

@@ -1,12 +1,15 @@
-/* The step "token": the requests from the pod's address that servers and client agents have logged as denied. */
+/*
+ * This part of the "token" step searches the logs of servers and client agents for denied requests from the pod's
+ * address.
+ */
 #include "consul/model/redact.h"
 #include "judge.h"
 #include "util/clock.h"
 
 struct denial {
 	const struct log_group *group;
-	const char *logger; /* the pod whose log has it */
-	bool is_own;        /* the group's last line, which is the only one that is kept, is about this workload */
+	const char *logger; /* The name of the pod that logged the denial. */
+	bool is_own;        /* Whether the group's last line is about this workload. Only that line is kept. */
 	bool goes_on;
 };
 
@@ -32,7 +35,10 @@ static bool has_last_line(const struct app *app, const struct log_group *group)
 	return is_own;
 }
 
-/* Lines from before the container's start are about an earlier token, or another pod that had the address. */
+/*
+ * Returns whether the pod has recently sent one of the group's requests. Lines from before the container started are
+ * ignored, because they are about an earlier token or about another pod that had the same address.
+ */
 static bool has_sent(const struct judge *judge, const struct log_group *group)
 {
 	const struct app *app = judge->app;
@@ -63,7 +69,10 @@ static void search_log(const struct judge *judge, const char *logger, const stru
 	}
 }
 
-/* Returns a text such as 'service:write' on "db" from Consul's error, or NULL. A new string. */
+/*
+ * Extracts the missing permission from Consul's error, for example 'service:write' on "db". Returns a new string, or
+ * NULL if the error mentions no permission.
+ */
 static char *missing_permission(const char *error)
 {
 	static const char marker[] = "lacks permission ";
@@ -78,7 +87,7 @@ static char *missing_permission(const char *error)
 	return redact_quote(buf_text(&text));
 }
 
-/* `acl token read` would print the token's secret, so the commands name only policies. */
+/* The suggested commands read only policies, because `acl token read` would print the token's secret. */
 void advise_permission(const struct judge *judge)
 {
 	const char *policy = json_string_at(json_first(json_get(judge->app->token.json, "Policies")), "Name");
@@ -133,7 +142,10 @@ void judge_denials(const struct judge *judge)
 	struct denial denial = { 0 };
 	const char *manager;
 
-	/* With hostNetwork, every process of the node sends from the pod's address. */
+	/*
+	 * With hostNetwork, every process on the node uses the pod's address, so a denial cannot be attributed to the
+	 * pod.
+	 */
 	if (!app->status.ip || !app_pod_is_active(app->pod) || json_bool_at(app->pod, "spec.hostNetwork", false))
 		return;
 	ARRAY_FOR_EACH (server, judge->state->servers, judge->state->server_count)
@@ -146,7 +158,10 @@ void judge_denials(const struct judge *judge)
 	if (judge->step->result == APP_WARNING && strstr(denial.group->request.error, "ACL not found") &&
 	    value_is_newer_than_container(judge, &app->settings.token, &manager))
 		return;
-	/* This is more specific than a warning that was derived from the application's own log. */
+	/*
+	 * A logged denial is more specific than a warning that was derived from the application's own log, so it
+	 * replaces that warning.
+	 */
 	replace_string(&judge->step->cause, NULL);
 	strv_release(&judge->step->next);
 	explain_denial(judge, &denial);

@@ -1,4 +1,6 @@
-/* The step "dns": whether the pod's queries for Consul's names reach Consul, and whether its other queries still work.
+/*
+ * The "dns" step checks whether the pod's queries for Consul names reach Consul, and whether its other DNS queries
+ * still work.
  */
 #include "consul/model/tls/encryption.h"
 #include "judge.h"
@@ -99,7 +101,10 @@ static void judge_answer(const struct judge *judge)
 		step_set(judge, APP_OK, "the pod's queries reach Consul, which responds");
 }
 
-/* The resolver behind the cluster DNS might know Consul's domain, so only a failed lookup proves a fault. */
+/*
+ * Reports a cluster DNS that is not known to forward Consul's domain. The upstream resolver of the cluster DNS might
+ * resolve that domain, so the step fails only if the log shows a failed lookup.
+ */
 static void judge_not_forwarded(const struct judge *judge)
 {
 	const struct app_dns *dns = &judge->app->dns;

@@ -1,4 +1,4 @@
-/* The step "token" for a pod that logs in with an auth method. */
+/* This file implements the "token" step for a pod that logs in with an auth method. */
 #include "consul/model/app/binding_rule.h"
 #include "consul/model/redact.h"
 #include "judge.h"
@@ -47,7 +47,10 @@ static enum binding_match best_match(const struct app *app, const char *account)
 	return best;
 }
 
-/* Returns whether the login can grant nothing but the identity of a service with the ServiceAccount's name. */
+/*
+ * Returns whether a binding rule matches, and the login can grant only the identity of the service that has the same
+ * name as the ServiceAccount.
+ */
 static bool binds_only_account_name(const struct app *app)
 {
 	JSON_FOR_EACH (rule, app->binding_rules.json)

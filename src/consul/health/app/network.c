@@ -1,4 +1,7 @@
-/* The step "network": whether NetworkPolicies allow the application's connections to Consul and to its DNS resolver. */
+/*
+ * The "network" step checks whether NetworkPolicies allow the application's connections to Consul and to its DNS
+ * resolver.
+ */
 #include "consul/health/app/policy_advice.h"
 #include "consul/model/parse.h"
 #include "judge.h"
@@ -64,7 +67,10 @@ static void judge_route(const struct judge *judge, const struct app_route *route
 		              traffic);
 }
 
-/* The labels of the cluster DNS vary, so a rule for any pod of another namespace counts. */
+/*
+ * Reports NetworkPolicies that block the pod's queries to the cluster DNS. The labels of the DNS pods vary between
+ * clusters, so a rule that allows any pod in another namespace is accepted.
+ */
 static void judge_cluster_dns(const struct judge *judge)
 {
 	const struct app *app = judge->app;
@@ -81,7 +87,10 @@ static void judge_cluster_dns(const struct judge *judge)
 		              "DNS queries");
 }
 
-/* Kubernetes does not define how policies treat a host port or the host network. */
+/*
+ * Returns whether the route connects two pods over the pod network. Kubernetes does not define how NetworkPolicies
+ * treat a host port or the host network.
+ */
 static bool is_between_pods(const struct app *app, const struct app_route *route)
 {
 	return route->pod && route->target_port > 0 && route->kind != ROUTE_OWN_POD && route->kind != ROUTE_NODE &&

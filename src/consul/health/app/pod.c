@@ -1,4 +1,4 @@
-/* The steps "pod" and "servers": whether both ends of the path are running. */
+/* The "pod" and "servers" steps check whether the application's pod and the Consul servers are running. */
 #include <inttypes.h>
 
 #include "consul/model/redact.h"
@@ -25,7 +25,7 @@ static void judge_missing_pods(const struct judge *judge)
 		step_next(judge, judge->own, "kubectl describe %s {namespace}", judge->workload);
 }
 
-/* Returns how the container has ended most recently, or NULL. */
+/* Returns the status of the container's most recent termination, or NULL if it has never terminated. */
 static const cJSON *termination_of(const struct app *app, const struct kube_container *container)
 {
 	const cJSON *status = json_named(json_at(app->pod, "status.initContainerStatuses"), container->name);

@@ -6,7 +6,10 @@
 
 #define NAMESPACE_LABEL "kubernetes.io/metadata.name"
 
-/* `deploy` would revert a change to the policies that it has created. */
+/*
+ * Returns whether the denying policy was created by `deploy`. Such a policy must be changed in the values file, because
+ * `deploy` would revert a direct change.
+ */
 static bool is_from_values(const struct policy_denial *denial, const struct cluster_state *state)
 {
 	_cleanup_free_ char *servers = xasprintf("%s-servers", state->set.name);
@@ -17,7 +20,9 @@ static bool is_from_values(const struct policy_denial *denial, const struct clus
 	       (strv_contains(denial->policies, servers) || strv_contains(denial->policies, agents));
 }
 
-/* Policies add up, so a new policy allows the flow without a change to the existing ones. */
+/*
+ * Builds a NetworkPolicy that allows the denied flow. Policies are additive, so the existing policies need no change.
+ */
 static cJSON *allowing_policy(const struct policy_denial *denial)
 {
 	const struct kube_flow *flow = denial->flow;

@@ -1,4 +1,4 @@
-/* Runs the steps, and derives the verdict. */
+/* This file runs the steps of `health --from` and derives the verdict from their results. */
 #include <ctype.h>
 
 #include "consul/health/output/json.h"
@@ -45,7 +45,10 @@ const char *app_verdict_name(enum app_verdict verdict)
 	return names[verdict];
 }
 
-/* Lines that differ only in their numbers, such as their time, count as the same line. */
+/*
+ * Selects the last few distinct log lines. Lines that differ only in their digits, such as the timestamp, are treated
+ * as duplicates.
+ */
 static void choose_log_lines(const struct strv *log, struct strv *chosen)
 {
 	_cleanup_strv_ struct strv shapes = STRV_INIT;
@@ -66,7 +69,7 @@ static void choose_log_lines(const struct strv *log, struct strv *chosen)
 		strv_add(chosen, log->items[indexes[--count]]);
 }
 
-/* Returns the names of the steps that have a result, or NULL if there are none. */
+/* Returns the names of the steps that have the given result, as a new string, or NULL if there are none. */
 static char *steps_with(const struct app_report *report, enum app_result result)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -142,7 +145,7 @@ static cJSON *strings_json(const struct strv *strings)
 	return array;
 }
 
-/* Builders are laid out like the JSON they become. */
+/* The layout of this function mirrors the JSON that it builds. */
 /* clang-format off */
 cJSON *app_report_json(const struct app_report *report, const struct app *app, const struct cluster_state *state)
 {

@@ -1,4 +1,7 @@
-/* Explains why an address leads to no pod that receives traffic. The steps "address" and "dns" share this. */
+/*
+ * This file explains why an address does not lead to a pod that receives traffic. The "address" and "dns" steps both
+ * use it.
+ */
 #include <inttypes.h>
 
 #include "consul/model/ports.h"
@@ -12,7 +15,7 @@ void next_address(const struct judge *judge, bool uses_tls, const char *host, in
 	const char *plain = address->text && strstr(address->text, "://") ? "http://" : "";
 	_cleanup_free_ char *text = xasprintf("%s%s:%" PRId64, uses_tls ? "https://" : plain, host, port);
 
-	/* The node's address must stay a variable. */
+	/* The node's address differs from pod to pod, so the advice must not replace it with a literal IP address. */
 	if (str_equal(host, judge->app->status.host_ip)) {
 		step_cause(judge, "Use %s on port %" PRId64 ".", uses_tls ? "https" : "http", port);
 		next_edit(judge, address);
@@ -36,7 +39,10 @@ static bool offers_port(const cJSON *service, int64_t number)
 	return false;
 }
 
-/* Names the Services that lead to the servers. Returns whether one has the route's port, and was recommended. */
+/*
+ * Lists the Services that select the servers. If one of them has the route's port, recommends its address and returns
+ * true.
+ */
 static bool suggest_services(const struct judge *judge, const struct app_route *route)
 {
 	const struct app *app = judge->app;
@@ -185,7 +191,10 @@ static void judge_no_endpoint(const struct judge *judge, const struct app_route 
 	}
 }
 
-/* A client agent joins only when it starts, so it loses the cluster if all servers move to new addresses at once. */
+/*
+ * Returns whether all server pods were created after the agent's containers started. A client agent joins the cluster
+ * only at startup, so it loses contact if all servers move to new addresses at once.
+ */
 static bool has_outlived_servers(const struct judge *judge, const struct kube_pod *agent)
 {
 	if (!judge->assessment->leader || agent->container_count == 0)

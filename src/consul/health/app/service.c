@@ -1,8 +1,11 @@
-/* The step "service": whether the pod is registered in Consul's catalog, and passes its health checks. */
+/* The "service" step checks whether the pod is registered in Consul's catalog and passes its health checks. */
 #include "consul/model/redact.h"
 #include "judge.h"
 
-/* An instance has the pod's address or host name, or names the pod in its metadata, as those of consul-k8s do. */
+/*
+ * Returns whether a service instance belongs to the pod. Such an instance has the pod's address or host name, or has
+ * the pod's name in its metadata, which is how consul-k8s registers pods.
+ */
 static bool is_of_pod(const cJSON *instance, const cJSON *pod)
 {
 	const char *name = json_string_at(pod, "metadata.name"), *ip = json_string_at(pod, "status.podIP");
@@ -42,7 +45,10 @@ static bool has_earlier_failure(const struct judge *judge)
 	return false;
 }
 
-/* consul-k8s copies the pod's readiness into a check. Any other check also fails if the pod cannot start. */
+/*
+ * Returns whether a critical check is only a consequence of an earlier failed step. consul-k8s copies the pod's
+ * readiness into a check. Any other check also fails if the pod cannot start.
+ */
 static bool follows_from_earlier_failure(const struct judge *judge, const char *check)
 {
 	const struct app *app = judge->app;

@@ -1,7 +1,10 @@
-/* The step "tls": whether the agent's certificate verifies with the application's CA and server name. */
+/* The "tls" step checks whether the agent's certificate can be verified with the application's CA and server name. */
 #include "judge.h"
 
-/* Consul's Go library loads the CA file even for an http address. */
+/*
+ * Fails the step and returns true if the application's CA file is missing. This can matter even with an http address,
+ * because Consul's Go library always loads the CA file.
+ */
 static bool judge_missing_file(const struct judge *judge)
 {
 	const struct app *app = judge->app;
@@ -29,7 +32,10 @@ static bool judge_missing_file(const struct judge *judge)
 	return true;
 }
 
-/* With auto_encrypt or auto_config, a client agent gets its certificate from the CA of the service mesh. */
+/*
+ * Returns whether the service mesh CA issued the agent's certificate. This is the case for client agents that use
+ * auto_encrypt or auto_config.
+ */
 static bool is_from_mesh_ca(const struct judge *judge)
 {
 	JSON_FOR_EACH (root, json_get(judge->app->mesh_roots.json, "Roots")) {
@@ -47,7 +53,10 @@ static bool is_from_mesh_ca(const struct judge *judge)
 	return false;
 }
 
-/* Returns the patch that gives the CA's volume another Secret, or NULL if the volume may provide other files too. */
+/*
+ * Returns a patch that points the CA's volume to another Secret, as a new string. Returns NULL if the volume cannot be
+ * patched safely, for example because it may also provide other files.
+ */
 static char *volume_patch(const struct app *app, const char *secret)
 {
 	const struct app_object *object = app_objects_find(&app->objects, &app->settings.ca.source);
@@ -66,7 +75,10 @@ static char *volume_patch(const struct app *app, const char *secret)
 	    json_object("spec", json_object("template", json_object("spec", spec, NULL), NULL), NULL));
 }
 
-/* The servers' own CA must not be overwritten, so the roots go into a new Secret. */
+/*
+ * Advises storing the root certificates of the mesh CA in a new Secret, because the Secret with the servers' own CA
+ * must not be overwritten.
+ */
 static void explain_mesh_ca(const struct judge *judge)
 {
 	const struct app *app = judge->app;

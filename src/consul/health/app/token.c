@@ -1,4 +1,4 @@
-/* The step "token": whether the servers accept the application's ACL token. */
+/* The "token" step checks whether the servers accept the application's ACL token. */
 #include "consul/model/access.h"
 #include "consul/model/labels.h"
 #include "judge.h"
@@ -35,7 +35,10 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	const cJSON *secret = app_client_secret(app, &app->settings.address);
 	const struct inventory_workload *agents =
 	    inventory_at(&judge->state->inventory, json_string_at(app->route.pod, "status.podIP"));
-	/* Another client agent may have a default token, which it uses for such requests. */
+	/*
+	 * A client agent that the plugin did not create may have a default token, which it uses for requests without a
+	 * token.
+	 */
 	const bool is_anonymous = route_server(&app->route, judge->state) || (agents && agents->is_ours);
 
 	if (!app->settings.host) {
@@ -52,7 +55,10 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	}
 }
 
-/* Returns whether the running container has, or may have, a token that was replaced in its Secret. */
+/*
+ * Sets the step's result and returns true if the running container has, or may have, a token that has since been
+ * replaced in its Secret.
+ */
 static bool judge_replaced(const struct judge *judge, const char *origin)
 {
 	const struct app *app = judge->app;
@@ -66,7 +72,10 @@ static bool judge_replaced(const struct judge *judge, const char *origin)
 	is_new = clock_parse_rfc3339(json_string_at(app->token.json, "CreateTime"), &created_at) == 0 &&
 	         created_at > app_container_status(app)->started_at;
 	is_rejected = log_has(judge, WORDS("ACL not found"));
-	/* The plugin writes only new tokens, so with an older token it has changed another key of the Secret. */
+	/*
+	 * When the plugin changes the token in a Secret, it always writes a newly created token. If the token is older
+	 * than the container, the plugin must have changed another key of the Secret.
+	 */
 	if (!is_new && !is_rejected && str_equal(manager, MANIFEST_MANAGED_BY))
 		return false;
 	step_set(judge, is_rejected || (is_new && token->source.is_fixed) ? APP_FAILED : APP_WARNING,
