@@ -1,4 +1,4 @@
-/* Findings 2xx: how asking the servers went, each failure with its own fix. */
+/* Findings 2xx report failures to query the servers. Each kind of failure has its own fix. */
 #include "consul/health/evidence/acl_denial.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/errors/exec_error.h"
@@ -9,14 +9,17 @@
 
 #include "util/mem.h"
 
-/* Why a server was not asked. Kubernetes, Consul, Go, curl and OpenSSL each have different words for it. */
+/*
+ * The reason why a server could not be queried. Kubernetes, Consul, Go, curl and OpenSSL each word these errors
+ * differently.
+ */
 enum failure {
 	FAILURE_NONE,
 	FAILURE_PROXY,
 	FAILURE_ACL,
 	FAILURE_EXEC_DENIED,
 	FAILURE_FORWARD_DENIED,
-	FAILURE_CERTIFICATE, /* Consul requires one of the client */
+	FAILURE_CERTIFICATE, /* Consul requires a client certificate. */
 	FAILURE_TLS,
 	FAILURE_OTHER_AGENT,
 	FAILURE_SILENT
@@ -32,7 +35,7 @@ static enum failure failure_of(const struct err *err)
 		                                 "certificate",
 		                                 "tls: ",
 		                                 NULL };
-	/* The alerts of TLS 1.3 and 1.2, in the words of OpenSSL and Go. */
+	/* These are the TLS 1.3 and TLS 1.2 alerts, as OpenSSL and Go word them. */
 	static const char *const certificate_words[] = { "certificate required", "alert bad certificate",
 		                                         "tls: bad certificate", NULL };
 	const char *message = err->message ? err->message : "";
@@ -43,7 +46,8 @@ static enum failure failure_of(const struct err *err)
 		return FAILURE_PROXY;
 	if (err->kind == ERR_FORBIDDEN && strstr(message, "pods/portforward"))
 		return FAILURE_FORWARD_DENIED;
-	if (permission_error_is_acl(err)) /* by tunnel; exec was tried after that, and its error matters less */
+	/* The tunnel's ACL error matters more than the error of the later exec attempt. */
+	if (permission_error_is_acl(err))
 		return FAILURE_ACL;
 	if (err->kind == ERR_FORBIDDEN)
 		return FAILURE_EXEC_DENIED;
@@ -52,7 +56,9 @@ static enum failure failure_of(const struct err *err)
 	return str_has_any_nocase(message, tls_words) ? FAILURE_TLS : FAILURE_SILENT;
 }
 
-/* Of a server that runs but answered nothing at all; else FAILURE_NONE. */
+/*
+ * Returns the failure of a server that is running but responded to no query. Returns FAILURE_NONE for any other server.
+ */
 static enum failure total_failure(const struct server_info *info)
 {
 	const struct err *err = agent_view_first_err(&info->server->view);
@@ -65,8 +71,9 @@ static enum failure total_failure(const struct server_info *info)
 }
 
 /*
- * One finding for all servers with this failure, since they have the same cause; with_error quotes the first one's
- * error, which is *ret_err. NULL: no server has it.
+ * Adds one finding for all servers that have this failure, because they share a cause. Sets *ret_err to the error of
+ * the first such server. If with_error is true, the message quotes that error. Returns NULL if no server has the
+ * failure.
  */
 static struct finding *add_together(struct diagnosis *diagnosis, enum failure failure, enum finding_id kind,
                                     const char *what, bool with_error, const struct err **ret_err)
@@ -118,7 +125,10 @@ static void check_connection_limit(struct diagnosis *diagnosis)
 	remedy_connections(diagnosis, limit, finding);
 }
 
-/* Kubernetes itself answers: without it there is no state. */
+/*
+ * Reports a proxy that blocks exec and port-forward. The API server itself must be reachable, because the state could
+ * be read.
+ */
 static void check_proxy(struct diagnosis *diagnosis)
 {
 	const struct err *err;
@@ -134,11 +144,14 @@ static void check_proxy(struct diagnosis *diagnosis)
 	else
 		finding_guess(finding, "a proxy or load balancer in front of the API server closes the connection "
 		                       "instead of upgrading it to a WebSocket");
-	/* It shows the API server and the proxy that kubectl and this program use. */
+	/* This command shows the API server and the proxy that kubectl and the plugin use. */
 	finding_set_lookup(finding, "kubectl config view --minify {context}");
 }
 
-/* The user that Kubernetes refuses, as its error names them: user "jane". New string. */
+/*
+ * Returns the user that Kubernetes denied, as the error spells it, for example: user "jane". The caller frees the
+ * string.
+ */
 static char *refused_user(const struct err *err)
 {
 	_cleanup_free_ char *name = permission_error_user(err);
@@ -161,7 +174,10 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 	remedy_grant_stream(diagnosis, err, "exec", finding);
 }
 
-/* By tunnel alone, or by exec as well; or exec was allowed, and failed for another reason. */
+/*
+ * Reports that port forwarding was denied. Either exec was not tried, or exec was also denied, or exec was allowed but
+ * failed for another reason.
+ */
 static void check_portforward_denied(struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *user = NULL, *forward = NULL, *exec = NULL;
@@ -184,7 +200,7 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 	remedy_grant_stream(diagnosis, err, "portforward", finding);
 }
 
-/* How the first server whose ACLs refused something was asked. */
+/* Returns the access method (tunnel or exec) of the first server whose ACLs denied a query, or VIA_NONE. */
 static enum agent_via refused_via(const struct diagnosis *diagnosis)
 {
 	FOR_EACH_SERVER (info, diagnosis) {
@@ -209,7 +225,10 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 	remedy_acl(diagnosis, via, finding);
 }
 
-/* By exec, the consul command uses the server's own certificate (agent_cli_environment). */
+/*
+ * Reports servers that require a client certificate. The advice is to use exec, because the consul command then
+ * presents the server's own certificate (see agent_cli_environment).
+ */
 static void check_client_certificate(struct diagnosis *diagnosis)
 {
 	const struct err *err;
@@ -250,26 +269,35 @@ static void check_tls_mismatch(struct diagnosis *diagnosis)
 	remedy_health("--via exec", finding);
 }
 
-/* The process ended a moment ago: Kubernetes finds no container, and the pod's status is older. */
+/*
+ * Returns whether the process has just exited. In that case Kubernetes finds no container, although the pod's status,
+ * which is older, shows it as running.
+ */
 static bool has_just_ended(const struct err *err)
 {
 	return err && strcasestr(err->message, "container not found");
 }
 
-/* Its node may be lost. Then logs and exec do not work either, because they need the kubelet. */
+/*
+ * Returns whether the server's node may be unreachable. In that case logs and exec do not work either, because they
+ * need the kubelet.
+ */
 static bool is_out_of_reach(const struct server_info *info, const struct err *err)
 {
 	return err && info->server->pod.node &&
 	       (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"));
 }
 
-/* By tunnel, or in the words of a program in the container. */
+/* Returns whether the connection was refused, as reported either by the tunnel or by a program in the container. */
 static bool is_refused(const struct err *err)
 {
 	return err_with_cause(err, ERR_CAUSE_PORT_CLOSED) || strcasestr(err->message, "connection refused");
 }
 
-/* The error in short: after two ways of asking it may say the same thing twice, in the words of two programs. */
+/*
+ * Returns a short description of the error, as a new string. After both the tunnel and exec have failed, the full error
+ * may report the same problem twice in different words.
+ */
 static char *silence_of(const struct err *err)
 {
 	const struct err *closed = err ? err_with_cause(err, ERR_CAUSE_PORT_CLOSED) : NULL;
@@ -285,7 +313,7 @@ static char *silence_of(const struct err *err)
 	return xasprintf("does not answer: %s", err->message);
 }
 
-/* NULL: the error says all that is known. */
+/* Returns the probable reason why a server does not respond, or NULL if there is nothing to add to the error. */
 static const char *silent_guess(const struct err *err)
 {
 	if (!err)
@@ -303,7 +331,10 @@ static const char *silent_guess(const struct err *err)
 	return NULL;
 }
 
-/* An agent that does not listen after this time is not just starting. */
+/*
+ * Replaces the guess if the container has run for at least STARTING_S. An agent that is still not listening by then is
+ * no longer just starting.
+ */
 static void explain_long_start(const struct diagnosis *diagnosis, const struct kube_container *container,
                                struct finding *finding)
 {
@@ -342,8 +373,9 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 /* ---------------------------------------------------------------------------- answers that are incomplete */
 
 /*
- * A server without a leader does not know the token, nor does one that has had a leader for a moment only. If it
- * reported everything in another way, nothing is missing.
+ * Returns whether ACLs limit what the server reports. A server does not recognize the token while it has no leader, or
+ * just after it has found one. If the same data could be read in another way, the denial therefore matters only if the
+ * leader also denied the query.
  */
 static bool is_limited(const struct diagnosis *diagnosis, const struct agent_view *view)
 {
@@ -374,8 +406,9 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 }
 
 /*
- * Missing raft peers are reported here only if other servers have them. If no server has them, that is raft-unknown;
- * without a leader there are none to be had.
+ * Reports the data that a responding server failed to return. Missing Raft peers are reported here only if another
+ * server returned its peers and there is a leader. If no server returned them, the finding raft-unknown applies.
+ * Without a leader, the peers cannot be queried.
  */
 static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *info)
 {
@@ -429,7 +462,10 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	                       "command");
 }
 
-/* What was not checked, and why: usually the user may not list it. */
+/*
+ * Adds an item that was not checked to the list, together with the reason. The usual reason is that the user has no
+ * permission to list the objects.
+ */
 static void add_unchecked(struct strv *list, const char *what, bool known, const struct err *err)
 {
 	if (known || !err_is_set(err))
@@ -440,7 +476,10 @@ static void add_unchecked(struct strv *list, const char *what, bool known, const
 		strv_addf(list, "%s (%s)", what, err->message);
 }
 
-/* right: what the user may lack in Kubernetes; NULL: err says it. */
+/*
+ * Adds an item that could not be read to the list, if err is set. right is the reason to print if Kubernetes denied the
+ * request. If right is NULL, the error's message is printed.
+ */
 static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
 {
 	if (err && err_is_set(err))
@@ -452,7 +491,7 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	const struct diagnostics *diagnostics = &diagnosis->state->diagnostics;
 	const struct err *log = NULL, *room = NULL;
 
-	/* Servers that do not answer have a finding. */
+	/* A server that does not respond already has its own finding. */
 	FOR_EACH_SERVER (info, diagnosis) {
 		const struct server_diagnostics *own = &info->server->diagnostics;
 

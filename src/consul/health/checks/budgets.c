@@ -1,4 +1,4 @@
-/* Findings 504 to 506 and 521: the servers' PodDisruptionBudgets. */
+/* Findings 504 to 506 and 521 report problems with the servers' PodDisruptionBudgets. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -8,7 +8,10 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* How many of total servers the budget lets Kubernetes evict at once, if all are ready; -1: not known. */
+/*
+ * Returns how many of the total pods the budget allows Kubernetes to evict at once if all are ready, or -1 if that is
+ * unknown.
+ */
 static int64_t budget_allows(const struct kube_budget *budget, int64_t total)
 {
 	int64_t number;
@@ -21,7 +24,7 @@ static int64_t budget_allows(const struct kube_budget *budget, int64_t total)
 	return number < total ? total - number : 0;
 }
 
-/* "app=consul,release=a" as an object. */
+/* Converts a selector such as "app=consul,release=a" to a new JSON object. */
 static cJSON *labels_of(const char *selector)
 {
 	_cleanup_strv_ struct strv pairs = STRV_INIT;
@@ -37,7 +40,10 @@ static cJSON *labels_of(const char *selector)
 	return labels;
 }
 
-/* Not by `kubectl create poddisruptionbudget`: kubectl 1.20 uses policy/v1beta1, which Kubernetes 1.25 removed. */
+/*
+ * Sets the command that creates a budget. It avoids `kubectl create poddisruptionbudget`, because kubectl 1.20 uses
+ * policy/v1beta1, which Kubernetes 1.25 removed.
+ */
 static void create_budget(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;

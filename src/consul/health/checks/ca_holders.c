@@ -1,4 +1,6 @@
-/* Findings 640 to 644: clients that still have a former CA of the servers, or a certificate from that CA. */
+/*
+ * Findings 640 to 644 report clients that still have a previous CA of the servers, or a certificate issued by that CA.
+ */
 #include "consul/health/diagnosis.h"
 
 #include "consul/health/remedies/remedy.h"
@@ -6,7 +8,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "util/format.h"
 
-/* A longer command is hard to read. The next check prints the commands that remain. */
+/* This limit keeps the combined command readable. The next run of `health` prints the remaining commands. */
 #define COMMANDS_MAX 5
 
 static void set_commands(struct finding *finding, const struct strv *commands)
@@ -28,7 +30,10 @@ static void set_commands(struct finding *finding, const struct strv *commands)
 		    commands->count);
 }
 
-/* A step without a command ends the sequence, because the later steps depend on that step. */
+/*
+ * Sets the commands that restart the affected workloads. If the injector's step has no command, the sequence stops
+ * there, because the later steps depend on that step.
+ */
 static void set_restarts(struct finding *finding, const struct ca_holders *holders, restart_test *needs_restart)
 {
 	_cleanup_restart_steps_ struct restart_steps steps =
@@ -121,7 +126,10 @@ static bool has_old_spec(const struct inventory_workload *workload, const void *
 	return ca_holder_of(context, workload)->has_old_spec;
 }
 
-/* A restart does not help while the workload's Secret or ConfigMap is outdated. */
+/*
+ * Returns whether a restart would make the workload load the current CA. A restart does not help while the workload's
+ * Secret or ConfigMap is outdated.
+ */
 static bool has_old_process(const struct inventory_workload *workload, const void *context)
 {
 	const struct ca_holder *holder = ca_holder_of(context, workload);

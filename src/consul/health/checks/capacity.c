@@ -1,4 +1,4 @@
-/* Findings 13x: room on the data volumes and in memory, CPU, and raft's store. */
+/* Findings 13x report problems with disk space, memory, CPU and the Raft log store. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -44,7 +44,10 @@ static void check_full(struct diagnosis *diagnosis)
 	remedy_volumes(diagnosis, &group, finding);
 }
 
-/* The servers whose logs have this error, even once; NULL: there are none. */
+/*
+ * Adds one finding for the servers whose logs contain this error at least once, and adds those servers to group.
+ * Returns NULL if there are no such servers.
+ */
 static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind,
                                   const char *what, struct group *group)
 {
@@ -87,7 +90,10 @@ static void check_sealed(struct diagnosis *diagnosis)
 		finding_set_command(finding, "kubectl consul restart%s {set}", words);
 }
 
-/* If several servers differ from the leader, the leader's log may be the damaged one. */
+/*
+ * Reports damaged Raft logs. Replacement is advised only if one server is affected. If several servers differ from the
+ * leader, the leader's own log may be the damaged one.
+ */
 static void check_checksums(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
@@ -109,7 +115,11 @@ static const struct usage *memory_of(const struct diagnosis *diagnosis, const st
 	return &info->server->diagnostics.memory;
 }
 
-/* The servers that use USAGE_WARN_PERCENT or more. Returns the fullest room; NULL: there is no such server. */
+/*
+ * Adds the servers whose usage is at least USAGE_WARN_PERCENT to group. For volumes, also adds the servers that have no
+ * space for the next segment of the write-ahead log. Returns the highest usage among them, or NULL if there are no such
+ * servers.
+ */
 static const struct usage *
 find_tight(struct diagnosis *diagnosis,
            const struct usage *(*room_of)(const struct diagnosis *, const struct server_info *), struct group *group)
@@ -170,7 +180,10 @@ static void check_memory(struct diagnosis *diagnosis)
 	remedy_memory(diagnosis, group.infos[0], finding);
 }
 
-/* In so many periods of a short sample: the start of a probe's program alone takes some. */
+/*
+ * Returns whether the server was throttled in most periods of a short sample. The threshold is high because starting a
+ * probe's process alone causes some throttled periods.
+ */
 static bool is_throttled(const struct cluster_state *state, const struct server *server)
 {
 	const struct throttling *cpu = &server->diagnostics.cpu;

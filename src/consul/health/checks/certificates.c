@@ -1,4 +1,4 @@
-/* Findings on the certificates in the servers' files, and on the authority of the service mesh. */
+/* These findings report problems with the certificates in the servers' files, and with the service mesh CA. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -11,9 +11,9 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-#define DATE_LENGTH 10 /* of an RFC 3339 time */
+#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
 
-/* encryption.c reports those. */
+/* Returns whether a server presented this certificate. Such certificates are reported by encryption.c. */
 static bool is_presented(const struct diagnosis *diagnosis, const struct cert_in_use *cert)
 {
 	FOR_EACH_SERVER (info, diagnosis)
@@ -98,7 +98,10 @@ static bool is_listed(const struct certificates *certs, const struct certificate
 	return false;
 }
 
-/* In the CA's last weeks, check_trust reports it with the same fix, if a server has told which files it uses. */
+/*
+ * Reports a CA that expires before the certificate is due for renewal. In the last weeks before the CA expires,
+ * check_trust reports it instead, with the same fix, provided that a server has reported which files it uses.
+ */
 static void check_early_expiry(struct diagnosis *diagnosis)
 {
 	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
@@ -126,7 +129,10 @@ static void check_own_ca(struct diagnosis *diagnosis)
 	remedy_describe_certificates(diagnosis, finding);
 }
 
-/* An authority that has expired is the cause, and has its finding. */
+/*
+ * Reports servers whose loaded certificate is not signed by the new CA. It reports nothing if a CA has expired, because
+ * that cause has its own finding.
+ */
 static void check_untrusted(struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *expired = condition_expired(diagnosis->state);
@@ -184,7 +190,10 @@ static void check_published_expiry(struct diagnosis *diagnosis)
 	                            diagnosis->state->set.name, DATE_LENGTH, date));
 }
 
-/* A new cluster makes it a moment after its first election. */
+/*
+ * Reports a service mesh without a CA. The check waits until all servers have settled, because a new cluster creates
+ * the CA shortly after its first election.
+ */
 static void check_mesh(struct diagnosis *diagnosis)
 {
 	FOR_EACH_SERVER (info, diagnosis)

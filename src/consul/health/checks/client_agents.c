@@ -1,4 +1,6 @@
-/* Findings 322 and 606: compares the client agents' pods with the gossip members, and reads the agents' logs. */
+/*
+ * Findings 322 and 606 come from comparing the client agents' pods with the gossip members, and from the agents' logs.
+ */
 #include "consul/health/evidence/log_quotes.h"
 
 #include <inttypes.h>
@@ -10,24 +12,30 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* What was seen of a failed agent. */
+/* The evidence that was found about a failed agent. */
 enum sighting {
-	SEEN_RUNNING, /* the agent in a pod with its address goes on logging */
-	SEEN_POD,     /* a pod has its address */
-	SEEN_NAME,    /* the agent in a pod with another address has its name */
-	SEEN_JOINING, /* it failed soon after it had joined */
-	SEEN_GONE,    /* no pod on a working node has its address */
+	SEEN_RUNNING, /* A pod has the agent's address, and its agent is still logging. */
+	SEEN_POD,     /* A pod has the agent's address. */
+	SEEN_NAME,    /* The agent in a pod with another address has the same name. */
+	SEEN_JOINING, /* The agent failed soon after it joined. */
+	SEEN_GONE,    /* No pod on a working node has the agent's address. */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };
 
-/* While the servers have a leader, an agent that finds none is at fault, or its network is. */
+/*
+ * Returns whether an agent's log lines indicate a fault of the agent or its network. That can be concluded only while
+ * the servers are working, because every agent logs errors during an outage.
+ */
 static bool is_fault(const struct diagnosis *diagnosis, const struct log_group *group)
 {
 	return group->meaning != LOG_OF_CLIENT && diagnosis_works(diagnosis);
 }
 
-/* For an agent that is known to have failed, recent lines count even if they do not repeat. */
+/*
+ * Adds the log lines that indicate a fault to the finding. For an agent that is known to have failed, recent lines are
+ * quoted even if they do not repeat.
+ */
 static void quote_logs(const struct diagnosis *diagnosis, struct log_quotes *quotes, struct finding *finding)
 {
 	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
@@ -67,7 +75,10 @@ static const struct member_stay *short_stay_of(const struct diagnosis *diagnosis
 	return NULL;
 }
 
-/* A container that runs may have lost its agent: a script may have started that. */
+/*
+ * Returns whether the pod has logged recently. A running container does not prove that the agent is running, because a
+ * script may have started the agent.
+ */
 static bool still_logs(const struct diagnosis *diagnosis, const struct client_pod *pod)
 {
 	ARRAY_FOR_EACH (group, pod->log.groups, pod->log.group_count)
@@ -76,7 +87,10 @@ static bool still_logs(const struct diagnosis *diagnosis, const struct client_po
 	return false;
 }
 
-/* Pods reuse addresses. */
+/*
+ * Returns whether the pod that has the failed member's address now runs a server or another live agent. This happens
+ * because pods reuse addresses.
+ */
 static bool has_successor(const struct diagnosis *diagnosis, const struct client_pod *pod, const struct member *member)
 {
 	const struct member *alive = diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE);
@@ -87,7 +101,7 @@ static bool has_successor(const struct diagnosis *diagnosis, const struct client
 	return alive && (str_equal(alive->address, member->address) || str_equal(alive->address, pod->pod.ip));
 }
 
-/* Returns an agent's pod that the search by name has found outside the inventory, or NULL. */
+/* Returns an agent pod outside the inventory that has the member's name, or NULL. */
 static const struct client_pod *namesake_of(const struct diagnosis *diagnosis, const struct member *member)
 {
 	const struct client_pods *pods = &diagnosis->state->inventory.inspected;
@@ -137,7 +151,10 @@ static void describe_failed(const struct diagnosis *diagnosis, const struct memb
 	quote_logs(diagnosis, &quotes, finding);
 }
 
-/* force-leave would also remove the new agent as soon as it has joined. */
+/*
+ * Explains a failed member whose name is used by the agent in another pod. force-leave is not suggested, because it
+ * would also remove the new agent as soon as that agent joins.
+ */
 static void explain_taken_name(const struct diagnosis *diagnosis, const struct member *member, struct finding *finding)
 {
 	const struct inventory *inventory = &diagnosis->state->inventory;
@@ -237,7 +254,10 @@ static void check_failed(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------- the agents' pods */
 
-/* Every member logs such lines while other agents come and go. */
+/*
+ * Returns whether the log lines are gossip messages about other agents. Every member logs such lines when other agents
+ * join or leave.
+ */
 static bool is_about_others(const struct log_group *group)
 {
 	return !group->sign && (strstr(group->words, "memberlist: ") || strstr(group->words, "serf: ")) &&
@@ -257,15 +277,15 @@ static bool logs_faults(const struct diagnosis *diagnosis, const struct client_p
 	return false;
 }
 
-/* The agents of one workload. The inventory does not have a workload that was found only by a pod's address. */
+/* The client agents of one workload. A workload that was found only through a pod's address is not in the inventory. */
 struct agents {
 	const char *namespace_name, *name;
-	const struct inventory_workload *workload; /* NULL if it is not in the inventory */
-	const struct client_pod *example;          /* the first pod that logs faults */
+	const struct inventory_workload *workload; /* The workload, or NULL if it is not in the inventory. */
+	const struct client_pod *example;          /* The first pod that logs faults. */
 	struct log_quotes quotes;
-	size_t logging;       /* the number of pods that log faults */
-	struct strv outside;  /* the pods whose agent runs, but is not an alive member */
-	int64_t newest_start; /* of the pods in outside */
+	size_t logging;       /* The number of pods that log faults. */
+	struct strv outside;  /* The pods whose agent is running, but is not an alive member. */
+	int64_t newest_start; /* The latest start time among the pods in `outside`. */
 };
 
 static void agents_release(struct agents *agents)
@@ -291,7 +311,10 @@ static void read_logs(const struct diagnosis *diagnosis, struct agents *agents)
 	}
 }
 
-/* CON322 reports the pod of a failed member. */
+/*
+ * Returns whether the pod's agent is an alive or failed member. Failed members are included because CON322 already
+ * reports them.
+ */
 static bool is_listed(const struct agent_view *view, const struct inventory_pod *pod)
 {
 	ARRAY_FOR_EACH (member, view->members, view->member_count)
@@ -313,7 +336,10 @@ static void find_outsiders(const struct diagnosis *diagnosis, struct agents *age
 	}
 }
 
-/* ACLs can hide members, and Consul Enterprise lists only one network segment and one partition. */
+/*
+ * Returns whether the member list is known to be complete. ACLs can hide members, and Consul Enterprise lists only one
+ * network segment and one partition.
+ */
 static bool lists_all_members(const struct diagnosis *diagnosis)
 {
 	const struct self *self = &diagnosis->members_of->view.self;
@@ -334,7 +360,9 @@ static bool has_namesakes(const struct diagnosis *diagnosis, const struct agents
 	return false;
 }
 
-/* Agents that are ready and quiet may belong to another cluster, or advertise an address that their pod does not have.
+/*
+ * Returns whether the agents that are missing from the member list are expected to be in it. Agents that are ready and
+ * log no errors may belong to another cluster, or may advertise an address other than their pod's address.
  */
 static bool should_be_members(const struct diagnosis *diagnosis, const struct agents *agents)
 {
@@ -354,7 +382,10 @@ static bool quotes_mention(const struct log_quotes *quotes, const char *const *w
 	return false;
 }
 
-/* An agent that has never joined keeps trying, and logs that. */
+/*
+ * Returns whether the agents joined once, but have lost contact because all servers restarted later. An agent that has
+ * never joined keeps trying, and logs its attempts.
+ */
 static bool are_stranded(const struct diagnosis *diagnosis, const struct agents *agents)
 {
 	if (agents->newest_start == 0 || quotes_mention(&agents->quotes, (const char *const[]){ "join", NULL }))
@@ -366,7 +397,10 @@ static bool are_stranded(const struct diagnosis *diagnosis, const struct agents 
 	                      (const char *const[]){ "No known Consul servers", "No servers available", NULL });
 }
 
-/* Only the stranded agents restart, because the others would lose their sessions. */
+/*
+ * Advises restarting only the agents that have lost the servers, because the other agents would lose their sessions in
+ * a restart.
+ */
 static void explain_stranded(const struct diagnosis *diagnosis, const struct agents *agents, struct finding *finding)
 {
 	const struct inventory_workload *workload = agents->workload;
@@ -449,7 +483,10 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 		explain_wrong_address(diagnosis, agents.workload, finding);
 }
 
-/* If the inventory omits a pod from the complete list of the servers' namespace, the pod belongs to other servers. */
+/*
+ * Returns whether the pod may belong to this installation although it is not in the inventory. If all pods in the
+ * servers' namespace were listed, a pod there that the inventory omits belongs to other servers.
+ */
 static bool is_outside_inventory(const struct cluster_state *state, const struct client_pod *pod)
 {
 	return (state->mounts_unknown || !str_equal(pod->pod.namespace_name, state->namespace_name)) &&

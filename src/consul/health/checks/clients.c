@@ -1,4 +1,4 @@
-/* Findings 6xx: whether clients are served. */
+/* Findings 6xx report whether clients can use the cluster. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -13,7 +13,9 @@
 
 /* ------------------------------------------------------------------------------------------- Services */
 
-/* A server of the newest template that tells where it listens; NULL: none. */
+/*
+ * Returns a server that uses the newest pod template and has reported its listen addresses, or NULL if there is none.
+ */
 static const struct server *find_example(const struct diagnosis *diagnosis)
 {
 	FOR_EACH_SERVER (info, diagnosis)
@@ -23,7 +25,10 @@ static const struct server *find_example(const struct diagnosis *diagnosis)
 	return NULL;
 }
 
-/* 0: no container declares a port of that name. */
+/*
+ * Returns the pod's port number that a Service port targets, or 0 if no container declares a port with the target's
+ * name.
+ */
 static int64_t target_of(const struct service_port *port, const struct kube_pod *pod)
 {
 	for (size_t i = 0; port->target_name && i < pod->container_count; i++)
@@ -50,8 +55,9 @@ static enum listening listening_on(const struct agent_network *network, int64_t 
 }
 
 /*
- * New string; NULL: the port works, or that is not known. Manifests list ports that are switched off, and another
- * container may listen, or pass connections on.
+ * Returns the reason why a Service port does not reach the server, as a new string. Returns NULL if the port works, or
+ * if that is unknown. The checks are cautious, because manifests often list disabled ports, and because another
+ * container may listen on the port or forward connections.
  */
 static char *fault_of(const struct service_view *service, const struct service_port *port, const struct server *server)
 {
@@ -101,7 +107,10 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 	}
 }
 
-/* Such a Service has no endpoints because the workload has no pods, which has its own finding. */
+/*
+ * Returns whether the Service selects a client workload. Such a Service has no endpoints only because the workload has
+ * no pods, which another finding reports.
+ */
 static bool selects_client_workload(const struct cluster_state *state, const struct service_view *service)
 {
 	_cleanup_strv_ struct strv pairs = STRV_INIT;
@@ -142,7 +151,7 @@ static void check_services(struct diagnosis *diagnosis)
 			continue;
 		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL, "Service %s has no endpoints",
 		                        service->name);
-		finding->is_advisory = true; /* It may be left over, and have no clients. */
+		finding->is_advisory = true; /* The Service may be a leftover that no client uses. */
 		finding_set_cause(finding, "no pod has the labels %s; the servers have %s", service->selector,
 		                  state->set.selector);
 		advise_edit(diagnosis, service, finding);
@@ -236,7 +245,10 @@ static void check_unhealthy_services(struct diagnosis *diagnosis)
 
 /* ---------------------------------------------------------------------------------------- connections */
 
-/* CON212 is about the loopback address. */
+/*
+ * Reports a client that has reached the per-client connection limit. The loopback address is excluded, because CON212
+ * reports it.
+ */
 static bool check_client_connections(struct diagnosis *diagnosis, struct server_info *info)
 {
 	const struct server_diagnostics *seen = &info->server->diagnostics;

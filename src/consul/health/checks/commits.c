@@ -1,4 +1,7 @@
-/* Whether a cluster with a leader does its work: commits, stability, other datacenters. */
+/*
+ * These checks determine whether a cluster that has a leader works correctly: whether writes commit, whether the leader
+ * is stable, and whether other datacenters are reachable.
+ */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -11,11 +14,15 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* In the recent log. One or two may be a node's hiccup. */
+/*
+ * This many elections in the recent log indicate an unstable leader. One or two may be caused by a brief problem on a
+ * node.
+ */
 #define ELECTIONS_MIN 3
 /*
- * A server that returns after a cut of the network causes several elections within seconds, and then none. So they are
- * over when the leader has stayed for as long as they went on, and at least for this time.
+ * A server that returns after a network partition causes several elections within seconds, and then no more. A series
+ * of elections is therefore considered over when the leader has been stable for longer than the series lasted, and for
+ * longer than this minimum.
  */
 #define CALM_MIN_S 60
 
@@ -65,8 +72,8 @@ static void check_stalled(struct diagnosis *diagnosis)
 /* ------------------------------------------------------------------------------------------ stability */
 
 /*
- * As the leader it has stepped down for a server that had no vote yet. A voter's newer term says less: a leader that
- * has stalled finds that, too.
+ * Returns whether this server stepped down as leader because a non-voter had a newer term. A newer term on a voter is
+ * ignored, because a leader that has stalled also encounters one.
  */
 static bool has_met_newer_term(const struct cluster_state *state, const struct server *server)
 {
@@ -150,7 +157,10 @@ static void check_datacenters(struct diagnosis *diagnosis)
 	finding_set_command(finding, "kubectl consul exec {set} -- members -wan");
 }
 
-/* Without the primary datacenter it fails as a consequence. */
+/*
+ * Reports failing ACL replication. It reports nothing if the primary datacenter is lost, because the failure is then
+ * only a consequence.
+ */
 static void check_replication(struct diagnosis *diagnosis)
 {
 	const struct federation *federation = &diagnosis->state->diagnostics.federation;

@@ -1,5 +1,7 @@
-/* Findings 612 to 615: what the controllers of HashiCorp's chart do to the rest of the Kubernetes cluster and to
- * Consul. */
+/*
+ * Findings 612 to 615 report how the controllers of HashiCorp's Helm chart affect Consul and the rest of the Kubernetes
+ * cluster.
+ */
 #include "consul/health/evidence/log_quotes.h"
 
 #include <inttypes.h>
@@ -163,7 +165,10 @@ static void explain_rejection(const struct diagnosis *diagnosis, const struct cl
 	}
 }
 
-/* An unknown error may concern a single service, so it is reported, but not as a fault. */
+/*
+ * Reports a ready controller that logs repeated errors. An unrecognized error may concern only one service, so its
+ * finding is advisory.
+ */
 static void report_errors(struct diagnosis *diagnosis, const struct client_pod *pod,
                           const struct inventory_workload *workload)
 {
@@ -196,7 +201,10 @@ static void check_errors(struct diagnosis *diagnosis)
 	}
 }
 
-/* To be removed more than once, a service must have been registered again in between. */
+/*
+ * Reports services that a catalog sync removes repeatedly. A service that is removed more than once must have been
+ * registered again in between.
+ */
 static void check_flapping(struct diagnosis *diagnosis)
 {
 	const struct inventory *inventory = &diagnosis->state->inventory;
@@ -228,7 +236,10 @@ static void check_flapping(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------------ jobs */
 
-/* The pods of an earlier, failed upgrade can remain, so a job matters only while a workload is not ready. */
+/*
+ * Reports a chart job that has not succeeded. The pods of an earlier, failed upgrade can remain, so the job is reported
+ * only if a client workload has a fault.
+ */
 static void check_job(struct diagnosis *diagnosis)
 {
 	const struct chart_job *job = &diagnosis->state->inventory.unfinished_job;

@@ -1,4 +1,6 @@
-/* Findings 645 to 648: clients that have lost their ACL token, or that cannot get a token or a mesh certificate. */
+/*
+ * Findings 645 to 648 report clients that have lost their ACL token, or that cannot get a token or a mesh certificate.
+ */
 #include "consul/health/evidence/log_quotes.h"
 
 #include "consul/health/remedies/clients.h"
@@ -8,7 +10,7 @@
 #include "consul/model/owners/owner_advice.h"
 #include "util/format.h"
 
-/* Further Secrets are named in the last finding. */
+/* At most this many Secrets get their own finding. The last finding lists the remaining Secrets. */
 #define SECRET_FINDINGS_MAX ((size_t)4)
 
 /* ----------------------------------------------------------------------------------------- lost tokens */
@@ -22,7 +24,10 @@ static bool logs_unknown_token(const struct client_pod *pod, int64_t now_s)
 	return false;
 }
 
-/* Only some agents are inspected, so the result can be too low. */
+/*
+ * Counts the workload's agents that log that their token is unknown. Only some agents are inspected, so the result can
+ * be too low.
+ */
 static size_t count_agents_with_unknown_token(const struct cluster_state *state,
                                               const struct inventory_workload *workload)
 {
@@ -37,7 +42,10 @@ static size_t count_agents_with_unknown_token(const struct cluster_state *state,
 	return count;
 }
 
-/* A controller whose log shows the rejection already has a finding with the same command. */
+/*
+ * Counts the workload's pods that have lost their login token. Returns 0 for a controller whose log shows the
+ * rejection, because it already has a finding with the same command.
+ */
 static size_t count_pods_without_login(const struct diagnosis *diagnosis, const struct inventory_workload *workload)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -130,7 +138,10 @@ static void check_secret_tokens(struct diagnosis *diagnosis)
 	finding_add_evidence(last, EVIDENCE_STATE, "the tokens in these Secrets are unknown too: %s", list);
 }
 
-/* Plain `health` does not read the Secret, but the agents log that their token is unknown. */
+/*
+ * Reports a lost agent token based on the agents' logs. Without --deep, `health` does not read the Secret, but the
+ * agents log that their token is unknown.
+ */
 static void check_agent_secret(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -152,7 +163,10 @@ static void check_agent_secret(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------------- the servers' log lines */
 
-/* Returns the new finding, or NULL if the servers do not keep logging this fault. */
+/*
+ * Adds a finding that quotes the servers' log lines about this fault, and returns the finding. Returns NULL if the
+ * servers are not logging the fault repeatedly.
+ */
 static struct finding *report_log_lines(struct diagnosis *diagnosis, enum log_credential_fault fault,
                                         enum finding_id id, const char *message)
 {

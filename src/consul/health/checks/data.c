@@ -1,4 +1,4 @@
-/* Findings 114 to 117 and 119: whether the servers' data survives a restart, or was left behind. */
+/* Findings 114 to 117 and 119 report data that would not survive a restart, or that was left behind on older PVCs. */
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/settings/data_volume.h"
@@ -6,10 +6,16 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* Later the present data matters more than any from before. */
+/*
+ * Older PVCs are reported only while the current PVCs are younger than this. After that, the current data matters more
+ * than the old data.
+ */
 #define NEW_CLAIMS_S ((int64_t)7 * 24 * 3600)
 
-/* The servers with their data in such a place. A lasting volume counts only while its claim is being deleted. */
+/*
+ * Adds the servers that keep their data in this kind of storage to group. A server with a persistent volume is added
+ * only while its PVC is being deleted.
+ */
 static void add_servers(struct diagnosis *diagnosis, enum data_volume_kind kind, struct group *group)
 {
 	FOR_EACH_SERVER (info, diagnosis) {
@@ -101,7 +107,8 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *age = NULL, *words = NULL;
 	int64_t oldest_at = state->taken_at;
-	bool has_first = false; /* claims without that of the first pod are left of a scale-down */
+	/* Unused PVCs that do not include the first pod's PVC are left over from a scale-down. */
+	bool has_first = false;
 	struct finding *finding;
 
 	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)

@@ -1,4 +1,4 @@
-/* Findings 5xx: certificates and encryption. */
+/* Findings 5xx report problems with certificates and encryption. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -10,7 +10,7 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-#define DATE_LENGTH 10 /* of an RFC 3339 time */
+#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
 
 static const struct certificate *certificate_of(const struct server_info *info)
 {
@@ -35,7 +35,10 @@ static bool authority_ends(const struct diagnosis *diagnosis)
 	return false;
 }
 
-/* deploy creates new certificates if it created the old ones. None lasts longer than its authority. */
+/*
+ * Suggests a rotation if the plugin manages the certificates. If the CA also expires soon, suggests `rotate ca`,
+ * because no certificate is valid for longer than its CA.
+ */
 static void advise_rotation(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	if (encryption_has_our_certificates(&diagnosis->state->set) && !diagnosis->state->diagnostics.certs.renewer)
@@ -46,11 +49,14 @@ static void advise_rotation(const struct diagnosis *diagnosis, struct finding *f
 
 /* ----------------------------------------------------------------------------------------- certificates */
 
-/* The certificate in the servers' Secret, if it can be used and outlasts the one that is presented; else NULL. */
+/*
+ * Returns the certificate in the servers' Secret if it is usable and expires later than the presented certificate.
+ * Otherwise returns NULL.
+ */
 static const struct cert_in_use *renewal_of(const struct diagnosis *diagnosis, const struct certificate *presented)
 {
 	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
-	/* Other servers may each have their own file. */
+	/* Servers that the plugin did not deploy may each have their own certificate file. */
 	const bool is_shared = encryption_has_our_certificates(&diagnosis->state->set) || certs->is_leaf_shared;
 
 	ARRAY_FOR_EACH (cert, certs->items, certs->count)
@@ -74,7 +80,9 @@ static void advise_loading(const struct diagnosis *diagnosis, const struct cert_
 		remedy_reload(group, finding);
 }
 
-/* The servers whose certificate has expired, or else ends soon. Returns the certificate that expires first; NULL: none.
+/*
+ * Adds to group the servers whose certificate has expired or, if has_expired is false, expires soon. Returns the
+ * certificate that expires first, or NULL if there are no such servers.
  */
 static const struct certificate *find_ending(struct diagnosis *diagnosis, bool has_expired, struct group *group)
 {
@@ -115,7 +123,10 @@ static void check_certificate_expired(struct diagnosis *diagnosis)
 	advise_rotation(diagnosis, finding);
 }
 
-/* The newest certificate that a server presents; *ret_several: there are others. */
+/*
+ * Returns the newest certificate that a server presents, or NULL. Sets *ret_several if the servers present different
+ * certificates.
+ */
 static const struct certificate *newest_certificate(struct diagnosis *diagnosis, bool *ret_several)
 {
 	const struct certificate *newest = NULL;
@@ -133,7 +144,10 @@ static const struct certificate *newest_certificate(struct diagnosis *diagnosis,
 	return newest;
 }
 
-/* Some servers have a new certificate already, and the others will get it: certificates-differ reports that. */
+/*
+ * Returns whether some servers already have a new certificate that the others have yet to load. The finding
+ * certificates-differ reports that state.
+ */
 static bool is_rotating(struct diagnosis *diagnosis)
 {
 	bool several;
@@ -166,8 +180,10 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 	advise_rotation(diagnosis, finding);
 }
 
-/* The findings above tell it of a certificate that ends, and the next one of a rotation that some servers have
- * followed. */
+/*
+ * Reports servers that have not loaded the newer certificate in their Secret. It skips certificates that expire soon,
+ * which the checks above report, and a partly completed rotation, which the next check reports.
+ */
 static void check_certificate_not_loaded(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
@@ -190,7 +206,10 @@ static void check_certificate_not_loaded(struct diagnosis *diagnosis)
 		                             group.count == 1 ? "s" : ""));
 }
 
-/* Servers that deploy made share one Secret, and so one certificate; elsewhere each server may have a different one. */
+/*
+ * Reports servers that present different certificates. This applies only to servers created by `deploy`, which share
+ * one Secret and therefore one certificate. In other clusters, each server may have its own certificate.
+ */
 static void check_certificates_differ(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
@@ -213,7 +232,10 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 	remedy_plugin(diagnosis, "rotate certs", finding);
 }
 
-/* server.DC.consul, or with another domain, which the servers do not report. */
+/*
+ * Returns whether the certificate is valid for server.DC.consul. Any other domain is also accepted, because the servers
+ * do not report their domain.
+ */
 static bool names_server(const struct certificate *certificate, const char *datacenter)
 {
 	_cleanup_free_ char *prefix = xasprintf("server.%s.", datacenter);
@@ -297,7 +319,7 @@ static void check_rpc(struct diagnosis *diagnosis)
 
 	encryption_of(diagnosis->state, &encryption);
 	if (has_certificates && is_rolling)
-		return; /* rollout-unfinished reports it, with the same command */
+		return; /* The finding rollout-unfinished reports this, with the same command. */
 	if (encryption.rpc == ENCRYPTED_NONE && !has_certificates)
 		add_unencrypted(diagnosis, &encryption);
 	else if (encryption.rpc == ENCRYPTED_NONE || encryption.rpc == ENCRYPTED_PARTLY)

@@ -1,4 +1,7 @@
-/* Findings 606, 610 and 611: workloads of the inventory that are not ready. Each is judged from its controller down. */
+/*
+ * Findings 606, 610 and 611 report workloads in the inventory that are not ready. Each check examines the workload's
+ * controller first, and then its pods.
+ */
 #include "consul/health/evidence/log_quotes.h"
 #include "consul/health/evidence/pod_spec.h"
 
@@ -10,10 +13,10 @@
 
 /* Pods are briefly unready during a leader election, or while the scheduler waits for a pod to terminate. */
 #define UNREADY_S ((int64_t)30)
-/* A container that has ended this often is crashing, however young its pod is. */
+/* A container that has restarted this many times is treated as crashing, even if its pod is new. */
 #define CRASHES 2
 
-/* While other pods serve, an additional pod may wait this long for a new node and for its image. */
+/* While other pods are ready, an additional pod may wait this long for a new node and for its image. */
 #define SCALE_UP_S ((int64_t)5 * 60)
 
 static bool is_stuck(const struct inventory_workload *workload, const struct inventory_pod *pod, int64_t now_s)
@@ -45,7 +48,10 @@ static bool cannot_create_pods(const struct inventory_workload *workload)
 	                              str_equal(workload->event.reason, "FailedCreate")));
 }
 
-/* A rolling update also has missing and unready pods, but only for a short time. */
+/*
+ * Returns whether the workload has a lasting problem. A rolling update also causes missing and unready pods, but only
+ * for a short time.
+ */
 static bool is_broken(const struct inventory_workload *workload, int64_t now_s)
 {
 	const struct inventory_pod *pod = inventory_unready_pod(workload);
@@ -80,7 +86,10 @@ static void add_event(const struct diagnosis *diagnosis, const struct inventory_
 		                     event->object, age, event->message);
 }
 
-/* The next upgrade would undo a direct change of a Helm release's workload, so only other workloads get a command. */
+/*
+ * Looks up the quoted error in the pod's spec, and adds the result to the finding. A workload of a Helm release gets no
+ * fix command, because the next upgrade would undo a direct change.
+ */
 static void look_up_quote(const struct inventory_workload *workload, const struct client_pod *pod,
                           struct finding *finding)
 {
@@ -163,7 +172,10 @@ static void report_workload(struct diagnosis *diagnosis, const struct inventory_
 	explain(diagnosis, workload, finding);
 }
 
-/* Without a leader, clients are expected to be unready. */
+/*
+ * Reports broken client workloads, but only while the servers work. Without a leader, clients are expected to be
+ * unready.
+ */
 static void check_workloads(struct diagnosis *diagnosis)
 {
 	const struct inventory *inventory = &diagnosis->state->inventory;
@@ -174,7 +186,10 @@ static void check_workloads(struct diagnosis *diagnosis)
 			report_workload(diagnosis, workload);
 }
 
-/* One cause usually stops many mesh pods, so they share one finding, with the evidence of the first workload. */
+/*
+ * Reports all broken mesh workloads in one finding, with the evidence of the first workload, because one cause usually
+ * stops many mesh pods.
+ */
 static void check_mesh_pods(struct diagnosis *diagnosis)
 {
 	const struct inventory *inventory = &diagnosis->state->inventory;

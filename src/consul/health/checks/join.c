@@ -1,7 +1,10 @@
-/* Findings 31x: why servers that run do not find each other. */
+/* Findings 31x explain why running servers cannot find each other. */
 #include "consul/health/remedies/remedy.h"
 
-/* As the server itself reports it, else as its own member list has it. */
+/*
+ * Returns the node ID that the server reports, or else the ID in its own member list. Returns NULL if the ID is
+ * unknown.
+ */
 static const char *node_id_of(const struct server_info *info)
 {
 	const struct agent_view *view = &info->server->view;
@@ -11,13 +14,16 @@ static const char *node_id_of(const struct server_info *info)
 	return str_is_empty(id) ? NULL : id;
 }
 
-/* The other servers have it as alive, at its present address. */
+/* Returns whether the reference member list shows the server as alive at its current address. */
 static bool has_joined(const struct server_info *info)
 {
 	return info->member && !server_has_former_entry(info) && info->member->status == MEMBER_ALIVE;
 }
 
-/* Another server with the same id that has joined, or, if none of them has, the first of them. NULL: there is none. */
+/*
+ * Returns another server with the same node ID that has joined or that comes earlier in the list. Returns NULL if there
+ * is none.
+ */
 static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const char *id = node_id_of(info);

@@ -1,4 +1,4 @@
-/* Findings 401 to 403: quorum and leader. */
+/* Findings 401 to 403 report problems with the quorum and the leader. */
 #include "consul/health/evidence/acl_denial.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/health/conditions.h"
@@ -12,14 +12,17 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* The voters that count as dead, by whether they can return. Strings: names, or an address. */
+/*
+ * The voters that are treated as dead, grouped by whether they can return. Each string is a name, or an address if the
+ * name is unknown.
+ */
 struct loss {
-	struct strv dead;    /* all of them */
-	struct strv back;    /* may return by themselves, with their data */
-	struct strv scaled;  /* were scaled away, and their claims exist */
-	struct strv renewed; /* have a new volume, and do not run with it yet */
-	struct strv empty;   /* servers that run without data, whether a voter has their name or not */
-	int64_t heard_at;    /* see consul/model/claim_age.h */
+	struct strv dead;    /* All dead voters. */
+	struct strv back;    /* Voters that may return on their own, with their data. */
+	struct strv scaled;  /* Voters that were removed by a scale-down, and whose PVCs still exist. */
+	struct strv renewed; /* Voters that have a new volume, and are not yet running with it. */
+	struct strv empty;   /* Servers that run without data, whether or not a voter has their name. */
+	int64_t heard_at;    /* The time of the last contact with a leader (see consul/model/claim_age.h). */
 };
 
 static void loss_release(struct loss *loss)
@@ -33,7 +36,10 @@ static void loss_release(struct loss *loss)
 
 enum volume { VOLUME_UNKNOWN, VOLUME_NONE, VOLUME_OLD, VOLUME_NEW };
 
-/* NEW: created after the voter was lost, so it does not have the voter's data. */
+/*
+ * Classifies a pod's PVC. VOLUME_NEW means that the PVC was created after the voter was lost, so it does not contain
+ * the voter's data.
+ */
 static enum volume volume_of(const struct diagnosis *diagnosis, const char *pod, int64_t heard_at)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -64,7 +70,10 @@ static void sort_place(const struct diagnosis *diagnosis, const struct server_in
 		strv_add(&loss->back, server_name(info));
 }
 
-/* Claims of servers that were scaled away: each may belong to a voter without a name. */
+/*
+ * Matches the PVCs that remain after a scale-down with the dead voters whose names are unknown, because each such PVC
+ * may belong to one of those voters.
+ */
 static void match_claims(const struct diagnosis *diagnosis, size_t nameless, struct loss *loss)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -113,7 +122,10 @@ static void find_loss(const struct diagnosis *diagnosis, struct loss *ret_loss)
 	sort_peers(diagnosis, ret_loss);
 }
 
-/* All voters that count as dead run and answer: raft has their old addresses. */
+/*
+ * Returns whether all voters that are treated as dead are in fact running and responding, which means that Raft still
+ * has their old addresses.
+ */
 static bool only_moved(const struct diagnosis *diagnosis)
 {
 	const struct agent_view *view = &diagnosis->peers_of->view;
@@ -143,7 +155,7 @@ static void explain_gone(const struct diagnosis *diagnosis, const struct loss *l
 	remedy_plugin(diagnosis, "recover", finding);
 }
 
-/* Without the servers that crash at every start there is no quorum. */
+/* Returns whether a quorum is impossible without the servers that crash at every start. */
 static bool is_crash_loop(const struct diagnosis *diagnosis, const struct loss *loss)
 {
 	int64_t starting = (int64_t)loss->back.count;
@@ -163,7 +175,10 @@ static bool needs_newer_image(const struct server_info *info)
 	return data_too_new(info->server->startup_error);
 }
 
-/* A server that is down for this cause, if the cluster has a quorum once all such servers are back; else NULL. */
+/*
+ * Returns a server that is down for this cause, provided that the cluster would have a quorum if all such servers
+ * returned. Otherwise returns NULL.
+ */
 static const struct server_info *find_decisive(const struct diagnosis *diagnosis,
                                                bool (*has_cause)(const struct server_info *info))
 {
@@ -179,7 +194,7 @@ static const struct server_info *find_decisive(const struct diagnosis *diagnosis
 	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
 }
 
-/* Whether the voters can return, and what to do. */
+/* Explains whether the dead voters can return, and suggests what to do. */
 static void explain_loss(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
@@ -205,7 +220,7 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
 		finding_set_cause(finding, "they crash at every start");
 		remedy_plugin(diagnosis, "recover", finding);
-		finding->is_lookup = true; /* it says whether their data is the reason */
+		finding->is_lookup = true; /* `recover` reports whether the servers' data causes the crashes. */
 	} else if (loss->back.count == loss->dead.count) {
 		finding_set_cause(finding,
 		                  "their pods do not run or do not answer; when they are back with their claims, "
@@ -242,7 +257,9 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
 	explain_loss(diagnosis, &loss, finding);
 }
 
-/* Why a cluster has never had a leader. False: it had one, or that is not known. */
+/*
+ * Explains why a cluster has never had a leader. Returns false if the cluster has had a leader, or if that is unknown.
+ */
 static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	int64_t expect = 0, other = 0, members = 0;
@@ -315,7 +332,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 }
 
-/* The address of the leader that a server follows; NULL: it reports none. */
+/* Returns the address of the leader that a server follows, or NULL if the server reports no leader. */
 static const char *followed_address(const struct agent_view *view)
 {
 	if (view->self_known)

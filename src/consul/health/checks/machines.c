@@ -1,4 +1,7 @@
-/* Findings 650 to 656: the machines of `client machine`. Machines with the same fault share one finding. */
+/*
+ * Findings 650 to 656 report problems with the machines set up by `client machine`. Machines with the same fault share
+ * one finding.
+ */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -9,17 +12,19 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-#define DATE_LENGTH 10 /* of an RFC 3339 time */
+#define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
 
-/* A machine that is restarted can cause one such line. */
+/*
+ * At least this many log lines about TCP failures are required, because restarting a machine can cause one such line.
+ */
 #define TCP_LINES_MIN 2
 
 enum fault {
 	FAULT_NONE,
 
-	FAULT_SILENT,   /* it responds to nothing */
-	FAULT_REFUSES,  /* it is silent in gossip, and TCP connections fail at once */
-	FAULT_CONNECTS, /* it has failed, although TCP connections succeed */
+	FAULT_SILENT,   /* The machine does not respond at all. */
+	FAULT_REFUSES,  /* The machine does not respond to gossip, and TCP connections fail immediately. */
+	FAULT_CONNECTS, /* The machine is a failed member, although TCP connections succeed. */
 	FAULT_UDP,
 	FAULT_TCP,
 	FAULT_ABSENT,
@@ -33,7 +38,7 @@ enum fault {
 	FAULTS,
 };
 
-/* The machines that have one fault. Evidence and commands are given for the first machine. */
+/* The machines that share one fault. The evidence and the commands refer to the first machine. */
 struct affected {
 	enum fault fault;
 	const struct machine *first;
@@ -50,8 +55,10 @@ static enum fault unreachable_fault(const struct machine *machine)
 	return machine->connection == MACHINE_FAILS ? FAULT_REFUSES : FAULT_SILENT;
 }
 
-/* A machine that can still send refutes each report of its failure, so it can be listed as alive while nothing reaches
- * it. */
+/*
+ * Returns the machine's network fault, or FAULT_NONE. A machine that can still send packets refutes every report of its
+ * failure, so it can be listed as alive even though nothing can reach it.
+ */
 static enum fault network_fault(const struct diagnosis *diagnosis, const struct machine *machine)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -78,7 +85,7 @@ static enum fault network_fault(const struct diagnosis *diagnosis, const struct 
 	return FAULT_NONE;
 }
 
-/* Returns whether a server has logged the symptom recently. */
+/* Quotes a server's recent log line about the symptom in the finding. Returns false if there is no such line. */
 static bool quote_symptom(const struct diagnosis *diagnosis, const struct machine *machine,
                           enum machine_symptom symptom, struct finding *finding)
 {
@@ -98,7 +105,7 @@ static void quote_connection(const struct machine *machine, struct finding *find
 		finding_add_evidence(finding, EVIDENCE_TEST, "%s", machine->connection_text);
 }
 
-/* Returns "10.0.0.7 port 8301". A new string. */
+/* Returns the machine's gossip address in the form "10.0.0.7 port 8301". The caller frees the string. */
 static char *gossip_port_text(const struct diagnosis *diagnosis, const struct machine *machine)
 {
 	const struct member *member = machine_member(machine, &diagnosis->members_of->view);
@@ -165,7 +172,10 @@ static void report_absent(struct diagnosis *diagnosis, const struct affected *af
 
 /* ----------------------------------------------------------------------------------------- credentials */
 
-/* Returns false if the servers' CA is unknown, for example because the user may not read the Secret. */
+/*
+ * Returns whether the machine trusts none of the servers' CAs. Returns false if the servers' CA is unknown, for example
+ * because the user has no permission to read the Secret.
+ */
 static bool lacks_servers_ca(const struct cluster_state *state, const struct machine *machine)
 {
 	const struct certificates *certs = &state->diagnostics.certs;
@@ -288,7 +298,10 @@ static void report(struct diagnosis *diagnosis, fault_finder *find, enum fault f
 	free(affected.subject);
 }
 
-/* Without working servers, what a machine lacks is only a consequence. */
+/*
+ * Reports network faults of machines, but only while the servers work. During an outage, a machine's problems are only
+ * a consequence.
+ */
 static void check_network(struct diagnosis *diagnosis)
 {
 	if (!diagnosis->members_of || !diagnosis_works(diagnosis))

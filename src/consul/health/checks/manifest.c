@@ -1,9 +1,12 @@
-/* Findings 118 and 317: the manifest gives several servers what each must have for itself. */
+/* Findings 118 and 317 report a manifest that makes several servers share a data directory, node name or address. */
 #include "consul/health/remedies/remedy.h"
 
 #include "consul/model/settings/data_volume.h"
 
-/* The first servers for which value_of gives the same text, which is returned. Both are new strings; NULL: none. */
+/*
+ * Finds the first value that value_of returns for more than one server, and adds those servers to group. Returns a copy
+ * of the value, or NULL if no value is shared. value_of must return a new string or NULL.
+ */
 static char *find_shared(const struct diagnosis *diagnosis, char *(*value_of)(const struct server *),
                          struct group *group)
 {
@@ -23,7 +26,10 @@ static char *find_shared(const struct diagnosis *diagnosis, char *(*value_of)(co
 	return xstrdup_null(shared);
 }
 
-/* Servers that answer with different node ids have different directories, whatever the manifest seems to say. */
+/*
+ * Returns whether the servers have different node IDs. Such servers must have different data directories, whatever the
+ * manifest suggests.
+ */
 static bool have_own_data(const struct group *group)
 {
 	_cleanup_strv_ struct strv ids = STRV_INIT;

@@ -1,4 +1,4 @@
-/* Findings 3xx: which servers see each other in gossip. Clients do not count. */
+/* Findings 3xx report which servers see each other in gossip. Client agents are ignored. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -8,7 +8,7 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* The member list has the address of an earlier pod. */
+/* Explains that the member list still has the address of the server's previous pod. */
 static void set_former_cause(struct finding *finding, const struct server_info *info)
 {
 	finding_set_cause(finding, "%s is its old address; it has not joined with its new one, %s, yet",
@@ -24,8 +24,9 @@ static bool is_servers_address(const struct diagnosis *diagnosis, const char *ad
 }
 
 /*
- * It sees no other server, does not know where the others are, and started some time ago. Consul's retry_join stops
- * after its first success. That may have been the server's own address, or a server that ended right after.
+ * Returns whether the server started some time ago, sees no other server alive, and does not know the other servers'
+ * addresses. Consul's retry_join stops after its first success, even if it joined only the server's own address or a
+ * server that exited immediately afterwards.
  */
 static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info *info)
 {
@@ -40,7 +41,7 @@ static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info
 	return true;
 }
 
-/* Its log has tries of retry_join that fail. */
+/* Returns whether the server's log shows failed retry_join attempts. */
 static bool is_trying(const struct server_info *info)
 {
 	const struct recent_log *log = &info->server->diagnostics.log;
@@ -51,7 +52,10 @@ static bool is_trying(const struct server_info *info)
 	return false;
 }
 
-/* False: that is not the cause. */
+/*
+ * Explains a server that has stopped trying to join, and suggests a join command. Returns false if that is not the
+ * cause.
+ */
 static bool explain_stuck(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	_cleanup_free_ char *address = NULL;
@@ -92,7 +96,10 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	return true;
 }
 
-/* True: it did not leave, other servers only have it so. scale makes it join once more. */
+/*
+ * Explains a server that has not left, but that other servers list as left. `scale` makes such a server join again.
+ * Returns false if that is not the cause.
+ */
 static bool explain_left(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	const struct server *believer = server_seen_left_by(diagnosis, info);
@@ -115,7 +122,10 @@ static bool explain_left(const struct diagnosis *diagnosis, const struct server_
 	return true;
 }
 
-/* True: it was cut off, and autopilot made it leave in the meantime. */
+/*
+ * Explains a server that autopilot marked as left while the server was unreachable. Returns false if that is not the
+ * cause.
+ */
 static bool explain_return(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	if (!server_has_lost(info, diagnosis->members_of))
@@ -180,7 +190,9 @@ static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 
 /* ------------------------------------------------------------------------ members outside these pods */
 
-/* The i-th member in the list that counts is a server outside these pods, and has one of the statuses (a set of bits).
+/*
+ * Returns whether member i of the reference member list is a server outside the observed pods, and has one of the
+ * statuses. statuses is a bit set.
  */
 static bool is_other(const struct diagnosis *diagnosis, size_t i, unsigned int statuses)
 {
@@ -189,7 +201,7 @@ static bool is_other(const struct diagnosis *diagnosis, size_t i, unsigned int s
 	return member->is_server && !diagnosis->member_taken[i] && (statuses & 1u << member->status);
 }
 
-/* "NAME (ADDRESS)" of each of them. */
+/* Adds "NAME (ADDRESS)" to ret_names for each server outside the observed pods that has one of the statuses. */
 static void list_others(const struct diagnosis *diagnosis, unsigned int statuses, struct strv *ret_names)
 {
 	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -199,7 +211,10 @@ static void list_others(const struct diagnosis *diagnosis, unsigned int statuses
 			strv_addf(ret_names, "%s (%s)", view->members[i].name, view->members[i].address);
 }
 
-/* Names of the failed ones, as reap takes them. Returns how many are still voters. */
+/*
+ * Adds the names of the failed servers outside the observed pods to ret_nodes, in the form that `reap` accepts. Returns
+ * how many of them are still voters.
+ */
 static size_t list_failed_nodes(const struct diagnosis *diagnosis, struct strv *ret_nodes)
 {
 	const struct agent_view *members = &diagnosis->members_of->view;
@@ -257,7 +272,10 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 	finding_guess(finding, "after a scale-down; Consul forgets such servers after 72 hours");
 }
 
-/* All of them have names that pods of this StatefulSet have. */
+/*
+ * Returns whether all servers outside the observed pods that have one of the statuses are named like pods of this
+ * StatefulSet.
+ */
 static bool are_of_this_set(const struct diagnosis *diagnosis, unsigned int statuses)
 {
 	const struct agent_view *view = &diagnosis->members_of->view;
@@ -301,7 +319,7 @@ static int compare_members(const void *a, const void *b)
 	return strcmp((*(const struct member *const *)a)->name, (*(const struct member *const *)b)->name);
 }
 
-/* The servers of a view by name; the array is owned by the caller. */
+/* Returns the server members of a view, sorted by name. The caller frees the array. */
 static const struct member **sorted_servers(const struct agent_view *view, size_t *ret_count)
 {
 	const struct member **list = xcalloc(view->member_count + 1, sizeof(*list));
@@ -320,7 +338,10 @@ static const char *seen_as(const struct member *member)
 	return member ? member_status_name(member->status) : "not at all";
 }
 
-/* Not if the server is gone, and one list still has it, while the other has forgotten it. */
+/*
+ * Returns whether a difference between two member lists should be reported. It is not reported if another finding
+ * explains the server, or if the server no longer exists and neither list shows it as alive.
+ */
 static bool is_worth_telling(const struct diagnosis *diagnosis, const char *name, const struct member *here,
                              const struct member *there)
 {
@@ -333,7 +354,7 @@ static bool is_worth_telling(const struct diagnosis *diagnosis, const char *name
 struct comparison {
 	struct diagnosis *diagnosis;
 	const struct server_info *viewer;
-	struct strv differences; /* those to report */
+	struct strv differences; /* The differences to report. */
 };
 
 static void compare_one(struct comparison *comparison, const struct member *here, const struct member *there)

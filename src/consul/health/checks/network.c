@@ -1,4 +1,7 @@
-/* Findings 314 to 316: what was tried and compared between servers that do not reach each other. */
+/*
+ * Findings 314 to 316 report the results of connection tests, DNS lookups and configuration comparisons between servers
+ * that cannot reach each other.
+ */
 #include "consul/health/evidence/evidence.h"
 
 #include <inttypes.h>
@@ -18,10 +21,12 @@
 
 /* ---------------------------------------------------------------------------------------- connections */
 
-/* Some of the connections: NULL is any server. */
+/*
+ * A summary of the connection tests that count_tests selects. In that function, a NULL from or to matches any server.
+ */
 struct tally {
 	size_t tried, failed;
-	struct strv sources, targets, ports, failures; /* of the failed ones */
+	struct strv sources, targets, ports, failures; /* These lists describe only the failed tests. */
 };
 
 static void tally_release(struct tally *tally)
@@ -50,7 +55,10 @@ static void count_tests(const struct diagnosis *diagnosis, const char *from, con
 	}
 }
 
-/* The server that all failed connections have at one end; of two, the one without a leader. NULL: there is none. */
+/*
+ * Returns the server that is at one end of every failed connection, or NULL if there is none. If two servers qualify,
+ * prefers the one without a leader. Sets *ret_is_cut_off if all of that server's connections failed.
+ */
 static struct server_info *find_center(const struct diagnosis *diagnosis, size_t failed, bool *ret_is_cut_off)
 {
 	struct server_info *center = NULL;
@@ -171,7 +179,10 @@ static void check_connections(struct diagnosis *diagnosis)
 		                     server_name(center));
 }
 
-/* A frequent reason why connections lead nowhere, or to the wrong place. */
+/*
+ * Adds evidence if the server advertises an address other than its pod's address. That is a frequent reason why
+ * connections fail or reach the wrong host.
+ */
 static void add_advertised(const struct server_info *info, struct finding *finding)
 {
 	const struct agent_network *network = &info->server->view.self.network;
@@ -216,7 +227,7 @@ static bool sees_only_itself(const struct diagnosis *diagnosis, const struct ser
 	return true;
 }
 
-/* The first of its lookups, if all have failed; else NULL. */
+/* Returns the server's first DNS lookup if all of its lookups failed. Otherwise returns NULL. */
 static const struct connection_test *failed_lookup(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct connection_test *first = NULL;
@@ -263,7 +274,10 @@ static void check_names(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------- settings */
 
-/* What keeps the two from working together. New string; NULL: nothing that they tell. */
+/*
+ * Returns a description of the setting that prevents two servers from working together, as a new string. Returns NULL
+ * if the settings that they report are compatible.
+ */
 static char *difference_of(const struct server *server, const struct server *other)
 {
 	const struct self *own = &server->view.self, *its = &other->view.self;

@@ -1,4 +1,4 @@
-/* Findings 542 to 545: the cluster, and the tool that owns it. */
+/* Findings 542 to 545 report conflicts between the cluster and the tool that manages it, such as Helm. */
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
@@ -48,14 +48,19 @@ static void check_replicas(struct diagnosis *diagnosis)
 	remedy_scale(diagnosis, replicas, finding);
 }
 
-/* Consul takes the setting from its configuration only once: an owner that changes the size leaves it as it was. */
+/*
+ * Reports a min_quorum that does not match the cluster size. Consul reads the setting from its configuration only once,
+ * so the value does not change when the managing tool scales the cluster.
+ */
 static void check_min_quorum(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
 	int64_t size = cluster_state_size(state), min_quorum = state->autopilot.min_quorum;
 	struct finding *finding;
 
-	/* HashiCorp's chart wants the quorum; other sources may want up to all servers. */
+	/*
+	 * HashiCorp's chart sets min_quorum to the quorum. Other sources may set any value up to the number of servers.
+	 */
 	if (state->owner.kind == OWNER_NONE || !state->autopilot.known || min_quorum == 0 ||
 	    (state->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
 		return;

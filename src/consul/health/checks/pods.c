@@ -1,4 +1,4 @@
-/* Findings 1xx: what Kubernetes says of the servers' pods. */
+/* Findings 1xx report the problems that Kubernetes shows for the servers' pods. */
 #include "consul/agent/crash.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/data_too_new.h"
@@ -18,16 +18,19 @@ static enum not_ready_kind waiting_of(const struct server_info *info)
 	return not_ready_kind_of(container ? container->waiting_reason : NULL);
 }
 
-/* ": TEXT" of a message from Kubernetes, or nothing. */
+/*
+ * Returns ": TEXT" for a message from Kubernetes, or an empty string if there is no message. The caller frees the
+ * string.
+ */
 static char *after_colon(const char *text)
 {
 	return str_is_empty(text) ? xstrdup("") : xasprintf(": %s", text);
 }
 
 /*
- * One finding for all pods with the same trouble: "pod NAME WHAT" or "pods NAMES WHAT", where what_of gives a pod's
- * WHAT (a new string; NULL: it does not have this trouble). Starts at *info, which then is the first of these
- * pods. NULL: no pod is left.
+ * Adds one finding for all pods that have the same problem. The message is "pod NAME WHAT" or "pods NAMES WHAT".
+ * what_of returns a pod's WHAT as a new string, or NULL if the pod does not have the problem. The search starts at
+ * *info, and leaves *info at the first of the reported pods. Returns NULL if no remaining pod has the problem.
  */
 static struct finding *add_alike(struct diagnosis *diagnosis, enum finding_id kind,
                                  char *(*what_of)(const struct server_info *info), struct server_info **info)
@@ -113,7 +116,10 @@ static void check_waiting(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------------- nodes that are lost */
 
-/* If the server answers, its node has just returned, or only its kubelet has a problem. */
+/*
+ * Describes a pod on a NotReady node, or returns NULL. A server that still responds is not reported, because its node
+ * has just recovered or only the kubelet has a problem.
+ */
 static char *on_lost_node(const struct server_info *info)
 {
 	const struct kube_pod *pod = &info->server->pod;
@@ -187,7 +193,7 @@ static const char *unscheduled_cause(const char *message)
 	return "no node meets the requirements of the pod";
 }
 
-/* The claim of the pod whose volume is on the node with the worst state; NULL: none is known. */
+/* Returns the pod's PVC whose volume is on the node with the worst state, or NULL if no PVC of the pod is known. */
 static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -200,7 +206,11 @@ static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnos
 	return found;
 }
 
-/* The scheduler counts nodes without the volume separately: one that it calls unschedulable has the volume. */
+/*
+ * Returns whether the node of the PVC's volume is cordoned. If the node could not be read, the scheduler's message is
+ * used. The scheduler counts the nodes without the volume separately, so a node that it calls unschedulable has the
+ * volume.
+ */
 static bool is_cordoned(const struct kube_claim *claim, const struct server_info *info)
 {
 	if (claim->node_state == KUBE_NODE_UNKNOWN)
@@ -208,7 +218,10 @@ static bool is_cordoned(const struct kube_claim *claim, const struct server_info
 	return claim->node_state == KUBE_NODE_CORDONED;
 }
 
-/* For a local volume, the scheduler of Kubernetes 1.30 tries only its node, and does not mention the volume. */
+/*
+ * Returns whether the pod cannot be scheduled because its volume ties it to a node. The node's state is also checked,
+ * because the scheduler of Kubernetes 1.30 tries only the node of a local volume, and does not mention the volume.
+ */
 static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct kube_claim *claim = claim_in_the_way(diagnosis, info);
@@ -249,7 +262,10 @@ static char *unscheduled(const struct server_info *info)
 	                                              : NULL;
 }
 
-/* Only a cluster that has never had voters is told to relax its rule. In any other cluster, a node is missing. */
+/*
+ * Returns whether to suggest relaxing the anti-affinity rule. That is suggested only for a cluster that has never had
+ * voters. In any other cluster, the real problem is a missing node.
+ */
 static bool may_share_nodes(const struct diagnosis *diagnosis, const char *message)
 {
 	const struct kube_statefulset *set = &diagnosis->state->set;
@@ -312,13 +328,19 @@ static void explain_image(const char *message, struct finding *finding)
 		    "the name or tag is wrong, credentials are missing, or the node cannot reach the registry");
 }
 
-/* Without Kubernetes' message, which differs between pods that lack the same image. */
+/*
+ * Describes a pod that cannot pull its image, or returns NULL. The text omits the message from Kubernetes, which
+ * differs between pods with the same image and would prevent grouping them.
+ */
 static char *without_image(const struct server_info *info)
 {
 	return lacks_image(info) ? xasprintf("cannot pull image %s", info->server->container->image) : NULL;
 }
 
-/* Kubernetes' message on the first pod that lacks this image; one that says more than "Back-off" is preferred. */
+/*
+ * Returns the message from Kubernetes for the first pod that cannot pull this image. A message with more detail than
+ * "Back-off" is preferred.
+ */
 static const char *image_words(const struct diagnosis *diagnosis, const char *image)
 {
 	const char *words = NULL;
@@ -334,7 +356,10 @@ static const char *image_words(const struct diagnosis *diagnosis, const char *im
 	return words;
 }
 
-/* The end of `… failed to resolve "REF": failed to do request: Head "URL": dial tcp: …`, after the last quoted part. */
+/*
+ * Returns the text after the last quoted part of an error such as `… failed to resolve "REF": failed to do request:
+ * Head "URL": dial tcp: …`.
+ */
 static const char *exit_message(const char *text)
 {
 	const char *last = text;
@@ -361,7 +386,10 @@ static void check_image(struct diagnosis *diagnosis)
 	}
 }
 
-/* "exit code 137, OOMKilled, 40s ago" of the container's last end. */
+/*
+ * Describes the container's last termination, for example "exit code 137, OOMKilled, 40s ago". The caller frees the
+ * string.
+ */
 static char *last_end(const struct diagnosis *diagnosis, const struct kube_container *container)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;
@@ -384,7 +412,7 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 	return strv_join(&parts, ", ", ", ");
 }
 
-/* NULL: the exit code says nothing. */
+/* Returns the probable cause that the last exit code indicates, or NULL if the code indicates none. */
 static const char *guess_of_end(const struct kube_container *container)
 {
 	if (container->was_terminated && container->last_exit_code == 137)
@@ -396,7 +424,10 @@ static const char *guess_of_end(const struct kube_container *container)
 	return NULL;
 }
 
-/* Why its container ended, and what to do. previous: the reason is in the log of the container before this one. */
+/*
+ * Explains why the server's container exited, and suggests what to do. previous is true if the reason is in the log of
+ * the previous container.
+ */
 static void explain_end(const struct diagnosis *diagnosis, const struct server_info *info, bool previous,
                         struct finding *finding)
 {
@@ -431,7 +462,7 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 	info->explained = true;
 }
 
-/* True: the server's data keeps it from starting, and the finding says so. */
+/* If the server's data prevents it from starting, adds a finding that explains this and returns true. */
 static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 {
 	static const enum finding_id kinds[] = {
@@ -478,8 +509,8 @@ static bool check_crashing(struct diagnosis *diagnosis, struct server_info *info
 }
 
 /*
- * The container that Consul's has to wait for, an init container or a sidecar, if Kubernetes says more of it than that
- * it starts; else Consul's, or NULL.
+ * Returns the init container or sidecar that the Consul container is waiting for, if Kubernetes reports more about it
+ * than PodInitializing. Otherwise returns the Consul container, which may be NULL.
  */
 static const struct kube_container *late_container(const struct server_info *info)
 {
@@ -491,7 +522,10 @@ static const struct kube_container *late_container(const struct server_info *inf
 	return info->server->container;
 }
 
-/* Every other reason why a pod does not run: ContainerCreating, CreateContainerConfigError, no node yet. */
+/*
+ * Returns the reason why a pod is not running, for the cases that no other check covers. Examples are
+ * ContainerCreating, CreateContainerConfigError, and a pod that has no node yet.
+ */
 static const char *not_starting_reason(const struct server_info *info)
 {
 	const struct kube_container *container = late_container(info);
@@ -507,7 +541,7 @@ static char *not_starting(const struct server_info *info)
 
 	if (info->running || !info->server->has_pod)
 		return NULL;
-	/* In the same words for pods that are at different points of their restarts. */
+	/* Pods at different points of a crash loop get the same text, so that they share one finding. */
 	if (is_other && kube_container_has_run(container) &&
 	    (!container->waiting_reason || not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED))
 		return xasprintf("cannot run yet: %s %s", container->name,
@@ -555,7 +589,7 @@ static void check_not_starting(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------------- pods that run */
 
-/* By `failover` or `recover`. */
+/* Returns whether `failover` or `recover` terminated the container on purpose. */
 static bool was_ended_on_purpose(const struct kube_container *container)
 {
 	return container->last_message && str_starts_with(container->last_message, CRASH_MESSAGE);

@@ -1,4 +1,4 @@
-/* Findings 318 and 319: NetworkPolicies that deny connections which the servers or the client agents need. */
+/* Findings 318 and 319 report NetworkPolicies that deny connections which the servers or the client agents need. */
 #include "consul/health/remedies/clients.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/ports.h"
@@ -6,7 +6,7 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* Returns whether a failed connection test has already reported the policies. */
+/* Returns whether a finding about failed connection tests exists. That finding already mentions the policies. */
 static bool is_reported(const struct diagnosis *diagnosis)
 {
 	FOR_EACH_FINDING (finding, diagnosis)

@@ -1,4 +1,4 @@
-/* Findings 404 and later: raft peers and voters. */
+/* Findings 404 and later report problems with Raft peers and voters. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -18,7 +18,7 @@ static int compare_peers(const void *a, const void *b)
 	return strcmp((*(const struct peer *const *)a)->address, (*(const struct peer *const *)b)->address);
 }
 
-/* The peers of a view by address; the array is owned by the caller. */
+/* Returns the peers of a view, sorted by address. The caller frees the array. */
 static const struct peer **sorted_peers(const struct agent_view *view)
 {
 	const struct peer **list = xcalloc(view->peer_count + 1, sizeof(*list));
@@ -39,7 +39,10 @@ static void compare_pair(const struct peer *here, const struct peer *there, cons
 		strv_addf(ret_differences, "only for %s %s votes", here->voter ? who : other, here->address);
 }
 
-/* Between the peers of info and those that count (sorted). */
+/*
+ * Lists the differences between the peers of the server in info and the reference peer set. counting is the reference
+ * peer set, sorted by address.
+ */
 static void list_differences(const struct diagnosis *diagnosis, const struct server_info *info,
                              const struct peer *const *counting, struct strv *ret_differences)
 {
@@ -114,7 +117,10 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	finding_set_lookup(finding, "kubectl consul exec {set} -- operator raft list-peers -stale");
 }
 
-/* Another finding is about the member of this peer: a failed one without a pod, or one outside these pods. */
+/*
+ * Returns whether another finding already reports this peer's gossip member, either as a failed member without a pod or
+ * as a server outside the observed pods.
+ */
 static bool is_told_by_member(const struct diagnosis *diagnosis, const struct peer *peer)
 {
 	const struct agent_view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -127,7 +133,7 @@ static bool is_told_by_member(const struct diagnosis *diagnosis, const struct pe
 	return false;
 }
 
-/* The server that this old entry belonged to. */
+/* Returns the server that this outdated peer entry belonged to, or NULL. */
 static const struct server_info *former_place(const struct diagnosis *diagnosis, const struct peer *peer)
 {
 	FOR_EACH_SERVER (info, diagnosis)
@@ -137,7 +143,7 @@ static const struct server_info *former_place(const struct diagnosis *diagnosis,
 	return NULL;
 }
 
-/* By the server's name; if that is not known, by its id, or else its address. */
+/* Suggests reaping the peer. The command identifies the peer by its name, ID or address, whichever is known first. */
 static void reap_peer(const struct diagnosis *diagnosis, const struct peer *peer, struct finding *finding)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -150,7 +156,7 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 {
 	const struct agent_view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 
-	/* Without a quorum they cannot be removed, and quorum-lost has named the voters. */
+	/* Dead peers cannot be removed without a quorum, and the finding quorum-lost already lists the dead voters. */
 	if (!diagnosis_has_quorum(diagnosis))
 		return;
 	for (size_t i = 0; view && i < view->peer_count; i++) {
@@ -283,7 +289,10 @@ static bool check_lag(struct diagnosis *diagnosis, struct server_info *info)
 	return false;
 }
 
-/* Servers that are behind, or do not hear the leader, have a finding already. */
+/*
+ * Reports a voter that autopilot considers unhealthy. It skips servers that already have a finding, for example because
+ * they lag or have lost contact with the leader.
+ */
 static bool check_unhealthy(struct diagnosis *diagnosis, struct server_info *info)
 {
 	struct finding *finding;
@@ -309,7 +318,7 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	_cleanup_free_ char *list = NULL;
 	struct finding *finding;
 
-	/* Live voters that autopilot finds unhealthy have a finding already. */
+	/* The check uses live_voters, because live voters that autopilot considers unhealthy already have a finding. */
 	if (!quorum->known || !diagnosis_works(diagnosis) || quorum->live_voters > quorum->quorum ||
 	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
 		return;

@@ -1,4 +1,6 @@
-/* Findings 137, 605 and 607: requests that fail again and again, in the logs of servers and client agents. */
+/*
+ * Findings 137, 605 and 607 report requests that fail repeatedly, according to the logs of servers and client agents.
+ */
 #include "consul/health/evidence/log_quotes.h"
 
 #include "consul/health/remedies/clients.h"
@@ -8,14 +10,17 @@
 #include "consul/model/parse.h"
 #include "util/format.h"
 
-/* A sender whose requests to so many endpoints are malformed tries paths, and does no work. */
+/*
+ * A sender of malformed requests to at least this many endpoints is treated as a scanner that probes paths, not as a
+ * real client.
+ */
 #define SCANNED_ENDPOINTS ((size_t)4)
-/* Further errors are in the note. */
+/* At most this many errors get their own warning. The remaining errors are combined in one informational finding. */
 #define WARNINGS_MAX ((size_t)4)
 
-/* The requests that go on failing with one error. */
+/* The requests that keep failing with the same error. */
 struct failure {
-	const struct failed_request *request; /* one of them */
+	const struct failed_request *request; /* One of the requests, as an example. */
 	struct strv endpoints, senders;
 	double per_minute;
 	int64_t last_at;
@@ -47,7 +52,10 @@ static bool is_of_scanners(const struct log_quotes *quotes, const struct log_quo
 	return quote->senders.count > 0;
 }
 
-/* Requests from the loopback address may be those of a person with a port-forward. */
+/*
+ * Returns whether Consul keeps denying requests from more than one client. The loopback address is ignored, because
+ * those requests may come from a person who uses a port-forward.
+ */
 static bool denies_several(const struct log_quotes *quotes)
 {
 	_cleanup_strv_ struct strv clients = STRV_INIT;

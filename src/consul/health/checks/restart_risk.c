@@ -1,9 +1,12 @@
-/* Findings 53x: what works now, but needs attention before the next restart. */
+/* Findings 53x report conditions that cause no problem now, but need attention before the next restart. */
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/tls/encryption.h"
 
-/* Not the Secrets: deploy cannot know what they had. */
+/*
+ * Returns whether `deploy` can recreate the object. Secrets are excluded, because `deploy` cannot know their previous
+ * contents.
+ */
 static bool is_made_by_deploy(const struct kube_statefulset *set, const char *object)
 {
 	_cleanup_free_ char *account = xasprintf("serviceaccount/%s", set->name);
@@ -43,7 +46,7 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 
 static void check_rotations(struct diagnosis *diagnosis)
 {
-	/* `rotate certs` also finishes a change of the CA, and never begins another one. */
+	/* `rotate certs` also finishes a rotation of the CA, and never starts a new one. */
 	if (diagnosis->state->pauses_authority)
 		add_rotation(diagnosis, "the CA", "it was paused; finish it only when all clients have both CAs",
 		             "rotate ca");

@@ -1,4 +1,7 @@
-/* Findings 5xx: the set-up of the cluster; and readiness, which comes last. */
+/*
+ * Findings 5xx report problems with the cluster's configuration. The readiness check is also in this file, because it
+ * must run after the checks that can explain an unready pod.
+ */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -12,7 +15,7 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-#define REJOIN_AGE_SINCE_MINOR 15 /* server_rejoin_age_max came with Consul 1.15 */
+#define REJOIN_AGE_SINCE_MINOR 15 /* server_rejoin_age_max was added in Consul 1.15. */
 
 /* --------------------------------------------------------------------------------------- readiness */
 
@@ -119,7 +122,10 @@ static void check_version_skew(struct diagnosis *diagnosis)
 		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
 }
 
-/* While deploy replaces the pods one by one, the strategy is OnDelete, so that Kubernetes replaces none by itself. */
+/*
+ * Reports an unfinished rollout of `deploy`. While `deploy` replaces the pods one at a time, it sets the update
+ * strategy to OnDelete, so that Kubernetes does not replace any pod by itself.
+ */
 static void check_rollout(struct diagnosis *diagnosis)
 {
 	const struct kube_statefulset *set = &diagnosis->state->set;
@@ -143,7 +149,7 @@ static void check_rollout(struct diagnosis *diagnosis)
 	remedy_plugin(diagnosis, "deploy", finding);
 }
 
-/* The node with the most servers, and how many. */
+/* Returns the node that runs the most servers, or NULL, and sets *ret_most to the number of those servers. */
 static const char *fullest_node(struct diagnosis *diagnosis, size_t *ret_most)
 {
 	const char *fullest = NULL;
@@ -206,7 +212,10 @@ static void check_gossip(struct diagnosis *diagnosis)
 	remedy_explain(finding);
 }
 
-/* Servers without ACLs, or with the default policy allow, as while ACLs are turned on. */
+/*
+ * Reports servers that have ACLs disabled, or that use the default policy "allow". That policy is used temporarily
+ * while ACLs are being enabled.
+ */
 static void check_acls(struct diagnosis *diagnosis)
 {
 	struct finding *finding;
@@ -279,12 +288,15 @@ static bool is_leftover(const struct cluster_state *state, const struct kube_cla
 {
 	int64_t ordinal = cluster_state_claim_ordinal(state, claim->name), first = state->set.ordinal_start;
 
-	/* A StatefulSet that is scaled to 0 has a finding that includes its claims. */
+	/* A StatefulSet that is scaled to 0 has its own finding, which covers its PVCs. */
 	return ordinal >= 0 && state->set.replicas > 0 && !claim->deleting &&
 	       (ordinal < first || ordinal - first >= state->set.replicas) && !is_mounted(state, claim->name);
 }
 
-/* False only when every server is known to be older than 1.15. */
+/*
+ * Returns whether a server might refuse to rejoin with old data. Returns false only if at least one version is known,
+ * and all known versions are older than 1.15.
+ */
 static bool may_refuse_rejoin(const struct diagnosis *diagnosis)
 {
 	bool any_known = false;

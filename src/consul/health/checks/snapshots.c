@@ -1,4 +1,4 @@
-/* Findings 540, 541 and 546 to 549: the schedule for snapshots. */
+/* Findings 540, 541 and 546 to 549 report on the snapshot schedule. */
 #include "consul/health/diagnosis.h"
 
 #include "consul/model/labels.h"
@@ -7,9 +7,12 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-#define SNAPSHOT_JOB_S 600 /* a job for a snapshot may take so long */
+#define SNAPSHOT_JOB_S 600 /* The time that a snapshot job may take. */
 
-/* The second-last time when it was due, without one that may still run. 0: the schedule is not known. */
+/*
+ * Returns the second most recent time at which a snapshot was due, ignoring a job that may still be running. Returns 0
+ * if the schedule is unknown.
+ */
 static int64_t due_twice_since(const struct diagnosis *diagnosis)
 {
 	const char *text = diagnosis->state->schedule.cron;
@@ -21,7 +24,9 @@ static int64_t due_twice_since(const struct diagnosis *diagnosis)
 	return cron_previous(&cron, cron_previous(&cron, diagnosis->state->taken_at - SNAPSHOT_JOB_S));
 }
 
-/* A job that has succeeded has also copied its snapshot, unless the remote was added since: only the job itself tells.
+/*
+ * Describes the last scheduled snapshot, as a new string. A successful job has also copied its snapshot to the remote,
+ * unless the remote was added later. Only the job itself shows which case applies.
  */
 static char *schedule_message(const struct schedule_state *schedule, const char *age)
 {

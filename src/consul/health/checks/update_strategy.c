@@ -1,4 +1,4 @@
-/* Findings 52x: what the StatefulSet's updateStrategy means for the quorum. */
+/* Findings 52x report how the StatefulSet's updateStrategy affects the quorum. */
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
@@ -6,7 +6,10 @@
 #include "consul/model/labels.h"
 #include "util/mem.h"
 
-/* deploy corrects the strategy of the StatefulSets that it made; others the user changes. */
+/*
+ * Sets the command that corrects the update strategy. `deploy` corrects the StatefulSets that it created. The user must
+ * change other StatefulSets, either through their managing tool or with a patch.
+ */
 static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, const char *values,
                                  struct finding *finding)
 {
@@ -60,8 +63,10 @@ static void check_held_back(struct diagnosis *diagnosis)
 	finding_set_cause(
 	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
 	    diagnosis->state->set.partition);
-	/* Without the partition Kubernetes would stop the next server as soon as the last one is ready, before it
-	 * votes. */
+	/*
+	 * If a pending update were released by removing the partition, Kubernetes would stop the next server as soon as
+	 * the previous server is ready, which can be before that server is a voter.
+	 */
 	if (cluster_state_has_held_update(diagnosis->state))
 		remedy_plugin(diagnosis, "restart", finding);
 	else

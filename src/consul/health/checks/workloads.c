@@ -1,4 +1,4 @@
-/* Findings 55x: the workloads that the servers' pods belong to. */
+/* Findings 55x report on the workloads that own the servers' pods. */
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
@@ -6,7 +6,10 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* Outside of StatefulSets pods have no fixed names: which one is missing is not known, only how many. */
+/*
+ * Reports missing pods of a workload other than a StatefulSet. Such pods have no fixed names, so only the number of
+ * missing pods is known.
+ */
 static void check_too_few_pods(struct diagnosis *diagnosis)
 {
 	const struct kube_statefulset *set = &diagnosis->state->set;
@@ -41,7 +44,10 @@ static void check_no_statefulset(struct diagnosis *diagnosis)
 	remedy_explain(finding);
 }
 
-/* If the quorum is lost, quorum-lost reports it, with the same command. */
+/*
+ * Reports StatefulSets that are scaled to 0 but still have data. If the quorum is lost, the finding quorum-lost reports
+ * this instead, with the same command.
+ */
 static void check_scaled_to_zero(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -65,7 +71,10 @@ static void check_scaled_to_zero(struct diagnosis *diagnosis)
 	finding_set_command(finding, "%s", command);
 }
 
-/* "registry-b (registry-b-0)", "registry-c (scaled to 0)". */
+/*
+ * Describes a workload and its servers, for example "registry-b (registry-b-0)" or "registry-c (scaled to 0)". The
+ * caller frees the string.
+ */
 static char *set_with_servers(const struct diagnosis *diagnosis, const struct kube_statefulset *set, bool with_kind)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
