@@ -1,8 +1,9 @@
 /*
- * consul/health/evidence/acl_denial.h - why Consul's ACLs refused what `health` asked, and what it needs, from all servers together.
+ * consul/health/evidence/acl_denial.h - determines, from the responses of all servers, why Consul's ACLs denied the
+ * queries of `health`, and which permissions the token needs.
  *
- * Sources: Consul's api-docs, "ACL Required": agent/members node:read (without it the list is empty, with status 200),
- * agent/self agent:read, operator/raft operator:read.
+ * The permissions come from "ACL Required" in Consul's API documentation. agent/members needs node:read, and returns an
+ * empty list with status 200 without it. agent/self needs agent:read, and operator/raft needs operator:read.
  */
 #ifndef CONSUL_HEALTH_ACL_DENIAL_H
 #define CONSUL_HEALTH_ACL_DENIAL_H
@@ -11,16 +12,22 @@
 
 #include "consul/health/diagnosis.h"
 
-/* All servers that refuse do not know the token at all. */
+/* Returns whether at least one server denied a query, and all such servers do not recognize the token at all. */
 bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis);
 
-/* There is no leader, and the servers that refuse do not know the token: without a leader since their start they know none. */
+/*
+ * Returns whether there is no leader, and the servers that denied a query do not recognize the token. A server that has
+ * had no leader since it started recognizes no token.
+ */
 bool acl_denial_lacks_leader(const struct diagnosis *diagnosis);
 
-/* The servers answer, but refuse to report the leader: whether there is one is not known then. */
+/*
+ * Returns whether the servers respond but deny the queries that report the leader, so that it is unknown whether there
+ * is a leader.
+ */
 bool acl_denial_hides_leader(const struct diagnosis *diagnosis);
 
-/* In one line: which token was used, and the rules that it lacks. New string. */
+/* Returns one line that states which token was used, and which rules it is missing. The caller frees the string. */
 char *acl_denial_cause(const struct diagnosis *diagnosis);
 
 #endif

@@ -1,30 +1,34 @@
 /*
- * consul/health/evidence/evidence.h - what assess does after the checks: it puts consequences under their causes, and adds what was
- * seen to the findings that are left. None of it changes the verdict. Pure.
+ * consul/health/evidence/evidence.h - the steps that assess runs after the checks. They link consequences to their
+ * causes, and add observations to the remaining findings. They never change the verdict. This module sends no requests.
  *
- * A finding says what is wrong, and often can only guess why. Evidence needs no knowledge of the fault: what Kubernetes and
- * the servers say, and what has changed. Where it has the cause, or contradicts the guess, the guess goes.
+ * A finding states what is wrong, but can often only guess why. Evidence consists of what Kubernetes and the servers
+ * report, and of recent changes, so collecting it requires no knowledge of the fault. If the evidence shows the cause
+ * or contradicts the guess, the guess is removed.
  */
 #ifndef CONSUL_HEALTH_EVIDENCE_H
 #define CONSUL_HEALTH_EVIDENCE_H
 
 #include "consul/health/diagnosis.h"
 
-/* In this order. */
+/* Call these functions in the order in which they are declared. */
 void causes_link(struct diagnosis *diagnosis);
-void evidence_of_pods(struct diagnosis *diagnosis);        /* containers' logs, and events */
-void evidence_of_connections(struct diagnosis *diagnosis); /* those that have succeeded */
-void evidence_of_changes(struct diagnosis *diagnosis);     /* how the broken servers differ from the others */
-void evidence_of_logs(struct diagnosis *diagnosis);        /* also adds findings, for what belongs to none */
-void evidence_of_specs(struct diagnosis *diagnosis);       /* what the spec of a running server says about its fault */
+void evidence_of_pods(struct diagnosis *diagnosis);        /* Adds container logs and events. */
+void evidence_of_connections(struct diagnosis *diagnosis); /* Adds the connection tests that succeeded. */
+void evidence_of_changes(struct diagnosis *diagnosis);     /* Adds how the broken servers differ from the others. */
+void evidence_of_logs(struct diagnosis *diagnosis);        /* Adds server log lines, in new findings if necessary. */
+void evidence_of_specs(struct diagnosis *diagnosis);       /* Adds what a running server's pod spec shows about its fault. */
 
-/* The first finding that says what is wrong with the server; NULL: there is none. */
+/* Returns the first finding of severity degraded or worse that is about the server, or NULL. */
 struct finding *finding_of_server(const struct diagnosis *diagnosis, const struct server_info *info);
 
-/* The finding that this one follows from, over all steps; or itself. NULL for NULL. */
+/*
+ * Follows the chain of causes, and returns the finding at its start, which can be the finding itself. Returns NULL if
+ * finding is NULL.
+ */
 struct finding *finding_root(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* The root of the first critical finding; NULL: there is none. */
+/* Returns the root cause of the first critical finding, or NULL if there is no critical finding. */
 struct finding *finding_of_outage(const struct diagnosis *diagnosis);
 
 #endif

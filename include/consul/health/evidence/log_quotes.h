@@ -1,51 +1,71 @@
-/* consul/health/evidence/log_quotes.h - the lines with one pattern in the logs of several agents, and who has caused them. Pure. */
+/*
+ * consul/health/evidence/log_quotes.h - combines the lines that have the same pattern in the logs of several agents,
+ * and identifies the clients that caused them. This module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_LOG_QUOTES_H
 #define CONSUL_HEALTH_LOG_QUOTES_H
 
 #include "consul/health/diagnosis.h"
 
 struct log_quote {
-	const struct log_group *latest; /* borrowed from the state */
-	struct strv pods;               /* that log it */
-	struct strv senders;            /* the addresses in its recent lines */
+	const struct log_group *latest; /* The group with the most recent line. It is borrowed from the state. */
+	struct strv pods;               /* The pods that log the pattern. */
+	struct strv senders;            /* The client addresses in the recent lines. */
 	int64_t count;
-	struct log_times settled; /* of all these logs together */
-	bool goes_on;             /* in one of them; a request that fails: or in all together, as a Service spreads requests */
-	size_t finding_id;        /* of the finding that has it; 0: none */
+	struct log_times settled; /* The times of the lines since a server last started, over all these logs. */
+	/*
+	 * Whether the lines keep appearing in one log. For failed requests, all logs are also combined, because a
+	 * Service spreads requests.
+	 */
+	bool goes_on;
+	size_t finding_id;        /* The ID of the finding that quotes the lines, or 0. */
 };
 
 struct log_quotes {
-	struct log_quote *items; /* faults first, and of those the known ones */
+	struct log_quote *items; /* Sorted with faults first, and recognized faults before unrecognized ones. */
 	size_t count;
 };
 
-/* Add the recent lines: of one pod's log, of all servers' logs. */
+/*
+ * log_quotes_add adds the recent lines of one pod's log. log_quotes_add_servers adds the recent lines of all servers'
+ * logs.
+ */
 void log_quotes_add(struct log_quotes *quotes, const struct diagnosis *diagnosis, const char *pod,
 		    const struct recent_log *log);
 void log_quotes_add_servers(struct log_quotes *quotes, const struct diagnosis *diagnosis);
 void log_quotes_release(struct log_quotes *quotes);
 
-/* Whether the finding has an earlier quote with the same end: each layer of Consul logs an error again, after its own words. */
+/*
+ * Returns whether the finding already has an earlier quote that ends with the same text. This happens because each
+ * layer of Consul logs an error again, with its own prefix.
+ */
 bool log_quotes_repeat(const struct log_quotes *quotes, const struct log_quote *quote, const struct finding *finding);
 
-/* Makes it evidence of the finding, unless that has many quotes already. */
+/*
+ * Assigns the quote to the finding, and adds it as evidence unless the finding already has the maximum number of
+ * quotes.
+ */
 void finding_add_quote(struct finding *finding, const struct diagnosis *diagnosis, struct log_quote *quote);
 size_t finding_count_quotes(const struct finding *finding);
 
-/* The quote must have words. */
+/* Adds a quote from a container's log as evidence. quote->words must not be NULL. */
 void finding_add_container_quote(struct finding *finding, const struct container_quote *quote);
 
 /*
- * "deployment/shop and 192.0.2.1": the workloads that had these addresses at that time, as far as they are known. Notes the
- * addresses in the finding, so that a command can search for their pods. New string.
+ * Returns the names of the workloads that had these addresses at the given time, for example "deployment/shop and
+ * 192.0.2.1". An address whose workload is unknown is printed as it is. Also records the addresses in the finding, so
+ * that a command can search for their pods. The caller frees the string.
  */
 char *finding_name_senders(struct finding *finding, const struct diagnosis *diagnosis, const struct strv *addresses,
 			   int64_t at) __attribute__((warn_unused_result));
 
-/* The same as evidence, if there are any. */
+/* Adds the result of finding_name_senders as evidence, unless addresses is empty. */
 void finding_add_senders(struct finding *finding, const struct diagnosis *diagnosis, const struct strv *addresses, int64_t at);
 
-/* "deployment/shop", with " in namespace web" unless that is the servers'. New string. */
+/*
+ * Returns the pod's workload, such as "deployment/shop", followed by " in namespace web" if the pod is outside the
+ * servers' namespace. The caller frees the string.
+ */
 char *client_workload_text(const struct diagnosis *diagnosis, const struct client_pod *pod) __attribute__((warn_unused_result));
 
 #endif

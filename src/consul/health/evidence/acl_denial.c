@@ -6,7 +6,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* A new token is known only to some servers at first: then it is known. */
+/*
+ * At first, only some servers recognize a new token. The token is treated as known if any server that denied a query
+ * recognized it.
+ */
 bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis)
 {
 	bool any = false;
@@ -21,7 +24,7 @@ bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis)
 	return any;
 }
 
-/* What the servers tell without a token. */
+/* Returns whether a server reports a leader on the status endpoint, which needs no token. */
 static bool has_leader_by_status(const struct diagnosis *diagnosis)
 {
 	FOR_EACH_SERVER (info, diagnosis)
@@ -52,7 +55,7 @@ bool acl_denial_hides_leader(const struct diagnosis *diagnosis)
 	return is_refused;
 }
 
-/* The rules for all questions that any server refused. */
+/* Returns the ACL rules that are needed for all queries that any server denied, as a new string. */
 static char *list_rules(const struct diagnosis *diagnosis)
 {
 	_cleanup_strv_ struct strv rules = STRV_INIT;
@@ -72,7 +75,7 @@ static char *list_rules(const struct diagnosis *diagnosis)
 	return list_names(&rules);
 }
 
-/* The token that was used, as the subject of a sentence. */
+/* Returns a noun phrase for the token that was used, as a new string. */
 static char *name_token(const struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
@@ -84,7 +87,10 @@ static char *name_token(const struct diagnosis *diagnosis)
 	return xstrdup("the container's own token");
 }
 
-/* Why the token of the Secret was not used. */
+/*
+ * Returns a clause that explains why the token in the Secret was not used, or an empty string. The caller frees the
+ * string.
+ */
 static char *missing_token(const struct diagnosis *diagnosis)
 {
 	const struct err *err = &diagnosis->state->token.err;
@@ -97,7 +103,10 @@ static char *missing_token(const struct diagnosis *diagnosis)
 	return xasprintf(", and Kubernetes has none: %s", err->message);
 }
 
-/* The Secret has a management token, which allows everything: if Consul refuses it, it does not know it. */
+/*
+ * The Secret contains a management token, which allows everything. If Consul denies a query with that token, Consul
+ * must not recognize the token.
+ */
 char *acl_denial_cause(const struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
@@ -110,8 +119,10 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 		    "Consul does not know %s: the set-up of ACLs is not complete, or they were reset%s; the "
 		    "servers refuse what needs %s",
 		    token, !diagnosis->leader_address ? "; or there has been no leader since their start" : "", rules);
-	/* Consul also says "ACL not found" to a request without a token, until a leader has created the anonymous
-	 * token. */
+	/*
+	 * Until a leader has created the anonymous token, Consul also responds with "ACL not found" to a request
+	 * without a token.
+	 */
 	if (acl_denial_is_unknown_token(diagnosis) && diagnosis->state->token.source == TOKEN_NONE)
 		return xstrdup(
 		    "no token was given; the servers have had no leader since their start, or do not know the "

@@ -1,4 +1,7 @@
-/* How the broken servers differ from the others, what has changed, and the way back. */
+/*
+ * This file finds out how the broken servers differ from the working servers and what has changed recently, and
+ * suggests how to revert the change.
+ */
 #include "consul/health/evidence/evidence.h"
 
 #include "consul/health/remedies/remedy.h"
@@ -7,23 +10,23 @@
 #include "consul/model/ports.h"
 #include "util/mem.h"
 
-/* If no server works, a change that is older than this is no suspect. */
+/* If no server works, a change that is older than this is not suspected of causing the fault. */
 #define RECENT_CHANGE_S ((int64_t)3600)
 #define DIFFERENCES_MAX ((size_t)4)
-/* A pod that became unready less than this before a change may only have been starting. */
+/* If a pod became unready less than this long before a change, it may simply have been starting. */
 #define START_SLACK_S ((int64_t)15)
 /* While a fault lasts, Kubernetes repeats its warning about every five minutes. */
 #define EVENT_REPEAT_S ((int64_t)6 * 60)
 
-/* A finding that follows from no other, its servers, and those that run without a finding. */
+/* A root finding, the servers that have its fault (broken), and the running servers without a finding (sound). */
 struct comparison {
 	struct diagnosis *diagnosis;
 	struct finding *finding;
 	struct group broken, sound;
-	int64_t changed_at; /* of the ConfigMap or Secret that is compared */
+	int64_t changed_at; /* The time at which the compared ConfigMap or Secret was changed. */
 };
 
-/* Every update takes servers away for a moment. */
+/* Returns whether the server's problem is more than the brief downtime that every update causes. */
 static bool has_lasted(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct server *server = info->server;
@@ -50,7 +53,10 @@ static size_t count_if(const struct comparison *comparison, const struct group *
 	return count;
 }
 
-/* Consul's settings decide where connections go only by the address that it advertises. */
+/*
+ * Returns whether the server advertises an address other than its pod's, or a port that is not a standard Consul port.
+ * The advertised address is the only Consul setting that affects where connections go.
+ */
 static bool advertises_elsewhere(const struct comparison *comparison, const struct server *server)
 {
 	const struct agent_network *network = &server->view.self.network;
@@ -75,7 +81,7 @@ static bool dns_is_silent(const struct investigation *investigation)
 	return false;
 }
 
-/* effects: of enum change_effect. */
+/* Returns whether a change with these effects could cause the finding. effects is a bit set of enum change_effect. */
 static bool can_explain(const struct comparison *comparison, unsigned int effects)
 {
 	const struct finding *finding = comparison->finding;
@@ -96,14 +102,21 @@ static bool can_explain(const struct comparison *comparison, unsigned int effect
 	return effects != 0;
 }
 
-/* Its raft has had contact since it started, and so with the settings that it has now. */
+/*
+ * Returns whether the server has had Raft contact since it started, which means that it has worked with its current
+ * settings.
+ */
 static bool has_worked(const struct comparison *comparison, const struct server *server)
 {
 	(void)comparison;
 	return server->view.self_known && server->view.self.last_contact_ms >= 0;
 }
 
-/* All servers have reached each other after the change, and only later fell apart. Too few resources can do that. */
+/*
+ * Returns whether all servers reached each other after the change, and lost contact only later, so that the change is
+ * unlikely to be the cause. Returns false for a change with AFFECTS_PLACE, which includes changes to resources, because
+ * too few resources can cause a late failure.
+ */
 static bool fell_apart_later(const struct comparison *comparison)
 {
 	const struct template_change *change = &comparison->diagnosis->state->diagnostics.investigation.template_change;
@@ -115,7 +128,7 @@ static bool fell_apart_later(const struct comparison *comparison)
 	       count_if(comparison, &comparison->broken, has_worked) == comparison->broken.count;
 }
 
-/* " 50s ago by helm" */
+/* Describes when and by whom a change was made, for example " 50s ago by helm". The caller frees the string. */
 static char *when_and_who(const struct diagnosis *diagnosis, const struct object_change *change)
 {
 	_cleanup_free_ char *age = change->at > 0 ? diagnosis_age(diagnosis, change->at) : NULL;
@@ -139,7 +152,9 @@ static bool reports_fault(const struct former_event *event, const struct finding
 	return finding->cause && strstr(finding->cause, event->message);
 }
 
-/* Returns the earliest time at which the broken servers are known to have had the fault, if it lasted until changed_at.
+/*
+ * Returns the earliest time at which the broken servers are known to have had the fault, provided that the fault lasted
+ * until changed_at. Returns INT64_MAX if no such time is known.
  */
 static int64_t fault_began_at(const struct comparison *comparison, int64_t changed_at)
 {
@@ -162,7 +177,10 @@ static int64_t fault_began_at(const struct comparison *comparison, int64_t chang
 	return began_at;
 }
 
-/* If the fault is older than the change, says so and returns true. what is "the pod template" or an object. */
+/*
+ * If the fault is older than the change, adds that fact as evidence and returns true. what is "the pod template" or the
+ * name of an object.
+ */
 static bool rule_out(const struct comparison *comparison, const char *what, const char *made, int64_t changed_at)
 {
 	const int64_t began_at = fault_began_at(comparison, changed_at);
@@ -179,7 +197,10 @@ static bool rule_out(const struct comparison *comparison, const char *what, cons
 
 /* ------------------------------------------------------------------------------------- the pod template */
 
-/* A pod that does not exist would get it, too. */
+/*
+ * Returns whether the server has the newest pod template. This includes a server without a pod, because its next pod
+ * would get that template.
+ */
 static bool has_newest(const struct comparison *comparison, const struct server *server)
 {
 	return !server->other && !cluster_state_has_old_pod(comparison->diagnosis->state, server);
@@ -220,13 +241,16 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		                     group_names(sound));
 	if (fell_apart_later(comparison))
 		return;
-	/* What works on the other servers is more certain than any other cure. */
+	/* Reverting to the template that works on the other servers is more reliable than any other fix. */
 	if (!finding_has_cure(comparison->finding) ||
 	    (sound->count > 0 && finding_is(comparison->finding, FINDING_POD_CRASHING)))
 		remedy_roll_back(comparison->diagnosis, &comparison->broken, comparison->finding);
 }
 
-/* The scheduler checks a pod's own rules first, and mentions the rules of existing pods only if its own are met. */
+/*
+ * Returns whether the pod cannot be scheduled because of its own rules. The scheduler checks a pod's own rules first,
+ * and mentions the rules of existing pods only if the pod's own rules are met.
+ */
 static bool fails_own_rules(const struct comparison *comparison, const struct server *server)
 {
 	const char *message = server->pod.unscheduled_message;
@@ -235,8 +259,8 @@ static bool fails_own_rules(const struct comparison *comparison, const struct se
 }
 
 /*
- * A required anti-affinity rule works in both directions, so a running pod that still has the old rule keeps the new
- * pods off its node. Returns whether that is the cause.
+ * Explains the finding, and returns true, if an outdated anti-affinity rule is the cause. A required anti-affinity rule
+ * works in both directions, so a running pod that still has the old rule keeps the new pods off its node.
  */
 static bool blame_old_rule(struct comparison *comparison)
 {
@@ -288,7 +312,7 @@ static void compare_templates(struct comparison *comparison)
 
 /* ------------------------------------------------------------------------------- ConfigMaps and Secrets */
 
-/* Consul reads its configuration when it starts. */
+/* Returns whether the server has started since the change. Consul reads its configuration when it starts. */
 static bool has_started_since(const struct comparison *comparison, const struct server *server)
 {
 	const struct kube_container *container = server->container;
@@ -343,7 +367,11 @@ static void compare_nodes(struct comparison *comparison)
 		                     group_names(&comparison->broken), broken->infos[0]->server->pod.node);
 }
 
-/* Servers with findings of one kind are compared together. In an outage without such servers, all are broken. */
+/*
+ * Divides the servers into the broken and sound groups. Servers whose root findings are of the same kind are compared
+ * together. If the finding is about the whole cluster, the servers without a finding of their own are also treated as
+ * broken.
+ */
 static void sort_servers(struct comparison *comparison)
 {
 	struct diagnosis *diagnosis = comparison->diagnosis;

@@ -6,7 +6,7 @@
 #include "consul/model/parse.h"
 #include "util/format.h"
 
-#define QUOTES_MAX     ((size_t)6) /* of one finding */
+#define QUOTES_MAX     ((size_t)6) /* The maximum number of quotes in one finding. */
 #define SAME_END_BYTES ((size_t)24)
 
 static struct log_quote *quote_of(struct log_quotes *quotes, const struct log_group *group)
@@ -22,7 +22,10 @@ static struct log_quote *quote_of(struct log_quotes *quotes, const struct log_gr
 	return quote;
 }
 
-/* What is known first, and consequences last. Of lines that say the same, the longer has the reason. */
+/*
+ * Orders quotes by their meaning, with faults before consequences. Within one meaning, recognized patterns come first,
+ * and then lines that contain an error, because those lines usually state the reason.
+ */
 static int compare_quotes(const void *a, const void *b)
 {
 	const struct log_group *left = ((const struct log_quote *)a)->latest,
@@ -48,7 +51,7 @@ static void add_times(struct log_times *sum, const struct log_times *times)
 		sum->last_at = times->last_at;
 	sum->count += times->count;
 	sum->bursts += times->bursts;
-	/* The logs do not tell the gaps between each other's lines: the mean stands for them. */
+	/* The gaps between lines in different logs are unknown, so the mean gap is used instead. */
 	sum->last_gap_s = (sum->last_at - sum->first_at) / sum->bursts;
 }
 

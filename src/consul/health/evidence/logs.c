@@ -1,4 +1,7 @@
-/* Quotes what the servers log: under the finding that it may explain, or else as finding 136. */
+/*
+ * This file quotes the servers' log lines. Each line goes under the finding that it may explain, or otherwise into
+ * finding 136.
+ */
 #include "consul/health/evidence/evidence.h"
 
 #include "consul/health/evidence/log_quotes.h"
@@ -25,7 +28,10 @@ static bool names_server(const char *words, const struct server_info *info)
 	return log_words_name(words, server_name(info)) || log_words_name(words, server_address(info->server));
 }
 
-/* A server that does not run or has no pod, or the address of an earlier pod. */
+/*
+ * Returns whether a log line mentions a server that is not running or has no pod, or the address of a server's previous
+ * pod.
+ */
 static bool names_absent_server(const struct diagnosis *diagnosis, const char *words)
 {
 	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -50,7 +56,10 @@ static bool names_absent_server(const struct diagnosis *diagnosis, const char *w
 	return false;
 }
 
-/* A line about a connection from elsewhere does not tell why the servers do not work together. */
+/*
+ * Returns false for a log line about a connection from a host that is not a server. Such a line does not explain why
+ * the servers do not work together.
+ */
 static bool is_among_servers(const struct diagnosis *diagnosis, const char *words)
 {
 	FOR_EACH_SERVER (info, diagnosis)
@@ -59,7 +68,10 @@ static bool is_among_servers(const struct diagnosis *diagnosis, const char *word
 	return !strstr(words, "from=");
 }
 
-/* The log may have its cause, or Consul's words for it; else NULL. */
+/*
+ * Returns the finding if log lines may be added to it, either as its cause or as Consul's own description of the
+ * problem. Otherwise returns NULL.
+ */
 static struct finding *if_open(struct finding *finding)
 {
 	if (!finding || finding_has_class(finding, CLASS_ALWAYS_QUOTES))
@@ -69,7 +81,10 @@ static struct finding *if_open(struct finding *finding)
 	return !finding->cause || finding->basis != CAUSE_SEEN || finding_count_quotes(finding) > 0 ? finding : NULL;
 }
 
-/* Of a server that logs the line, else of one that it names, else of the whole cluster; NULL: none. */
+/*
+ * Returns the finding that a quote belongs to, or NULL. It prefers the finding of a server that logs the line, then the
+ * finding of a server that the line mentions, and then a finding about the whole cluster.
+ */
 static struct finding *finding_for(const struct diagnosis *diagnosis, const struct log_quote *quote)
 {
 	struct finding *finding = NULL;
@@ -93,7 +108,7 @@ static void explain(struct diagnosis *diagnosis, struct log_quote *quote, struct
 
 	if (group->meaning == LOG_CONSEQUENCE && (finding->evidence_count > 0 || finding->cause))
 		return;
-	/* Raft does not reach beyond its datacenter. */
+	/* Raft works only within one datacenter, so its log lines do not explain problems between datacenters. */
 	if (str_starts_with(group->words, "agent.server.raft") && !quote->goes_on &&
 	    (finding_is(finding, FINDING_DATACENTER_LOST) || finding_is(finding, FINDING_ACL_REPLICATION)))
 		return;
@@ -106,7 +121,10 @@ static void explain(struct diagnosis *diagnosis, struct log_quote *quote, struct
 
 /* ------------------------------------------------------------------------------------- findings of their own */
 
-/* One for each known cause, and one for the other lines. */
+/*
+ * Returns the finding for log lines that belong to no other finding, and creates it if necessary. There is one such
+ * finding for each known cause, and one for all other lines.
+ */
 static struct finding *own_finding(struct diagnosis *diagnosis, const struct log_group *group)
 {
 	const char *cause = group->sign ? group->sign->cause : NULL;
@@ -123,7 +141,10 @@ static struct finding *own_finding(struct diagnosis *diagnosis, const struct log
 	return added;
 }
 
-/* The checks have reported these kinds of errors. They also know better whether a volume is still full. */
+/*
+ * Returns whether a check has already reported this kind of error. Errors about a full volume are always left to the
+ * checks, which can determine whether the volume is still full.
+ */
 static bool is_reported(const struct diagnosis *diagnosis, const struct log_group *group)
 {
 	if (group->sign && group->sign->log_error == LOG_ERROR_FULL)

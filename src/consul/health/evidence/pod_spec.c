@@ -11,7 +11,7 @@
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define LOCAL_CONFIG "CONSUL_LOCAL_CONFIG"
 
-/* Borrows everything but command. */
+/* The context of one lookup. It owns command, and borrows all other fields. */
 struct search {
 	const struct kube_pod *pod;
 	const struct kube_container *container;
@@ -30,7 +30,7 @@ static bool says_denied(const struct search *search)
 	return says(search, "permission denied") || says(search, "not permitted");
 }
 
-/* The first fix that is found counts. */
+/* Records a fix, unless an earlier fix has been recorded. */
 static void propose(const struct search *search, enum spec_fix fix)
 {
 	if (search->lookup->fix == SPEC_FIX_NONE)
@@ -39,7 +39,7 @@ static void propose(const struct search *search, enum spec_fix fix)
 
 /* ----------------------------------------------------------------------------------------------- paths */
 
-/* Adds the absolute paths in the words. The path of a URL does not count, because it follows a host or "url=". */
+/* Adds the absolute paths in words to paths. The path of a URL is ignored, because it follows a host or "url=". */
 static void find_paths(const char *words, struct strv *paths)
 {
 	for (const char *at = words; paths->count < PATHS_MAX && (at = strchr(at, '/')); at += strcspn(at, PATH_ENDS)) {
@@ -113,7 +113,7 @@ static void look_up_mount(const struct search *search, const struct kube_mount *
 	strv_add(&search->lookup->facts, buf_text(&fact));
 }
 
-/* A path in the image is only worth a remark if the error is about access to it. */
+/* Describes a path that is not on a volume, but only if the error is about access to that path. */
 static void look_up_unmounted(const struct search *search, const char *path)
 {
 	_cleanup_strv_ struct strv mounted = STRV_INIT;
@@ -160,7 +160,10 @@ static void look_up_paths(const struct search *search, const struct strv *paths)
 
 /* ------------------------------------------------------------------------------------- the entry point */
 
-/* The entry point also manages permissions if the arguments begin with "consul agent". */
+/*
+ * Returns whether the official image's entry point runs and manages permissions. It also does so if the arguments begin
+ * with "consul agent".
+ */
 static bool manages_permissions(const struct search *search)
 {
 	const struct agent_command *command = &search->command;
@@ -172,7 +175,10 @@ static bool manages_permissions(const struct search *search)
 	        search->container->args.count > 0 && str_equal(search->container->args.items[0], "consul"));
 }
 
-/* Returns whether the official image's entry point has failed before it started Consul. path may be NULL. */
+/*
+ * If the official image's entry point failed before it started Consul, sets the cause and returns true. path may be
+ * NULL.
+ */
 static bool blame_entry_point(const struct search *search, const char *path)
 {
 	const struct kube_mount *mount = path ? kube_container_mount(search->container, path) : NULL;
@@ -204,7 +210,10 @@ static bool blame_entry_point(const struct search *search, const char *path)
 	return true;
 }
 
-/* A container with its own command runs without the entry point, which adds two flags and writes one file. */
+/*
+ * Explains errors that occur because the container's own command replaces the image's entry point. The entry point
+ * would add two flags and write one file.
+ */
 static void look_up_skipped_entry_point(const struct search *search)
 {
 	const struct agent_command *command = &search->command;
@@ -255,7 +264,10 @@ static char *flag_with(const struct search *search, const char *text)
 	return NULL;
 }
 
-/* Consul can only quote "$(NAME)" or "$NAME" if nothing has expanded it. */
+/*
+ * Explains an unexpanded variable. Consul's error can contain "$(NAME)" or "$NAME" only if nothing has expanded the
+ * reference.
+ */
 static void look_up_variable(const struct search *search)
 {
 	const char *at = strchr(search->words, '$');

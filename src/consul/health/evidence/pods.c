@@ -1,4 +1,7 @@
-/* What Kubernetes says of a server's pod, and what the containers say that hold the server up. */
+/*
+ * This file adds evidence from the Kubernetes events of a server's pod, and from the logs of the containers that keep
+ * the server from working.
+ */
 #include "consul/health/evidence/evidence.h"
 
 #include "consul/health/evidence/log_quotes.h"
@@ -12,9 +15,9 @@
 #include "consul/model/redact.h"
 #include "util/mem.h"
 
-#define EVENTS_MAX 2 /* of one finding */
+#define EVENTS_MAX 2 /* The maximum number of events in one finding. */
 
-/* What shows more of the things that an event names. */
+/* This table maps words in an event to the kind of object that shows more details. */
 static const struct {
 	const char *words, *objects;
 } lookups[] = {
@@ -30,7 +33,7 @@ static bool is_about_probe(const struct server_event *event)
 	return str_equal(event->reason, "Unhealthy") || str_equal(event->reason, "ProbeWarning");
 }
 
-/* Kubernetes does all this before it starts the first container. */
+/* Returns whether the event is about a step that Kubernetes completes before it starts the pod's first container. */
 static bool is_about_setup(const struct server_event *event)
 {
 	static const char *const reasons[] = { "FailedMount",     "FailedAttachVolume",
@@ -40,7 +43,10 @@ static bool is_about_setup(const struct server_event *event)
 	return str_is_one_of(event->reason, reasons);
 }
 
-/* After a restart of its node the pod is set up again, and how its containers have ended is "Unknown". */
+/*
+ * Returns whether Kubernetes has finished setting up the container's pod. After a node restart, the pod is set up
+ * again, and the termination reason of its containers is "Unknown".
+ */
 static bool is_set_up(const struct kube_container *container)
 {
 	if (container->terminated_reason)
@@ -48,7 +54,7 @@ static bool is_set_up(const struct kube_container *container)
 	return container->running || not_ready_kind_of(container->waiting_reason) != NOT_READY_STARTING;
 }
 
-/* The pod has got further since. */
+/* Returns whether the event is outdated, because the pod has progressed since. */
 static bool is_refuted(const struct server_event *event, const struct server *server)
 {
 	const struct kube_pod *pod = &server->pod;
@@ -68,7 +74,10 @@ static bool is_refuted(const struct server_event *event, const struct server *se
 	return current->running && event->last_at <= current->started_at;
 }
 
-/* Not what the pod's status has already, or what follows from the finding. */
+/*
+ * Returns whether the event adds information, as opposed to repeating the pod's status or being a consequence of the
+ * finding.
+ */
 static bool says_more(const struct server_event *event, const struct finding *finding)
 {
 	if (is_about_probe(event))
@@ -101,7 +110,7 @@ static void advise(const struct diagnosis *diagnosis, const struct server_info *
 			finding_set_lookup(finding, "kubectl describe %s {namespace}", lookups[i].objects);
 }
 
-/* Returns false if the event is not about a webhook. */
+/* If the event shows that a webhook rejected the pod, sets the finding's cause and command, and returns true. */
 static bool blame_webhook(const struct diagnosis *diagnosis, const struct server *server,
                           const struct server_event *event, struct finding *finding)
 {
@@ -138,7 +147,10 @@ static void add_events(const struct diagnosis *diagnosis, const struct server_in
 	}
 }
 
-/* Adds what the spec of the server's pod says about words, which one of its containers has printed. */
+/*
+ * Looks up an error that one of the server's containers has printed in the pod's spec, and adds the result to the
+ * finding.
+ */
 static void look_up(const struct diagnosis *diagnosis, const struct server *server,
                     const struct kube_container *container, const char *words, struct finding *finding)
 {
@@ -162,7 +174,10 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 	finding->is_lookup = true; /* If a change has caused the fault, it is better to revert that change. */
 }
 
-/* Consul's reason is a cause. Other lines may have nothing to do with the end. */
+/*
+ * Quotes the log of the Consul container. Only Consul's own exit message becomes the cause, because other lines may be
+ * unrelated to the exit.
+ */
 static void quote_consul(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	const struct server *server = info->server;
@@ -203,7 +218,10 @@ static void quote_other_container(const struct diagnosis *diagnosis, const struc
 	look_up(diagnosis, server, kube_pod_container(&server->pod, quote->container), quote->words, finding);
 }
 
-/* Whatever is wrong with a file of its data: a server can get all of it from the leader. */
+/*
+ * Suggests a fix for a server that crashes because of its data volume. Replacing the server fixes any problem with a
+ * data file, because the server can get all data from the leader.
+ */
 static void advise_on_data(const struct diagnosis *diagnosis, struct server_info *info, struct finding *finding)
 {
 	const char *words = info->server->exit_message;
@@ -217,13 +235,13 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	if (sign && sign->log_error == LOG_ERROR_FULL)
 		remedy_volumes(diagnosis, &group, finding);
 	else if (strstr(words, directory) && !strstr(words, "read-only") && remedy_replace(diagnosis, info, finding))
-		finding->is_lookup = true; /* a change that has caused it is better taken back */
+		finding->is_lookup = true; /* If a change has caused the fault, it is better to revert that change. */
 }
 
 void evidence_of_pods(struct diagnosis *diagnosis)
 {
 	FOR_EACH_FINDING (finding, diagnosis) {
-		/* Pods that share a finding have the same trouble. */
+		/* Pods that share a finding have the same problem, so the first pod represents all of them. */
 		const char *name = finding->servers.count > 0 ? finding->servers.items[0] : NULL;
 		const struct server *server = name ? cluster_state_server_by_name(diagnosis->state, name) : NULL;
 		struct server_info *info;
