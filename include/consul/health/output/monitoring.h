@@ -1,4 +1,6 @@
-/* consul/health/output/monitoring.h - a cluster's health in the formats of monitoring systems. Pure. */
+/*
+ * consul/health/output/monitoring.h - formats a cluster's health for monitoring systems. This module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_OUTPUT_MONITORING_H
 #define CONSUL_HEALTH_OUTPUT_MONITORING_H
 
@@ -7,57 +9,64 @@
 #include "util/buf.h"
 
 /*
- * A cluster's health as the one line of a monitoring plugin: what `health -o nagios` prints.
+ * `health -o nagios` prints a cluster's health as the single output line of a monitoring plugin.
  *
- * Status words, exit codes and performance data are those of the Monitoring Plugins Development Guidelines
+ * The status words, exit codes and performance data follow the Monitoring Plugins Development Guidelines
  * (https://www.monitoring-plugins.org/doc/guidelines.html):
  *
- *     CONSUL WARNING - consul/consul: 2/3 voters · leader consul-0 · …; CON201 consul-1 does not answer | voters=3;;;0 …
+ *     CONSUL WARNING - consul/consul: 2/3 voters · leader consul-0 · …; CON201 consul-1 … | voters=3;;;0 …
  *
- * The performance data, each with its thresholds as label=value;warn;crit;min;max:
+ * Each item of performance data has the form label=value;warn;crit;min;max:
  *
- * replicas          that the StatefulSet wants
- * answered          servers that answered; fewer than replicas warn
- * voters            in raft's peer set
- * live_voters       fewer than voters warn, fewer than the quorum are critical
- * tolerance         further failures that the cluster survives
- * leader            1, or 0 if the servers do not agree on one
- * lag               log entries that the server furthest behind the leader lacks
- * findings          of warning or worse
- * client_faults     findings that say that clients are failing now; omitted if the installation has only servers
- * certificate_days  whole days until the first certificate expires; negative after that
+ * replicas          The desired number of servers in the StatefulSet.
+ * answered          The servers that responded. Fewer than replicas is a warning.
+ * voters            The voters in the Raft peer set.
+ * live_voters       Fewer than voters is a warning, and fewer than the quorum is critical.
+ * tolerance         How many more failures the cluster survives.
+ * leader            1, or 0 if the servers do not agree on a leader.
+ * lag               The largest number of log entries that a server is behind the leader.
+ * findings          The findings of severity warning or worse.
+ * client_faults     The findings that report failing clients. Omitted if the installation has only servers.
+ * certificate_days  The whole days until the first certificate expires. Negative after it has expired.
  *
- * Values that are not known are left out.
+ * Unknown values are omitted.
  */
 
-/* In the order of the exit codes. */
+/* The values are the exit codes of a monitoring plugin. */
 enum nagios_status { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN };
 
-/* HEALTHY, DEGRADED, CRITICAL. UNKNOWN, that no server answers, is critical, too. */
+/*
+ * Maps HEALTHY to OK, DEGRADED to WARNING, and CRITICAL to CRITICAL. The verdict UNKNOWN, which means that no server
+ * responded, also maps to CRITICAL.
+ */
 enum nagios_status nagios_status_of(enum verdict verdict);
 
-/* Returns the line without its end, in UTF-8, as a new string. With fails_on_clients, a client fault is a WARNING. */
+/*
+ * Returns the output line in UTF-8, without a newline. If fails_on_clients is true, a client fault turns OK into
+ * WARNING. The caller frees the string.
+ */
 char *health_nagios(const struct cluster_state *state, const struct assessment *assessment, bool fails_on_clients)
 	__attribute__((warn_unused_result));
 
-/* The same if the cluster could not be checked (NAGIOS_UNKNOWN). New string. */
+/* Returns the output line for a cluster that could not be checked (NAGIOS_UNKNOWN). The caller frees the string. */
 char *health_nagios_unknown(const char *message) __attribute__((warn_unused_result));
 
 /*
- * A cluster's health as OpenMetrics text 1.0: what `health -o openmetrics` prints.
+ * `health -o openmetrics` prints a cluster's health in the OpenMetrics 1.0 text format:
+ * https://github.com/OpenObservability/OpenMetrics/blob/v1.0.0/specification/OpenMetrics.md
  *
- * https://github.com/OpenObservability/OpenMetrics/blob/v1.0.0/specification/OpenMetrics.md. Each family has TYPE and
- * HELP, and UNIT if it has one; families without a known value are left out; "# EOF" is the end. Every sample has the labels
- * namespace and statefulset; those of one server also have the label server.
+ * Each metric family has TYPE and HELP lines, and a UNIT line if it has a unit. Families without a known value are
+ * omitted. The output ends with "# EOF". Every sample has the labels namespace and statefulset. Samples about one
+ * server also have the label server.
  *
- * All are gauges and counters: Prometheus' older text format, which node_exporter's textfile collector and the push gateway
- * read, has no stateset and no info.
+ * All families are gauges or counters, because the older Prometheus text format has no stateset or info type.
+ * node_exporter's textfile collector and the Pushgateway read that older format.
  *
- * A new family is a row in the table of monitoring.c. As in consul/health/output/json.h, families keep their name and
- * meaning.
+ * To add a family, add a row to the table in monitoring.c. Like the fields in consul/health/output/json.h, existing
+ * families keep their names and meanings.
  */
 
-/* assessment is of this state. */
+/* Appends the metrics for a state and its assessment to out. */
 void health_metrics(const struct cluster_state *state, const struct assessment *assessment, struct buf *out);
 
 #endif

@@ -8,7 +8,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* 0 is "absent" in the objects of Kubernetes. */
+/* Returns the time as a JSON string, or NULL for 0, which marks a missing time in the decoded Kubernetes objects. */
 static cJSON *time_json(int64_t wall_s)
 {
 	_cleanup_free_ char *text = wall_s > 0 ? clock_format_rfc3339(wall_s) : NULL;
@@ -16,7 +16,10 @@ static cJSON *time_json(int64_t wall_s)
 	return json_string(text);
 }
 
-/* Counters of raft; beyond 2^53 the last digits are lost, as everywhere in JSON. */
+/*
+ * Returns a counter, such as a Raft index, as a JSON number. Values above 2^53 lose their last digits, like any JSON
+ * number.
+ */
 static cJSON *counter_json(uint64_t value)
 {
 	return cJSON_CreateNumber((double)value);
@@ -27,13 +30,13 @@ static cJSON *unless_negative(int64_t value)
 	return value >= 0 ? json_int(value) : NULL;
 }
 
-/* -1: not told. */
+/* Returns the flag as a JSON boolean, or NULL for -1, which means that the server did not report it. */
 static cJSON *flag_json(int64_t flag)
 {
 	return flag >= 0 ? json_bool(flag == 1) : NULL;
 }
 
-/* Builders are laid out like the JSON they become. */
+/* The layout of these functions mirrors the JSON that they build. */
 /* clang-format off */
 static cJSON *quorum_json(const struct quorum *quorum)
 {
@@ -196,7 +199,7 @@ static cJSON *servers_json(const struct cluster_state *state, const struct asses
 
 /* ------------------------------------------------------------------------------- members and peers */
 
-/* Of a member or a peer. */
+/* Returns the name of the pod that matches a member or peer entry, or NULL. */
 static cJSON *pod_of(const struct assessment *assessment, const void *entry)
 {
 	for (size_t i = 0; i < assessment->server_count; i++)
@@ -389,7 +392,7 @@ static cJSON *workload_json(const struct kube_statefulset *set)
 			   NULL);
 }
 
-/* The one that is meant comes first. */
+/* Returns the workloads of the cluster, starting with the workload that the user selected. */
 static cJSON *workloads_json(const struct cluster_state *state)
 {
 	cJSON *list = json_array(workload_json(&state->set));

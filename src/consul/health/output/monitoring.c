@@ -59,18 +59,19 @@ enum server_value {
 	SERVER_VALUES
 };
 
-/* Exactly one of the last three is set. */
+/* One metric family. Exactly one of the last three fields is set. */
 struct family {
 	const char *name;
 	const char *type;
-	const char *unit; /* NULL: none; else the end of the name */
+	const char *unit; /* The unit, which is also the suffix of the name, or NULL. */
 	const char *help;
 	enum cluster_value cluster_value;
 	enum server_value server_value;
-	void (*samples)(const struct metrics *metrics, const struct family *family); /* with other labels */
+	/* Writes samples that need other labels. */
+	void (*samples)(const struct metrics *metrics, const struct family *family);
 };
 
-/* NAN is a value that is not known. */
+/* Returns the value, or NAN if the value is unknown. */
 static double when(bool known, int64_t value)
 {
 	return known ? (double)value : NAN;
@@ -148,7 +149,10 @@ static double value_of_server(const struct metrics *metrics, const struct server
 
 /* ------------------------------------------------------------------------------------------- samples */
 
-/* Without control characters, because users also read metrics on a terminal. NULL adds no label. */
+/*
+ * Appends a label, unless value is NULL. Control characters are made visible, because users also read metrics on a
+ * terminal.
+ */
 static void add_label(struct buf *out, const char *name, const char *value)
 {
 	_cleanup_free_ char *visible = value ? str_visible(value, 0) : NULL;
@@ -166,7 +170,10 @@ static void add_label(struct buf *out, const char *name, const char *value)
 	buf_addc(out, '"');
 }
 
-/* labels: further ones, ready. Adds nothing if the value is not known. */
+/*
+ * Appends one sample, unless the value is unknown. labels contains additional, already formatted labels, and may be
+ * NULL.
+ */
 static void add_sample(const struct metrics *metrics, const char *name, const char *suffix, const struct buf *labels,
                        double value)
 {
@@ -216,7 +223,10 @@ static void verdict_samples(const struct metrics *metrics, const struct family *
 	}
 }
 
-/* Several findings of one kind about the cluster are one sample. */
+/*
+ * Writes one sample for each finding. Findings of the same kind about the same server, or about the whole cluster,
+ * share one sample.
+ */
 static void finding_samples(const struct metrics *metrics, const struct family *family)
 {
 	const struct findings *findings = &metrics->assessment->findings;
@@ -321,7 +331,7 @@ static void log_error_samples(const struct metrics *metrics, const struct family
 	}
 }
 
-/* One for each use: of the authority that ends first. */
+/* Writes one sample for each use of certificates, with the expiry time of the CA that expires first. */
 static void authority_samples(const struct metrics *metrics, const struct family *family)
 {
 	const struct certificates *certs = &metrics->state->diagnostics.certs;
@@ -427,7 +437,10 @@ void health_metrics(const struct cluster_state *state, const struct assessment *
 
 /* --------------------------------------------------------------------------------------------------- nagios */
 
-/* Below these the guidelines' ranges alert. */
+/*
+ * The critical threshold of certificate_days, for a certificate with the default warning period. A shorter warning
+ * period scales it down.
+ */
 #define CERTIFICATE_CRITICAL_DAYS 7
 
 enum nagios_status nagios_status_of(enum verdict verdict)
@@ -437,7 +450,7 @@ enum nagios_status nagios_status_of(enum verdict verdict)
 	return statuses[verdict];
 }
 
-/* One line, without the sign that begins the performance data. */
+/* Appends text as a single line. It replaces "|", which would start the performance data. */
 static void add_text(struct buf *out, const char *text)
 {
 	_cleanup_free_ char *visible = str_visible(text, 0);
