@@ -1,4 +1,7 @@
-/* consul/health/remedies/clients.h - the findings about the workloads of the inventory, and their commands. Pure. */
+/*
+ * consul/health/remedies/clients.h - helpers for the findings about the inventory's workloads, and the commands that
+ * those findings suggest. This module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_REMEDIES_CLIENTS_H
 #define CONSUL_HEALTH_REMEDIES_CLIENTS_H
 
@@ -11,17 +14,20 @@ void finding_set_workload(struct finding *finding, const char *namespace_name, c
 struct finding *finding_of_workload(const struct diagnosis *diagnosis, enum finding_id kind, const char *namespace_name,
 				    const char *name);
 
-/* Replaces the workload's pods. Does nothing for a pod without a controller, because nothing would create it again. */
+/*
+ * Suggests the command that replaces the workload's pods. Does nothing for a pod without a controller, because nothing
+ * would recreate that pod.
+ */
 void remedy_restart_workload(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
 			     struct finding *finding);
 
-/* Shows the log of the pod's container that fails, or the pod's description if that container has not run. */
+/* Suggests printing the log of the pod's failing container, or describing the pod if that container has not run. */
 void remedy_inspect_client(const struct client_pod *pod, struct finding *finding);
 
-/* Checks why the application in this pod cannot use Consul. */
+/* Suggests `health --from`, which checks why the application in this pod cannot use Consul. */
 void remedy_check_application(const struct client_pod *pod, struct finding *finding);
 
-/* Runs `kubectl describe` for an object such as "pod/shop" in the namespace. */
+/* Suggests `kubectl describe` for an object such as "pod/shop" in the namespace. */
 void remedy_describe_object(const char *namespace_name, const char *object, struct finding *finding);
 
 #endif

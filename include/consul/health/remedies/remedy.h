@@ -1,178 +1,232 @@
 /*
- * consul/health/remedies/remedy.h - the commands that findings print: what to type next.
+ * consul/health/remedies/remedy.h - sets the command that a finding suggests running next. No function here runs a
+ * command.
  *
- * Each command can be pasted as it is: names, namespace and container are filled in and quoted for a shell. If a name that it
- * needs is not known, the finding gets no command.
+ * Each command can be pasted as it is, because the names, the namespace and the container are filled in and quoted for
+ * a shell. If a required name is unknown, the finding gets no command.
  */
 #ifndef CONSUL_REMEDY_H
 #define CONSUL_REMEDY_H
 
 #include "consul/health/diagnosis.h"
 
-/* Prints the log of the server's container, or of its previous run. */
+/* Suggests printing the log of the server's container, or the log of its previous run. */
 void remedy_logs(const struct server_info *info, bool previous, struct finding *finding);
 void remedy_describe_pod(const struct server_info *info, struct finding *finding);
 
-/* Prints each distinct warning and error in the logs of all servers. */
+/* Suggests printing each distinct warning and error in the logs of all servers. */
 void remedy_errors(struct finding *finding);
 
-/* Describes the Secrets with the servers' certificates, which shows the tool that renews them; `explain` if none is known. */
+/*
+ * Suggests describing the Secrets that contain the servers' certificates, which shows the tool that renews them.
+ * Suggests `explain` if no Secret is known.
+ */
 void remedy_describe_certificates(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* Print the log or the description of any pod in the namespace of the finding's target. container may be NULL. */
+/*
+ * These two functions suggest printing the log or the description of a pod in the namespace of the finding's target.
+ * container may be NULL.
+ */
 void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding);
 void remedy_describe_client(const struct kube_pod *pod, struct finding *finding);
 
-/* Saves a snapshot to a local file; if no server can make one, `explain`. */
+/* Suggests saving a snapshot to a local file, or `explain` if no server can create a snapshot. */
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* Goes back to the image that wrote the server's data (consul/model/logs/data_too_new.h). */
+/* Suggests returning to the image that wrote the server's data (consul/model/logs/data_too_new.h). */
 void remedy_newer_image(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* The description of the pod's node, which must be known. */
+/* Suggests describing the pod's node. The pod must have a node. */
 void remedy_describe_node(const struct server_info *info, struct finding *finding);
 
-/* The description of the StatefulSet: its events say why a pod is not created. */
+/* Suggests describing the StatefulSet, whose events show why a pod was not created. */
 void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* The servers' pods and their nodes. */
+/* Suggests listing the pods in the servers' namespace, with their nodes. */
 void remedy_list_pods(struct finding *finding);
 
-/* The pod with this address, in all namespaces. */
+/* Suggests searching all namespaces for the pod that has this address. */
 void remedy_find_address(const char *address, struct finding *finding);
 
-/* `kubectl consul health OPTION` for this cluster. */
+/* Suggests `kubectl consul health OPTION` for this cluster. */
 void remedy_health(const char *option, struct finding *finding);
 
-/* Doubles the PVCs of these servers. If one of them has no PVC, describes its pod. */
+/* Suggests doubling the size of these servers' PVCs. If one of the servers has no PVC, suggests describing its pod. */
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
-/* Gives the server a new volume. False, and the finding is unchanged: `replace` would refuse that. */
+/*
+ * Suggests `replace`, which gives the server a new volume. Returns false, and leaves the finding unchanged, if
+ * `replace` would refuse.
+ */
 bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* Doubles the memory limit of the server's StatefulSet, and replaces the pods that are killed at every start. */
+/*
+ * Suggests doubling the memory limit of the server's StatefulSet, and replacing the pods that are killed at every
+ * start.
+ */
 void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* Gives the servers twice the CPU limit, and a whole CPU at least. */
+/* Suggests doubling the servers' CPU limit, to at least one whole CPU. */
 void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* Goes back to investigation.template_change.from_number; group: the servers that the newest template has broken. */
+/*
+ * Suggests rolling back to the revision investigation.template_change.from_number. group contains the servers that the
+ * newest template has broken.
+ */
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
-/* Deletes the pods of these broken servers, so that they get the newest template; nothing if that may lose data. */
+/*
+ * Suggests deleting the pods of these broken servers, so that they get the newest template. Pods whose deletion could
+ * lose data or the quorum are omitted.
+ */
 void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
-/* Does the same if every one of these pods can be deleted safely. Otherwise says why not, and lists the pods' revisions. */
+/*
+ * Suggests deleting these pods if all of them can be deleted safely. Otherwise adds the reason as evidence, and
+ * suggests listing the pods' revisions.
+ */
 void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
-/* Sets an environment variable of a container in the servers' template. assignment, "NAME=value", needs no quotes. */
+/*
+ * Suggests setting an environment variable for a container in the servers' pod template. assignment has the form
+ * "NAME=value", and must not need shell quoting.
+ */
 void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
 			 struct finding *finding);
 
-/* Removes the pod anti-affinity from the StatefulSet, so that several servers can run on one node. */
+/* Suggests removing the pod anti-affinity from the StatefulSet, so that several servers can run on one node. */
 void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
- * What follows a change of the template, to delete these pods (as shell_quote_all gives them). Kubernetes may be replacing
- * one just then, and kubectl would wait without end for the deletion of its successor: so it does not wait. New string.
+ * Returns a command suffix that deletes these pods after a change to the pod template. pods is the result of
+ * shell_quote_all. The command does not wait, because Kubernetes may be replacing one of the pods at that moment, and
+ * kubectl would then wait forever for the new pod to be deleted. The caller frees the string.
  */
 char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods);
 
-/* `kubectl edit` for "configmap/NAME", and for the servers' workload. field: what to set there, for an owner. */
+/*
+ * These two functions suggest `kubectl edit`, for an object such as "configmap/NAME" and for the servers' workload.
+ * field describes what to set, and is printed if a tool such as Helm manages the workload.
+ */
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding);
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);
 
-/* For an object that deploy makes, if it has made the cluster; otherwise lists the Services. */
+/*
+ * Suggests `deploy` to recreate a missing object if `deploy` created the cluster. Otherwise suggests listing the
+ * Services.
+ */
 void remedy_own_object(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
- * For NetworkPolicies in the servers' namespace that deny connections. If deploy's policy SET-own_suffix has been deleted,
- * says so, restores it and returns true. Otherwise describes the policies with these names. own_suffix may be NULL.
+ * Suggests a command for NetworkPolicies in the servers' namespace that deny connections. If the policy SET-own_suffix,
+ * which `deploy` creates, has been deleted, adds that fact as evidence, suggests `deploy` and returns true. Otherwise
+ * suggests describing the policies that have these names. own_suffix may be NULL.
  */
 bool remedy_policies(const struct diagnosis *diagnosis, const struct strv *names, const char *own_suffix,
 		     struct finding *finding);
 
-/* Raises http_max_conns_per_client above limit; 0: that is not known. */
+/* Suggests raising http_max_conns_per_client above limit. limit is 0 if the current value is unknown. */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
 
 #define CLIENTS_NAMED_MAX 8
 
 /*
- * Returns a command that removes these failed client agents, whose names no running pod may have. With more than
- * CLIENTS_NAMED_MAX names, it removes all failed agents; or only the first names, if a pod has the name of a failed agent.
+ * Returns a command that removes these failed client agents. No running pod may have one of the names. With more than
+ * CLIENTS_NAMED_MAX names, the command removes all failed agents. However, if a pod has the name of any failed agent,
+ * it removes only the first CLIENTS_NAMED_MAX names.
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
-/* `kubectl consul explain` for this kind of finding: if the solution does not fit in one command. */
+/* Suggests `kubectl consul explain` for this kind of finding. Use it if the fix does not fit in one command. */
 void remedy_explain(struct finding *finding);
 
 /*
- * Removes servers that are gone: `kubectl consul reap`. With names (of nodes, or a peer's id or address) if reap would not
- * remove them by itself, because they do not belong to this StatefulSet.
+ * Suggests `kubectl consul reap` to remove servers that no longer exist. names contains node names, peer IDs or peer
+ * addresses. The command lists them only if `reap` would not remove the servers by itself, because they do not belong
+ * to this StatefulSet.
  */
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding);
 
 /*
- * For a change of an object that an owner would set back (consul/model/owners/owner_advice.h): the owner's command; or else the cause
- * names the chart's values, or the field. Set the cause first. False: there is no owner, and the finding is as it was.
+ * Suggests how to change an object whose owner, such as Helm, would revert a direct change
+ * (consul/model/owners/owner_advice.h). Sets the owner's command if there is one. Otherwise appends the chart's values
+ * or the field to the finding's cause, so set the cause first. Returns false, and leaves the finding unchanged, if
+ * there is no owner.
  */
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding);
 
-/* `kubectl consul scale`; for a single server with an owner, which scale refuses, the owner's way. */
+/*
+ * Suggests `kubectl consul scale`. That command refuses to scale up a single server that a tool such as Helm manages,
+ * so in that case the change goes through that tool.
+ */
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding);
 
 /*
- * Brings back servers that were scaled away, each in its StatefulSet. With kubectl, because `kubectl consul scale` refuses
- * without a leader; with Helm if its release has fewer. pods: their names. New string.
+ * Returns a command that brings back servers that a scale-down removed, each in its own StatefulSet. pods contains
+ * their names. The command uses kubectl, because `kubectl consul scale` refuses to run without a leader. It uses Helm
+ * instead if the Helm release has too few replicas. The caller frees the string.
  */
 char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods);
 
 /*
- * Goes before a consul command in the server's container, if the environment there does not lead to the agent:
- * "env CONSUL_HTTP_ADDR=… "; else "". New string.
+ * Returns a prefix such as "env CONSUL_HTTP_ADDR=… " for a consul command in the server's container. Returns an empty
+ * string if the container's own environment already points to the agent. The caller frees the string.
  */
 char *remedy_environment(const struct server *server);
 
 /*
- * Makes a server that no longer tries to join by itself join the one with this address: `consul join` in it. With ACLs that
- * command needs a token, which must not be in argv: then its pod is deleted, and the new one tries again.
+ * Suggests running `consul join` with this address in a server that no longer tries to join by itself. With ACLs, that
+ * command needs a token, which must not appear in argv. In that case, suggests deleting the pod, so that the new pod
+ * tries to join again.
  */
 void remedy_join(const struct diagnosis *diagnosis, const struct server_info *info, const char *address,
 		 struct finding *finding);
 
 /*
- * Lets Kubernetes create all pods at once: replaces the StatefulSet by one with podManagementPolicy Parallel, because that
- * field cannot be changed. The pods stay.
+ * Suggests recreating the StatefulSet with podManagementPolicy Parallel, so that Kubernetes creates all pods at once.
+ * The field cannot be changed in place. The existing pods are kept.
  */
 void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* Lets the StatefulSet's Service give names to pods that are not ready. */
+/* Suggests making the StatefulSet's Service publish DNS names for pods that are not ready. */
 void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* Gives the server another node id: Consul creates one at the next start; a configured one must be edited. */
+/*
+ * Suggests how to give the server a new node ID. If the ID file is removed, Consul generates a new ID at the next
+ * start. An ID that is set by a flag must be edited instead.
+ */
 void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* Copies the gossip keys from the server whose member list counts (it must be known), and restarts the pod. */
+/*
+ * Suggests copying the gossip keys from diagnosis->members_of, which must not be NULL, and then restarting the server's
+ * pod.
+ */
 void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* A command of this program that needs a StatefulSet. words: "recover", "deploy --tls". */
+/*
+ * Suggests a plugin command that needs a StatefulSet, or `explain` if the servers run in another kind of workload.
+ * words is, for example, "recover" or "deploy --tls".
+ */
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 
 /*
- * The first that applies: the right to read the Secret with the token; the servers' errors, if Consul does not know the token
- * without one; deploy, which completes the set-up of ACLs; the container's own token, which
- * exec uses; `explain`, which has the rules.
+ * Suggests the first of these commands that applies to an ACL denial:
+ *  1. Grant the user permission to read the Secret that contains the token.
+ *  2. Print the servers' errors, if Consul does not recognize the token because there is no leader.
+ *  3. Run `deploy`, which completes the ACL setup.
+ *  4. Query through exec, which uses the container's own token.
+ *  5. Run `explain`, which lists the required ACL rules.
  */
 void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding);
 
 /*
- * For an administrator: allows the user that err names to use stream, "exec" or "portforward", on the servers' pods.
- * `explain` if err names no user.
+ * Suggests a command with which an administrator allows the user in err to use stream on the servers' pods. stream is
+ * "exec" or "portforward". Suggests `explain` if err does not identify the user.
  */
 void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *err, const char *stream,
 			 struct finding *finding);
 
-/* Lets these servers read their files again. */
+/* Suggests making these servers reload their configuration and certificate files. */
 void remedy_reload(const struct group *group, struct finding *finding);
 
 #endif

@@ -1,13 +1,22 @@
-/* consul/health/remedies/snapshot_advice.h - which server's data to save, and the command for the user. Pure. */
+/*
+ * consul/health/remedies/snapshot_advice.h - selects the server whose data to save, and builds the snapshot command for
+ * the user. This module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_SNAPSHOT_ADVICE_H
 #define CONSUL_HEALTH_SNAPSHOT_ADVICE_H
 
 #include "consul/model/cluster_state.h"
 
-/* The leader, else the server with the longest log. NULL: no running server reports that it has data. */
+/*
+ * Returns the leader or, without a leader, the server with the most recent Raft log. Returns NULL if no running server
+ * reports that it has data.
+ */
 const struct server *snapshot_source(const struct cluster_state *state);
 
-/* The command to save the snapshot SET.snap, or to restore it: verb is "save" or "restore". New string. */
+/*
+ * Returns the command that saves or restores the snapshot SET.snap. verb is "save" or "restore". The caller frees the
+ * string.
+ */
 char *snapshot_save_command(const struct cluster_state *state, const char *verb) __attribute__((warn_unused_result));
 
 #endif

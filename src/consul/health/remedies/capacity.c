@@ -1,4 +1,6 @@
-/* Commands that give servers more room, or free some. */
+/*
+ * This file builds the commands that give servers more disk space, memory, CPU or connections, or that free resources.
+ */
 #include "consul/health/remedies/remedy.h"
 
 #include <inttypes.h>
@@ -11,7 +13,10 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* Twice a quantity as the API server returns it, an integer and a unit: "10Gi". New string; NULL: it is none. */
+/*
+ * Doubles a quantity that consists of an integer and a unit, as the API server returns it, for example "10Gi". Returns
+ * a new string, or NULL if the text is not such a quantity.
+ */
 static char *doubled(const char *quantity)
 {
 	size_t digits = quantity ? strspn(quantity, "0123456789") : 0;
@@ -24,7 +29,10 @@ static char *doubled(const char *quantity)
 	return xasprintf("%" PRId64 "%s", 2 * amount, quantity + digits);
 }
 
-/* Twice the largest claim, for all servers: they store the same. */
+/*
+ * Returns twice the size of the largest PVC, which applies to all servers because they store the same data. Returns a
+ * new string, or NULL if `deploy` does not manage all servers or no size is known.
+ */
 static char *deploy_size(const struct cluster_state *state)
 {
 	const char *largest = NULL;
@@ -38,7 +46,7 @@ static char *deploy_size(const struct cluster_state *state)
 	return state->other_count == 0 && statefulset_is_ours(&state->set) ? doubled(largest) : NULL;
 }
 
-/* One command for each size that the claims have. */
+/* Suggests doubling the PVCs of the group, with one patch command for each current size. */
 static void patch_claims(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
 	_cleanup_strv_ struct strv sizes = STRV_INIT, commands = STRV_INIT;
@@ -98,8 +106,11 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 	return true;
 }
 
-/* Kubernetes may not replace pods while others are not ready. Those whose data would go with them are left to the
- * user. */
+/*
+ * Returns a command suffix that deletes the pods that were killed for lack of memory, or an empty string. This is
+ * needed because Kubernetes may not replace pods while other pods are not ready. Pods that would lose their data are
+ * left to the user.
+ */
 static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_statefulset *set)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
@@ -117,7 +128,10 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 	return pods.count > 0 ? remedy_then_delete(diagnosis, words) : xstrdup("");
 }
 
-/* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */
+/*
+ * Suggests raising a resource limit through the tool that manages the StatefulSet. While the cluster works, the command
+ * also sets a partition, so that `restart` performs the update. Returns false if no tool manages the StatefulSet.
+ */
 static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *resource, const char *limit,
                                 struct finding *finding)
 {
@@ -148,7 +162,7 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 
 	if (limit && set == &diagnosis->state->set && remedy_owners_limit(diagnosis, "memory", limit, finding))
 		return;
-	/* The update replaces every pod. */
+	/* The update replaces every pod, so it is suggested only if the data survives the deletion of a pod. */
 	if (!limit || set->workload != KUBE_STATEFULSET || !data_volume_outlives_pod(&home)) {
 		remedy_describe_pod(info, finding);
 		return;

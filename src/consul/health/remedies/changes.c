@@ -1,4 +1,7 @@
-/* Commands that change the servers' objects, or take a change back: each in the way of the cluster's owner. */
+/*
+ * This file builds the commands that change the servers' objects or revert a change. Each command uses the method that
+ * suits the tool that manages the cluster.
+ */
 #include "consul/health/remedies/remedy.h"
 
 #include <inttypes.h>
@@ -10,7 +13,10 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* A follower that votes, but whose pod holds up a rollout, while all other servers are sound. */
+/*
+ * Returns whether the pod of a live server can be deleted safely. That is the case for a follower whose unready pod
+ * blocks a rollout, if all other servers are healthy and the cluster tolerates a failure.
+ */
 static bool can_be_spared(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	FOR_EACH_SERVER (other, diagnosis)
@@ -28,7 +34,7 @@ static bool can_delete(const struct diagnosis *diagnosis, const struct server_in
 	       (!info->live || !diagnosis_works(diagnosis) || can_be_spared(diagnosis, info));
 }
 
-/* Returns " POD…" for the pods that can be deleted without losing data or the quorum. A new string. */
+/* Returns " POD…" for the pods that can be deleted without losing data or the quorum. The caller frees the string. */
 static char *deletable_pods(const struct diagnosis *diagnosis, const struct group *group)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
@@ -59,9 +65,9 @@ static void add_deletion(const struct diagnosis *diagnosis, const struct group *
 }
 
 /*
- * Returns a command that replaces pods with an old anti-affinity rule, or NULL. The Pending ones go first, because they
- * would take a node that becomes free. All Pending pods are deleted again at the end, because the scheduler can take
- * minutes to retry a pod that the rule of a deleted pod has repelled.
+ * Returns a command that replaces the pods that have an old anti-affinity rule, or NULL. The Pending pods are deleted
+ * first, because they would occupy a node that becomes free. All Pending pods are deleted again at the end, because the
+ * scheduler can take minutes to retry a pod that was blocked by the rule of a deleted pod.
  */
 static char *replace_repelling(const struct diagnosis *diagnosis, const struct group *old)
 {
@@ -117,12 +123,15 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 	if (state->owner.kind != OWNER_NONE && !by_hand)
 		back = owner_advice_back(state, NULL);
 	else if (!change->is_of_spec && !(change->effects & AFFECTS_NETWORK))
-		return; /* a checksum: the ConfigMap would stay as it is */
+		return; /* Only a checksum changed, and a rollback would not revert the ConfigMap. */
 	else
 		back = printed_text(finding->target,
 		                    "kubectl rollout undo statefulset/%s --to-revision=%" PRId64 " {namespace}",
 		                    diagnosis->set_word, change->from_number);
-	/* Kubernetes may wait for these pods for ever; 1.37 replaces them at once if they start in parallel. */
+	/*
+	 * Kubernetes may wait for these pods indefinitely, so the command deletes them. Kubernetes 1.37 replaces them
+	 * immediately if the pods start in parallel.
+	 */
 	if (*pods && (by_hand || state->owner.kind == OWNER_NONE || owner_takes_helm(state)))
 		then = remedy_then_delete(diagnosis, pods);
 	finding_set_command(finding, "%s%s", back, then ? then : "");

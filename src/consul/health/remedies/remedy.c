@@ -121,7 +121,10 @@ void remedy_explain(struct finding *finding)
 	finding_set_lookup(finding, "kubectl consul explain %s", finding->kind->name);
 }
 
-/* Other commands refuse if no StatefulSet runs the servers: then the finding points to its explanation. */
+/*
+ * If the servers do not run in a StatefulSet, suggests `explain` and returns true, because the other commands would
+ * refuse to run.
+ */
 static bool explains_instead(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	if (diagnosis->state->set.workload == KUBE_STATEFULSET)
@@ -130,7 +133,7 @@ static bool explains_instead(const struct diagnosis *diagnosis, struct finding *
 	return true;
 }
 
-/* With the consul command in a live server. False: there is none. */
+/* Suggests running `consul force-leave` in a live server. Returns false if there is no live server. */
 static bool force_leave(const struct diagnosis *diagnosis, const struct strv *words, struct finding *finding)
 {
 	_cleanup_strv_ struct strv commands = STRV_INIT;
@@ -153,7 +156,10 @@ static bool force_leave(const struct diagnosis *diagnosis, const struct strv *wo
 	return false;
 }
 
-/* A server of this StatefulSet that was scaled away: reap finds it without its name. */
+/*
+ * Returns whether the name belongs to a server that a scale-down removed from this StatefulSet. `reap` finds such a
+ * server without being given its name.
+ */
 static bool is_of_this_set(const struct diagnosis *diagnosis, const char *name)
 {
 	int64_t ordinal = kube_ordinal(diagnosis->state->set.name, name);
@@ -161,7 +167,9 @@ static bool is_of_this_set(const struct diagnosis *diagnosis, const char *name)
 	return ordinal >= 0 && !cluster_state_wants_ordinal(diagnosis->state, ordinal);
 }
 
-/* Returns a running server that has this node name. A server that does not respond may be named after its pod or node.
+/*
+ * Returns a running server that has this node name, or NULL. If a server has not reported its node name, the names of
+ * its pod and its Kubernetes node are compared instead.
  */
 static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const char *name)
 {
@@ -185,7 +193,9 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 	for (size_t i = 0; i < names->count; i++) {
 		const struct server_info *namesake = find_namesake(diagnosis, names->items[i]);
 
-		/* force-leave goes by name. `reap` can tell a former server from a live one, but not from a silent one.
+		/*
+		 * force-leave identifies a server only by name. `reap` can distinguish a former server from a live
+		 * server with the same name, but not from a server that does not respond.
 		 */
 		if (namesake && (!namesake->live || diagnosis->state->set.workload != KUBE_STATEFULSET)) {
 			remedy_logs(namesake, false, finding);
@@ -250,7 +260,9 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 		finding_set_command(finding, "kubectl consul scale %" PRId64 " {set}", replicas);
 }
 
-/* The replicas that the highest ordinal of these pods needs; 0: the set has as many. */
+/*
+ * Returns the number of replicas that the StatefulSet needs to include all these pods, or 0 if it already has enough.
+ */
 static int64_t replicas_for(const struct kube_statefulset *set, const struct strv *pods)
 {
 	int64_t replicas = set->replicas;
@@ -380,7 +392,7 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 	_cleanup_free_ char *from_dir = data_volume_path(from), *to_dir = data_volume_path(info->server);
 
 	if (diagnosis->state->set.claim_templates.count == 0 || !from->container || !info->server->container) {
-		remedy_explain(finding); /* the copied keys would be deleted with the pod */
+		remedy_explain(finding); /* Without a PVC, the copied keys would be deleted with the pod. */
 		return;
 	}
 	source = shell_quote(from->name);
@@ -401,7 +413,10 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
 		finding_set_command(finding, "kubectl consul %s {set}", words);
 }
 
-/* For an administrator: gives the user the right to read the Secret with the token. False: the user is not known. */
+/*
+ * Suggests a command with which an administrator allows the user to read the Secret that contains the token. Returns
+ * false if the user is unknown.
+ */
 static bool grant_secret(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	_cleanup_free_ char *user = permission_error_user(&diagnosis->state->token.err);
