@@ -1,5 +1,6 @@
 /*
- * consul/health/assess.h - state -> verdict, findings, quorum arithmetic. Pure: no socket, clock or environment.
+ * consul/health/assess.h - computes the verdict, the findings and the quorum figures for a cluster state. This module
+ * uses no socket, clock or environment variable.
  */
 #ifndef CONSUL_ASSESS_H
 #define CONSUL_ASSESS_H
@@ -12,65 +13,82 @@
 #include "consul/model/cluster_state.h"
 
 /*
- * "The leader that all agree on": every server that names a leader names the same address; that server reports itself as
- * leader (or, if it does not answer, had contact in the last ten seconds); and the voters that know no leader leave the
- * others a quorum.
+ * The verdict is DEGRADED or CRITICAL if the worst finding has that severity. Less severe findings leave it HEALTHY.
  *
- * The verdict follows the worst finding: degraded or critical; below that it is HEALTHY.
+ * HEALTHY: Every replica is a live voter, and there is an agreed leader. There may be warnings.
+ * DEGRADED: There is a leader and a quorum, but something is broken or missing.
+ * CRITICAL: There is no quorum or no leader, or writes do not commit.
+ * UNKNOWN: No server responded. The exit code is the same as for CRITICAL.
  *
- * HEALTHY: every replica is a live voter with a leader all agree on (warnings may be there).
- * DEGRADED: there is a leader and a quorum, but something is broken or missing.
- * CRITICAL: no quorum, no leader, or no write commits. UNKNOWN: no server answered; the exit code is that of CRITICAL.
+ * The cluster has an "agreed leader" if three conditions hold. First, every server that reports a leader reports the
+ * same address. Second, the server at that address reports itself as the leader or, if it does not respond, had contact
+ * with a follower in the last ten seconds. Third, the voters still form a quorum without the voters that know of no
+ * leader.
  */
 enum verdict { VERDICT_HEALTHY, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
 
 const char *verdict_name(enum verdict verdict); /* "HEALTHY" … */
 
-/* The peer set that counts: that of the leader that all agree on, else of the server with the longest log. */
+/*
+ * The quorum figures are computed from the reference peer set. That is the peer set of the agreed leader or, without
+ * such a leader, the peer set of the server with the longest Raft log.
+ */
 struct quorum {
 	bool known;
-	int64_t voters;      /* in the peer set */
-	int64_t live_voters; /* whose pod runs, and which answered; in a verdict also those that the leader vouches for */
-	int64_t quorum;      /* voters / 2 + 1 */
-	int64_t tolerance;   /* further failures that the cluster survives: live and healthy voters - quorum */
+	int64_t voters;      /* The number of voters in the peer set. */
+	/*
+	 * The voters whose pod is running and that responded. For the verdict, this includes voters that the leader
+	 * reports as healthy.
+	 */
+	int64_t live_voters;
+	int64_t quorum;      /* The number of voters required: voters / 2 + 1. */
+	int64_t tolerance;   /* How many more failures the cluster survives: the live and healthy voters minus the quorum. */
 };
 
-/* One server with its planes joined: a row of the table. Strings are borrowed from the state. */
+/*
+ * The combined Kubernetes, gossip and Raft status of one server, which is one row of the health table. The strings are
+ * borrowed from the state.
+ */
 struct server_status {
 	const struct server *server;
-	enum member_status member;   /* in the member list that counts */
-	bool peer;                   /* in the peer set that counts */
+	enum member_status member;   /* The status in the reference member list (see members_of). */
+	bool peer;                   /* Whether the server is in the reference peer set (see peers_of). */
 	bool voter;
-	const char *reserve;         /* Consul Enterprise: why it does not vote on purpose: "a read replica"; else NULL */
+	/* Why the server is a non-voter by design in Consul Enterprise, such as "a read replica". Otherwise NULL. */
+	const char *reserve;
 	bool leader;
 	bool lag_known;
-	uint64_t lag;                /* log entries behind the leader */
-	int64_t seen_alive_by;       /* how many member lists have it as alive */
-	int64_t asked;               /* how many member lists there are */
-	const char *version;         /* NULL: unknown */
-	enum severity worst;         /* of its findings; SEVERITY_INFO when none */
-	const struct member *member_entry; /* in the list of assessment->members_of; NULL: not there */
-	const struct peer *peer_entry;     /* in the list of assessment->peers_of; NULL: not there */
+	uint64_t lag;                /* The number of log entries that the server is behind the leader. */
+	int64_t seen_alive_by;       /* The number of member lists that show the server as alive. */
+	int64_t asked;               /* The number of member lists that were read. */
+	const char *version;         /* The Consul version, or NULL if it is unknown. */
+	enum severity worst;         /* The highest severity of the server's findings, or SEVERITY_INFO if it has none. */
+	const struct member *member_entry; /* The entry in the member list of assessment->members_of, or NULL. */
+	const struct peer *peer_entry;     /* The entry in the peer set of assessment->peers_of, or NULL. */
 };
 
 struct assessment {
 	enum verdict verdict;
 	struct quorum quorum;
-	const struct server *leader;   /* NULL: none, or not one of the state's servers */
-	char *leader_name;             /* pod, else node name, else address; NULL: no leader all agree on */
-	const struct server *members_of; /* whose member list counts: the leader, else the longest log; NULL: none */
-	const struct server *peers_of;   /* whose peer set counts; NULL: none */
-	struct server_status *servers; /* same order as state->servers */
+	const struct server *leader;   /* The leader, or NULL if there is none or it is not one of the state's servers. */
+	/* The leader's pod name, node name or address, whichever is known first. NULL without an agreed leader. */
+	char *leader_name;
+	/* The source of the reference member list: the leader, or else the server with the longest log. May be NULL. */
+	const struct server *members_of;
+	const struct server *peers_of;   /* The source of the reference peer set, or NULL. */
+	struct server_status *servers; /* The servers, in the same order as state->servers. */
 	size_t server_count;
 	struct findings findings;
-	bool views_agree;              /* every answered member list has the same members and statuses */
-	char *summary;                 /* "3/3 voters · leader consul-0 · tolerates 1 failure" with " · " as separator */
-	char *clients;                 /* "agents 0/3 ready · injector 1/1"; NULL if the installation has only servers */
+	bool views_agree;              /* Whether all member lists that were read have the same members and statuses. */
+	/* For example, "3/3 voters · leader consul-0 · tolerates 1 failure". The separator is " · ". */
+	char *summary;
+	/* For example, "agents 0/3 ready · injector 1/1". NULL if the installation has only servers. */
+	char *clients;
 };
 
 #define ASSESSMENT_INIT { 0 }
 
-/* state must outlive the assessment. Never fails. */
+/* Assesses the state and fills ret_assessment. The state must outlive the assessment. This function never fails. */
 void assess(const struct cluster_state *state, struct assessment *ret_assessment);
 void assessment_release(struct assessment *assessment);
 

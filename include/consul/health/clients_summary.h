@@ -1,4 +1,7 @@
-/* consul/health/clients_summary.h - summarizes the rest of the installation in one line. Pure. */
+/*
+ * consul/health/clients_summary.h - summarizes the client workloads and machines of the installation in one line. This
+ * module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_CLIENTS_SUMMARY_H
 #define CONSUL_HEALTH_CLIENTS_SUMMARY_H
 
@@ -6,15 +9,18 @@
 
 struct component_count {
 	size_t workloads;
-	int64_t desired, ready; /* pods */
+	int64_t desired, ready; /* The numbers of pods. */
 };
 
-/* Counts no mesh pods unless all of them were listed. */
+/*
+ * Counts the workloads and pods of one component. Mesh pods are counted only if the inventory was read with
+ * OBSERVE_HOLDERS.
+ */
 struct component_count clients_count(const struct inventory *inventory, enum component component);
 
 /*
- * Returns a line such as "agents 0/3 ready · injector 1/1" as a new string, or NULL if the installation has only servers.
- * members is the view whose member list counts, and may be NULL.
+ * Returns a line such as "agents 0/3 ready · injector 1/1" as a new string, or NULL if the installation has only
+ * servers. members is the view that has the reference member list (see assess.h), and may be NULL.
  */
 char *clients_summary(const struct inventory *inventory, const struct agent_view *members)
 	__attribute__((warn_unused_result));

@@ -1,4 +1,7 @@
-/* consul/health/conditions.h - what the diagnostics (consul/model/diagnostics.h) mean, for findings and for the planner. Pure. */
+/*
+ * consul/health/conditions.h - interprets the diagnostics (consul/model/diagnostics.h) for the findings and for the
+ * planner. This module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_CONDITIONS_H
 #define CONSUL_HEALTH_CONDITIONS_H
 
@@ -9,41 +12,51 @@
 
 #define USAGE_WARN_PERCENT 80
 
-/* Its data volume has no room: by df, or by what the server said a moment ago. */
+/* Returns whether the server's data volume is full, according to df or to a recent error in the server's log. */
 bool condition_is_full(const struct cluster_state *state, const struct server *server);
 
-/* Its write-ahead log has no room for the next segment. */
+/* Returns whether the server's volume has no space for the next segment of its write-ahead log. */
 bool condition_lacks_segment(const struct cluster_state *state, const struct server *server);
 
-/* Its write-ahead log could not create or write a segment. It stores nothing until Consul restarts, even with room. */
+/*
+ * Returns whether the server's write-ahead log failed to create or write a segment. Such a "sealed" log stores nothing
+ * until Consul restarts, even if space is freed.
+ */
 bool condition_is_sealed(const struct cluster_state *state, const struct server *server);
 
-/* It answers and votes, but is not seen to store what the leader commits: for whatever reason. */
+/*
+ * Returns whether the server was not seen to store the entries that the leader commits, for any reason, although it
+ * responds and is a voter.
+ */
 bool condition_stores_nothing(const struct cluster_state *state, const struct server *server);
 
-/* 1, 0, or -1: there is no leader that tells it. */
+/* Returns 1 if writes commit, 0 if they do not, or -1 if no leader reported enough to decide. */
 int64_t condition_writes_commit(const struct cluster_state *state, const struct assessment *assessment);
 
-/* The most elections that any server has logged since the servers last started, in the recent log. NULL: no log is known. */
+/*
+ * Returns the election count of the server whose recent log shows the most elections since the servers last started.
+ * Returns NULL if no log was read.
+ */
 const struct log_error_count *condition_elections(const struct cluster_state *state);
 
 /*
- * What has expired, so that a server that starts now cannot connect to the others: "the authority of RPC". New string; NULL:
- * no certificate is known to have expired.
+ * Returns the name of an expired certificate or CA that would prevent a server that starts now from connecting to the
+ * others, for example "the certificate of consul-0". Returns NULL if no such certificate is known to have expired. The
+ * caller frees the string.
  */
 char *condition_expired(const struct cluster_state *state) __attribute__((warn_unused_result));
 
-/* It uses a certificate that a server that starts now would refuse. */
+/* Returns whether the server uses a certificate that a newly started server would reject. */
 bool condition_cert_untrusted(const struct cluster_state *state, const struct server *server);
 
-/* The client agents that have failed, by the member list that counts. */
+/* Adds the names of the failed client agents in the reference member list to ret_names. */
 void condition_failed_clients(const struct assessment *assessment, struct strv *ret_names);
 
-/* Adds the servers in that condition. */
+/* Adds the servers for which has returns true to group. */
 void condition_group(const struct diagnosis *diagnosis, bool (*has)(const struct cluster_state *, const struct server *),
                    struct group *group);
 
-/* One finding for the servers that log this error again and again: "WHAT consul-0: …". */
+/* Adds one finding for all servers that log this error repeatedly. The message has the form "WHAT consul-0: …". */
 void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind, const char *what);
 
 #endif

@@ -1,21 +1,26 @@
 /*
- * consul/health/diagnosis.h - what assess works with while it judges a state.
+ * consul/health/diagnosis.h - the working data and helper functions that assess uses while it evaluates a state.
  *
- * First correlate.c joins the three planes: every server gets its gossip member and its raft peer, by IP address first, by node
- * id second, by name last, because foreign clusters name nodes as they like, and pods return with other addresses.
- * Then the checks run, one function for each kind of finding, in the order of the tables in checks/. A new finding is an
- * entry in src/manual/reference/findings.md, a function, and a row in its table. The commands that findings print are in
- * consul/health/remedies/remedy.h.
+ * First, correlate.c combines the data from Kubernetes, gossip and Raft. It matches every server with its gossip member
+ * and its Raft peer, first by IP address, then by node ID, and last by name. Several methods are needed because
+ * clusters that the plugin did not deploy can use any node names, and because recreated pods get new addresses. Members
+ * and peers are taken from the reference member list and the reference peer set, which come from the leader or, without
+ * a leader, from the server with the longest Raft log.
  *
- * Each root cause is reported once:
- *  1. Checks run from causes to effects: pods, asking, gossip, raft, set-up.
- *  2. A check that finds out why a server does not work sets info->explained. Checks of effects skip such a server: that
- *     it failed, left, does not answer, is not ready, does not vote, is not in raft.
- *  3. "No quorum", "no leader" and "leaders disagree" are always reported. They explain why servers are not ready, know no
- *     leader, or do not vote, but not why servers do not run.
- *  4. What only follows from the number of live voters (no redundancy, an even number) is reported when no finding of
- *     severity degraded or worse explains it.
- *  5. Every other problem is always reported. consul/health/evidence/evidence.h then puts consequences under their causes.
+ * Then the checks run in the order of the tables in checks/, with one function for each kind of finding. To add a
+ * finding, add an entry to src/manual/reference/findings.md, a function, and a row in its table. The commands that
+ * findings suggest are in consul/health/remedies/remedy.h.
+ *
+ * These rules ensure that each root cause is reported only once:
+ *  1. Checks run from causes to effects: pods, queries, gossip, Raft, configuration.
+ *  2. A check that finds why a server does not work sets info->explained. Later checks skip that server, so they do
+ *     not also report that it failed, left, does not respond, is not ready, is not a voter or is not a Raft peer.
+ *  3. "No quorum", "no leader" and "leaders disagree" are always reported. They explain why servers are not ready,
+ *     know of no leader or are not voters, but not why servers are not running.
+ *  4. Findings that follow only from the number of live voters (no redundancy, an even number) are reported only if
+ *     there is no finding of severity degraded or worse.
+ *  5. Every other problem is always reported. consul/health/evidence/evidence.h then links consequences to their
+ *     causes.
  */
 #ifndef CONSUL_DIAGNOSIS_H
 #define CONSUL_DIAGNOSIS_H
@@ -28,65 +33,66 @@
 
 /* ------------------------------------------------------------------------------------------ limits */
 
-#define RECENT_RESTART_S    ((int64_t)15 * 60)    /* a restart is recent */
-#define STABILIZATION_S     ((int64_t)60)         /* a non-voter is new: autopilot's 10 s, and some slack */
-#define JOIN_S              ((int64_t)45)         /* a server that started may still join: measured up to 30 s */
-#define STARTING_S          ((int64_t)60)         /* a new pod may still start, and a new agent may not listen yet */
-#define LAG_MAX_ENTRIES     ((uint64_t)250)       /* autopilot's max_trailing_logs by default */
-#define UNHEALTHY_S         ((int64_t)30)         /* autopilot finds servers unhealthy for a while after an election */
-#define LAST_CONTACT_MAX_MS ((int64_t)10 * 1000)  /* the longest election timeout of a Consul with defaults */
-#define REJOIN_AGE_MAX_S    ((int64_t)168 * 3600) /* server_rejoin_age_max by default */
+#define RECENT_RESTART_S    ((int64_t)15 * 60)    /* A restart within this time is recent. */
+#define STABILIZATION_S     ((int64_t)60)         /* A non-voter is new for this long: autopilot's 10 s plus a margin. */
+#define JOIN_S              ((int64_t)45)         /* The time a server may need to join (up to 30 s was measured). */
+#define STARTING_S          ((int64_t)60)         /* The time a new pod may need to start, or an agent to listen. */
+#define LAG_MAX_ENTRIES     ((uint64_t)250)       /* The default of autopilot's max_trailing_logs. */
+#define UNHEALTHY_S         ((int64_t)30)         /* Autopilot reports servers as unhealthy for a while after an election. */
+#define LAST_CONTACT_MAX_MS ((int64_t)10 * 1000)  /* The longest election timeout with Consul's default settings. */
+#define REJOIN_AGE_MAX_S    ((int64_t)168 * 3600) /* The default of server_rejoin_age_max. */
 
-/* One server with its planes joined. */
+/* One server, matched with its gossip member and its Raft peer. */
 struct server_info {
 	const struct server *server;
-	const struct member *member; /* in the member list that counts; NULL: not in it */
-	const struct peer *peer;     /* in the peer set that counts; NULL: not in it */
-	bool peer_is_guessed;        /* several peers may be this server: good for counting only */
-	char *word;                  /* the pod's name, quoted for a shell */
-	bool wanted;                 /* the replicas include its ordinal, or it has none */
-	bool running;                /* the pod and Consul's container run */
+	const struct member *member; /* The entry in the reference member list, or NULL. */
+	const struct peer *peer;     /* The entry in the reference peer set, or NULL. */
+	bool peer_is_guessed;        /* Several peers could be this server, so use peer only for counting. */
+	char *word;                  /* The pod's name, quoted for a shell. */
+	bool wanted;                 /* The pod's ordinal is within the desired replicas, or the pod has no ordinal. */
+	bool running;                /* The pod and its Consul container are running. */
 	bool answered;
-	bool live;                   /* counts as alive for the quorum, if it votes */
-	const char *reserve;         /* why it does not vote on purpose: "a read replica"; NULL: it should vote. Static */
-	bool unhealthy;              /* autopilot finds this live voter unhealthy, and has watched it for UNHEALTHY_S */
-	bool explained;              /* a finding explains why it does not work as it should */
+	bool live;                   /* The server is alive for the purpose of the quorum, if it is a voter. */
+	const char *reserve;         /* Why it is a non-voter by design, such as "a read replica", or NULL. A static string. */
+	/* Autopilot considers this live voter unhealthy, and has known it for at least UNHEALTHY_S. */
+	bool unhealthy;
+	bool explained;              /* A finding already explains why the server does not work correctly. */
 	enum severity worst;
 };
 
 struct diagnosis {
 	const struct cluster_state *state;
 	struct assessment *assessment;
-	struct server_info *infos;       /* as many as servers, in the same order */
-	const struct server *members_of; /* the server whose member list counts; NULL: no server has one */
-	const struct server *peers_of;   /* the server whose peer set counts */
-	bool *member_taken;              /* for each member of that list: it is one of our servers */
+	struct server_info *infos;       /* One entry for each of the state's servers, in the same order. */
+	const struct server *members_of; /* The source of the reference member list, or NULL if no server has a list. */
+	const struct server *peers_of;   /* The source of the reference peer set, or NULL. */
+	bool *member_taken;              /* For each entry in the reference member list, whether it was matched with a server. */
 	bool *peer_taken;
-	const char *leader_address;      /* of the leader that all servers agree on; NULL: none */
+	const char *leader_address;      /* The address of the leader that all servers agree on, or NULL. */
 	bool leaders_disagree;
-	size_t answered;                 /* how many servers answered */
-	char *set_word;                  /* quoted for a shell */
+	size_t answered;                 /* The number of servers that responded. */
+	char *set_word;                  /* The StatefulSet's name, quoted for a shell. */
 };
 
 #define FOR_EACH_SERVER(info_, diagnosis_) \
 	ARRAY_FOR_EACH (info_, (diagnosis_)->infos, (diagnosis_)->state->server_count)
 
-/* In the order in which they were added. The loop must add none. */
+/* Iterates over the findings in the order in which they were added. The loop must not add findings. */
 #define FOR_EACH_FINDING(finding_, diagnosis_) \
 	ARRAY_FOR_EACH (finding_, (diagnosis_)->assessment->findings.items, (diagnosis_)->assessment->findings.count)
 
 /* ------------------------------------------------------------------------------------------ checks */
 
 /*
- * One of the two functions. cluster runs once. server runs for each wanted server that no finding explains yet, and returns
- * whether its finding does.
+ * A check sets exactly one of the two functions. cluster runs once. server runs for each wanted server that no finding
+ * explains yet, and returns true if it added a finding that explains the server.
  */
 struct diagnosis_check {
 	void (*cluster)(struct diagnosis *diagnosis);
 	bool (*server)(struct diagnosis *diagnosis, struct server_info *info);
 };
 
-/* Each ends with an empty row. */
+/* Each table ends with an empty row. */
 extern const struct diagnosis_check pod_checks[];
 extern const struct diagnosis_check data_checks[];
 extern const struct diagnosis_check capacity_checks[];
@@ -117,17 +123,29 @@ extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
 extern const struct diagnosis_check restart_risk_checks[];
 
-/* Joins the planes, and fills everything in assessment but findings, verdict and summary. */
+/*
+ * Correlates the data from Kubernetes, gossip and Raft, and fills all of assessment except the findings, the verdict
+ * and the summary.
+ */
 void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *state, struct assessment *assessment);
 void diagnosis_release(struct diagnosis *diagnosis);
 
-/* Before the checks: counts the voters as alive that could not be asked, and that a working leader vouches for. */
+/*
+ * Counts a voter that could not be queried as alive if a working leader reports it as healthy. Call this before the
+ * checks.
+ */
 void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 
-/* No server tells its state or its peers, but some tell what needs no token (view.status). */
+/*
+ * Returns whether no server reported its own state or its peers, but some server responded to the status queries that
+ * need no token (view.status).
+ */
 bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
 
-/* After the checks, in that case: takes leader and voters from there, or adds the finding that there is no leader. */
+/*
+ * If diagnosis_has_only_status is true, takes the leader and the voters from the status responses, or adds the finding
+ * that there is no leader. Call this after the checks.
+ */
 void diagnosis_infer_from_status(struct diagnosis *diagnosis);
 
 /*
@@ -137,51 +155,69 @@ void diagnosis_infer_from_status(struct diagnosis *diagnosis);
 struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind, struct server_info *info, const char *format,
 			      ...) __attribute__((format(printf, 4, 5)));
 
-/* A cause is something that was seen, or follows from it for certain. All else is a guess. */
+/*
+ * Sets the finding's cause. Use finding_set_cause only for a cause that was observed, or that follows with certainty
+ * from an observation. Use finding_guess for everything else.
+ */
 void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 #define finding_set_cause(finding, ...) finding_put_cause(finding, CAUSE_SEEN, __VA_ARGS__)
 #define finding_guess(finding, ...)     finding_put_cause(finding, CAUSE_GUESS, __VA_ARGS__)
-/* A guess that blames the network between the servers: it goes if their connections succeed. */
+/* Sets a guess that blames the network between the servers. The guess is removed if the connection tests succeed. */
 #define finding_guess_network(finding, ...) finding_put_cause(finding, CAUSE_GUESS_NETWORK, __VA_ARGS__)
 void finding_drop_guess(struct finding *finding);
 
 void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* Makes the last evidence the cause. False: the finding has one that was seen. */
+/*
+ * Makes the most recently added evidence the finding's cause. Returns false, and changes nothing, if the finding
+ * already has an observed cause.
+ */
 bool finding_take_as_cause(struct finding *finding);
 
-/* With the marks of kube/config/printed_command.h. A lookup is not known to cure: better advice replaces it. */
+/*
+ * Sets the finding's suggested command. The format can contain the placeholders of kube/config/printed_command.h. A
+ * "lookup" is a command that is not known to fix the problem, so better advice may replace it.
+ */
 void finding_put_command(struct finding *finding, bool is_lookup, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 #define finding_set_command(finding, ...) finding_put_command(finding, false, __VA_ARGS__)
 #define finding_set_lookup(finding, ...)  finding_put_command(finding, true, __VA_ARGS__)
 bool finding_has_cure(const struct finding *finding);
 
-/* "40s" since then. New string. */
+/* Returns the time since at, for example "40s". The caller frees the string. */
 char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at) __attribute__((warn_unused_result));
 
-/* True when there is a finding of at least this severity. */
+/* Returns whether there is a finding of at least this severity. */
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity);
 
-/* Servers that one finding is about. */
+/* The servers that one finding is about. */
 struct group {
 	struct server_info **infos;
 	size_t count;
-	char *names; /* of group_names */
+	char *names; /* The last result of group_names. */
 };
 
 #define GROUP_INIT { 0 }
 
 void group_add(struct group *group, struct server_info *info);
 
-/* "consul-0 and consul-2". Owned by the group, which is complete then. */
+/*
+ * Returns the servers' names, for example "consul-0 and consul-2". The group owns the string. Call this after all
+ * servers have been added.
+ */
 const char *group_names(struct group *group);
 
-/* The server that the finding is about, if it is a single one; else NULL: the cluster. */
+/*
+ * Returns the group's server if it has exactly one. Otherwise returns NULL, which diagnosis_add treats as the whole
+ * cluster.
+ */
 struct server_info *group_single(const struct group *group);
 
-/* Marks the rows; explain: the finding explains why these servers do not work. */
+/*
+ * Records the group's servers in the finding, and raises their worst severity. If explain is true, also marks them as
+ * explained.
+ */
 void group_mark(const struct group *group, struct finding *finding, bool explain);
 void group_release(struct group *group);
 
@@ -189,65 +225,93 @@ void group_release(struct group *group);
 
 /* ------------------------------------------------------------------------------------- about servers */
 
-/* The pod's name. */
+/* Returns the name of the server's pod. */
 const char *server_name(const struct server_info *info);
 
-/* It runs and answers, and raft has nothing in it: the server lost its data, or never had any. */
+/* Returns whether the server responds but has no Raft data, because it lost its data or never had any. */
 bool server_is_empty(const struct server_info *info);
 
-/* The kernel has killed its container for lack of memory. */
+/* Returns whether the kernel has killed the server's container for lack of memory. */
 bool server_is_out_of_memory(const struct server_info *info);
 
-/* The member entry of this server has the address of an earlier pod. */
+/* Returns whether the server's member entry still has the address of a previous pod. */
 bool server_has_former_entry(const struct server_info *info);
 
 /*
- * The server whose member list has this running server as leaving or left, although it did not leave. This happens when
- * autopilot or a user forced its predecessor to leave, and gossip gives that message the later Lamport time. It lasts until
- * the server joins once more; if the leader has such a list, the server never becomes a voter. NULL: no server has one.
- * Observed with Consul 1.8.7. A server that has lost contact to the other one is no such case: it was cut off, and joins
- * again by itself.
+ * Returns a server whose member list shows this running server as leaving or left although it did not leave, or NULL if
+ * there is none.
+ *
+ * This happens when autopilot or a user forced the server's predecessor to leave, and gossip gave that message the
+ * later Lamport time. The state lasts until the server joins again. If the leader has such a list, the server never
+ * becomes a voter. This was observed with Consul 1.8.7.
+ *
+ * A server that this server has lost contact with is not returned. In that case this server was disconnected, and
+ * rejoins by itself.
  */
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info);
 
-/* This server has the other one as failed. Consul's servers try to reach failed ones every 30 s. */
+/*
+ * Returns whether this server lists the other server as failed. Consul servers try to reach failed servers every 30 s.
+ */
 bool server_has_lost(const struct server_info *info, const struct server *other);
 
-/* It started long enough ago: what it has not told the other servers yet, it will not tell by itself. */
+/*
+ * Returns whether the server started at least JOIN_S ago. If it has not joined the other servers by then, waiting
+ * longer is unlikely to help.
+ */
 bool server_has_settled(const struct diagnosis *diagnosis, const struct server_info *info);
 
-/* With OrderedReady Kubernetes creates a pod only when all before it are ready: the first that is not, or NULL. */
+/*
+ * Returns the first earlier server whose pod is not ready, or NULL. With OrderedReady, Kubernetes creates a pod only
+ * when all earlier pods are ready.
+ */
 struct server_info *server_waits_for(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /*
- * Pods reuse addresses, and a server that lost its data has a new id: two different ids are two servers. False if an id is
- * not known, and with raft protocol 2, where the address is the id.
+ * Returns whether the peer's ID differs from id. Different IDs mean different servers even at the same address, because
+ * pods reuse addresses and a server that lost its data gets a new ID. Returns false if an ID is unknown, and with Raft
+ * protocol 2, where the ID is the address.
  */
 bool peer_has_other_id(const struct peer *peer, const char *id);
 
-/* The raft peer, in the set that counts, of a member: by id, else by address; NULL when it has none. */
+/*
+ * Returns the member's entry in the reference peer set, matched by ID or else by address. Returns NULL if there is
+ * none.
+ */
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member);
 
-/* The member that has this peer, or NULL. Clients do not count: one may have got the address of a former server. */
+/*
+ * Returns the server member that corresponds to the peer, or NULL. Client agents are ignored, because a client may have
+ * reused the address of a former server.
+ */
 const struct member *diagnosis_member_of_peer(const struct diagnosis *diagnosis, const struct peer *peer);
 
-/* The member with this status, in the list that counts, that the pod's agent can be; NULL: there is none. */
+/* Returns a member of the reference member list that has this status and could be the pod's agent, or NULL. */
 const struct member *diagnosis_member_of_client(const struct diagnosis *diagnosis, const struct client_pod *pod,
 						enum member_status status);
 
-/* False when fewer voters are alive than needed; true when the voters are not known. */
+/*
+ * Returns false if fewer voters are alive than the quorum requires. Returns true otherwise, including when the voters
+ * are unknown.
+ */
 bool diagnosis_has_quorum(const struct diagnosis *diagnosis);
 
-/* The leader that all agree on commits no writes. */
+/* Returns whether there is an agreed leader that commits no writes. */
 bool diagnosis_is_stalled(const struct diagnosis *diagnosis);
 
-/* There is a quorum and one leader. Without them, what single servers lack is only a consequence. */
+/*
+ * Returns whether the cluster has a quorum and an agreed leader. Without them, the problems of individual servers are
+ * only consequences.
+ */
 bool diagnosis_works(const struct diagnosis *diagnosis);
 
-/* Its raft peers have nothing in common with those that count: it belongs to another cluster. */
+/*
+ * Returns whether the server belongs to another cluster, because it has no Raft peer in common with the reference peer
+ * set.
+ */
 bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct server_info *info);
 
-/* The first such server; NULL: there is none. */
+/* Returns the first server for which diagnosis_is_stranger is true, or NULL. */
 const struct server_info *diagnosis_find_stranger(const struct diagnosis *diagnosis);
 
 #endif

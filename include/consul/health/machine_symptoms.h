@@ -1,21 +1,27 @@
-/* consul/health/machine_symptoms.h - what the servers' logs and member lists show about a machine. Pure. */
+/*
+ * consul/health/machine_symptoms.h - summarizes what the servers' logs and member lists show about a machine. This
+ * module sends no requests.
+ */
 #ifndef CONSUL_HEALTH_MACHINE_SYMPTOMS_H
 #define CONSUL_HEALTH_MACHINE_SYMPTOMS_H
 
 #include "consul/model/cluster_state.h"
 
-/* The lines of all servers that report one symptom. */
+/* A summary of the log lines of all servers that report one symptom. */
 struct symptom_summary {
-	const struct server *server;       /* the server that has logged the newest line; NULL if no line is recent */
-	const struct machine_lines *lines; /* from the log of that server */
+	const struct server *server;       /* The server that logged the newest line, or NULL if no line is recent. */
+	const struct machine_lines *lines; /* The lines from that server's log. */
 	int64_t count;
-	bool goes_on; /* at least one server logs the line repeatedly, and has not stopped */
+	bool goes_on; /* At least one server is still logging the line repeatedly. */
 };
 
 struct symptom_summary machine_symptom_summary(const struct cluster_state *state, const struct machine *machine,
 					       enum machine_symptom symptom);
 
-/* Adds the machines for which a connection test would tell more: those with a symptom, or all of them in a deep check. */
+/*
+ * Adds the names of the machines that are worth a connection test: the machines that have failed or show a symptom, or
+ * all machines in a deep check.
+ */
 void machines_to_test(const struct cluster_state *state, struct strv *names);
 
 #endif

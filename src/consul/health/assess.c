@@ -1,4 +1,4 @@
-/* Runs the checks on a state, and gives the verdict. */
+/* This file runs the checks on a state and computes the verdict. */
 #include "consul/health/assess.h"
 
 #include <inttypes.h>
@@ -30,7 +30,7 @@ static int compare_to_name(const void *name, const void *info)
 	return strcmp(name, (*(const struct server_info *const *)info)->member->name);
 }
 
-/* In how many member lists each server is alive. */
+/* Counts, for each server, the member lists that show the server as alive. */
 static void count_alive(const struct diagnosis *diagnosis)
 {
 	struct assessment *assessment = diagnosis->assessment;
@@ -60,7 +60,10 @@ static void count_alive(const struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------- summary */
 
-/* "2/3 voters": live ones, of the servers wanted, or of the peer set if it has more. */
+/*
+ * Adds a text such as "2/3 voters". The first number counts the live voters. The second is the desired number of voting
+ * servers, or the number of voters in the peer set if that is larger.
+ */
 static void add_voters(const struct diagnosis *diagnosis, struct strv *parts)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
@@ -112,7 +115,7 @@ static char *make_summary(const struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------- findings */
 
-/* The cluster first, then consul-2 before consul-10. */
+/* Orders NULL, which stands for the whole cluster, before any server name, and consul-2 before consul-10. */
 static int compare_names(const char *a, const char *b)
 {
 	if (!a || !b)

@@ -1,10 +1,13 @@
-/* Which findings follow from others. */
+/* This file determines which findings are consequences of other findings. */
 #include "consul/health/evidence/evidence.h"
 
 #include "consul/health/conditions.h"
 #include "util/mem.h"
 
-/* With enough live voters, a server that is missing is no reason to have no leader. */
+/*
+ * Returns whether no voters are known. If a cluster has enough live voters, a missing server does not explain why there
+ * is no leader.
+ */
 static bool lacks_servers(const struct diagnosis *diagnosis)
 {
 	return diagnosis->assessment->quorum.voters == 0;
@@ -30,7 +33,9 @@ static bool lacks_service(const struct diagnosis *diagnosis)
 	return diagnosis->state->diagnostics.clients.lacks_governing;
 }
 
-/* A volume that one node has attached is refused to the others. */
+/*
+ * Returns whether an event reports a Multi-Attach error, which means that a volume is already attached to another node.
+ */
 static bool volume_is_taken(const struct diagnosis *diagnosis)
 {
 	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
@@ -41,16 +46,17 @@ static bool volume_is_taken(const struct diagnosis *diagnosis)
 	return false;
 }
 
-/* The kinds that have one of the classes, and some more. */
+/* A set of finding kinds: every kind that has one of the classes, plus the kinds in ids. */
 struct kinds {
 	unsigned int classes;
 	enum finding_id ids[8];
 };
 
-/* The first row that fits counts. */
+/* Each row links effects to their possible causes. The first matching row is used. */
 static const struct {
 	struct kinds effects, causes;
-	bool (*holds)(const struct diagnosis *diagnosis); /* NULL: always */
+	/* An additional condition, or NULL if the row always applies. */
+	bool (*holds)(const struct diagnosis *diagnosis);
 } rows[] = {
 	{ { CLASS_APART | CLASS_OUTAGE, { FINDING_AGENT_SILENT, FINDING_NODE_ID_SHARED } },
 	  { .ids = { FINDING_DATA_SHARED } },
@@ -89,7 +95,7 @@ static bool is_one_of(const struct finding *finding, const struct kinds *kinds)
 	return finding_has_class(finding, kinds->classes);
 }
 
-/* A finding without servers is about all. */
+/* Returns whether two findings concern a common server. A finding that lists no servers concerns all servers. */
 static bool share_server(const struct finding *a, const struct finding *b)
 {
 	for (size_t i = 0; i < a->servers.count; i++)
@@ -98,7 +104,10 @@ static bool share_server(const struct finding *a, const struct finding *b)
 	return a->servers.count == 0 || b->servers.count == 0 || finding_is(a, FINDING_PODS_WAITING);
 }
 
-/* It must not lose advice that the cause does not give. */
+/*
+ * Returns whether effect can be reported as a consequence of cause. An effect with an observed cause and a different
+ * fix stays separate, so that its advice is not lost.
+ */
 static bool can_follow(const struct finding *effect, const struct finding *cause)
 {
 	return share_server(effect, cause) &&

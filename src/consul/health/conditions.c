@@ -7,12 +7,15 @@
 #include "consul/model/logs/log_patterns.h"
 #include "util/mem.h"
 
-/* Less than one large write. */
+/* A volume with less free space than this is treated as full, because one large write would not fit. */
 #define FULL_BYTES ((uint64_t)256 * 1024)
-/* The leader tries a write that fails again every ten seconds. */
+/* A "disk full" error is current for this long, because the leader retries a failed write every ten seconds. */
 #define FULL_SAID_S ((int64_t)25)
 
-/* "Again and again": so many lines, not in one burst, and the last one a short time ago. */
+/*
+ * An error is "repeated" if it was logged at least REPEATS times over at least REPEATS_OVER_S, and most recently no
+ * more than REPEATED_AGO_S ago.
+ */
 #define REPEATS        3
 #define REPEATS_OVER_S ((int64_t)20)
 #define REPEATED_AGO_S ((int64_t)90)
@@ -67,7 +70,10 @@ const struct log_error_count *condition_elections(const struct cluster_state *st
 	return most;
 }
 
-/* The HTTPS port shows which certificate the server has loaded, if RPC uses the same file. */
+/*
+ * Returns whether the server has loaded an expired RPC certificate. The HTTPS port shows the loaded certificate if RPC
+ * uses the same file.
+ */
 static bool has_loaded_expired(const struct cluster_state *state, const struct server *server)
 {
 	const struct agent_view *view = &server->view;
@@ -82,7 +88,10 @@ char *condition_expired(const struct cluster_state *state)
 	const struct certificates *certs = &state->diagnostics.certs;
 	bool verifies = false;
 
-	/* Servers that are asked by the CLI do not tell it. */
+	/*
+	 * A server that is queried through the consul command does not report verify_outgoing, so an unknown value is
+	 * treated as enabled.
+	 */
 	for (size_t i = 0; i < state->server_count; i++)
 		verifies |= state->servers[i].view.self_known && state->servers[i].view.self.verifies_outgoing != 0;
 	for (size_t i = 0; verifies && i < certs->count; i++)
@@ -118,7 +127,7 @@ void condition_group(const struct diagnosis *diagnosis,
 			group_add(group, info);
 }
 
-/* Whether lines of this kind still come; adds their senders. */
+/* Returns whether the log still receives errors of this kind, and adds the addresses that caused them to senders. */
 static bool still_logs(const struct recent_log *log, enum log_error_kind log_error, int64_t now_s, struct strv *senders)
 {
 	bool goes_on = false;
@@ -146,7 +155,10 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 		if (said->count < REPEATS || said->last_at - said->first_at < REPEATS_OVER_S ||
 		    diagnosis->state->taken_at - said->last_at > REPEATED_AGO_S)
 			continue;
-		/* A store fails only when it is written to: its silence shows no cure. */
+		/*
+		 * The Raft store logs errors only when it is written to, so the absence of new errors does not show
+		 * that it has recovered.
+		 */
 		if (!still_logs(&info->server->diagnostics.log, log_error, diagnosis->state->taken_at, &senders) &&
 		    log_error != LOG_ERROR_STORAGE)
 			continue;

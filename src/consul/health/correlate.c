@@ -1,6 +1,6 @@
 /*
- * Joins the three planes: whose view counts, which member and peer a server is,
- * which server leads, which are alive.
+ * This file correlates the data from Kubernetes, gossip and Raft. It chooses the reference member list and peer set,
+ * matches each server with its member and peer, and determines the leader and the live servers.
  */
 #include "consul/health/diagnosis.h"
 
@@ -10,7 +10,10 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* A leader sends heartbeats at least every second, with Consul's longest timeouts by default (raft_multiplier 5). */
+/*
+ * A leader sends a heartbeat at least every second, even with Consul's default timeouts, which are the longest
+ * (raft_multiplier 5).
+ */
 #define HEARTBEATS_MS ((int64_t)2000)
 
 static bool is_running(const struct server *server)
@@ -42,12 +45,16 @@ static void begin_servers(struct diagnosis *diagnosis)
 /* ------------------------------------------------------------------------------------- the leader */
 
 struct opinions {
-	const char *address; /* the first that a server named */
-	int64_t contact_ms;  /* the latest contact that any server had to it; -1: not known */
-	bool self_told;      /* a server named it in its own state, not only in the peer set */
+	const char *address; /* The first leader address that a server reported. */
+	/* The time since the most recent contact of any server with the leader, or -1 if unknown. */
+	int64_t contact_ms;
+	bool self_told; /* Whether a server reported the leader in its own state, and not only in the peer set. */
 };
 
-/* False: the server does not report a leader. *ret_address is NULL if it knows none. */
+/*
+ * Sets *ret_address to the leader address that the server reports, or to NULL if the server knows of no leader. Returns
+ * false if the view has no information about the leader.
+ */
 static bool opinion_of(const struct agent_view *view, const char **ret_address)
 {
 	*ret_address = NULL;
@@ -79,8 +86,11 @@ static void add_opinion(struct diagnosis *diagnosis, const struct agent_view *vi
 		opinions->contact_ms = view->self.last_contact_ms;
 }
 
-/* The pod with the leader's address; if servers advertise another address, the one that reports itself as leader with
- * it. */
+/*
+ * Returns the server whose pod has the leader's address. If the servers advertise other addresses, returns the server
+ * that reports itself as the leader at that address, or whose peer entry has that address. Returns NULL if there is no
+ * such server.
+ */
 static struct server_info *server_of_leader(const struct diagnosis *diagnosis, const char *address)
 {
 	FOR_EACH_SERVER (info, diagnosis)
@@ -98,7 +108,10 @@ static struct server_info *server_of_leader(const struct diagnosis *diagnosis, c
 	return NULL;
 }
 
-/* The leader reports itself as leader; if it does not answer, or is not one of these pods, it had recent contact. */
+/*
+ * Returns whether the reported leader confirms that it is the leader. If it does not respond, or is not one of the
+ * observed pods, a follower's recent contact with it is accepted instead.
+ */
 static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct opinions *opinions)
 {
 	const struct server_info *info = server_of_leader(diagnosis, opinions->address);
@@ -112,7 +125,10 @@ static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct 
 
 /* ---------------------------------------------------------------------------------- whose view counts */
 
-/* The term only breaks ties: a server that is cut off raises its term with each failed election. */
+/*
+ * Returns whether a has a longer Raft log than b. The term only breaks ties, because an isolated server raises its term
+ * with each failed election.
+ */
 static bool has_longer_log(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->self.last_log_index != b->self.last_log_index)
@@ -151,7 +167,10 @@ static bool has_peers(const struct agent_view *view)
 /* --------------------------------------------------------------------------------------- members and peers of servers
  */
 
-/* By the rule of this pass. Another server may have the address of a member that is gone. */
+/*
+ * Returns whether the member matches the server by the rule of this pass. The address of a failed or departed member is
+ * tried last, because another server may have reused it.
+ */
 static bool member_matches(const struct diagnosis *diagnosis, const struct member *member, const struct server *server,
                            int pass)
 {
@@ -221,7 +240,7 @@ static void join_peers(struct diagnosis *diagnosis)
 	}
 }
 
-/* Only the address of the peer is known, and no member has it. */
+/* Returns whether the peer has no name, and no member has its address or ID. */
 static bool is_anonymous(const struct diagnosis *diagnosis, const struct peer *peer)
 {
 	const struct agent_view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -246,8 +265,9 @@ static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
 }
 
 /*
- * By elimination: a server without a pod, a member or a peer gets a peer that belongs to no other server. This happens
- * when a single server returns, and only its own log has the peers.
+ * Matches the remaining peers by elimination: a server that is not running and has no member or peer entry gets a peer
+ * that belongs to no other server. This is needed when only one server has returned, and its own log is the only source
+ * of the peers.
  */
 static void join_anonymous_peers(struct diagnosis *diagnosis)
 {
@@ -267,7 +287,10 @@ static void join_anonymous_peers(struct diagnosis *diagnosis)
 	}
 }
 
-/* A peer with an old address is alive only if the server still has contact with the leader. */
+/*
+ * Returns whether the server is alive for the purpose of the quorum. A server whose peer entry has an old address is
+ * alive only if it still has contact with the leader.
+ */
 static bool is_live(const struct server_info *info)
 {
 	const struct self *self = &info->server->view.self;
@@ -314,7 +337,10 @@ static const struct autopilot_server *autopilot_of(const struct diagnosis *diagn
 	return NULL;
 }
 
-/* Gossip shows read replicas; only autopilot knows the standby servers of redundancy zones. */
+/*
+ * Marks the servers that are non-voters by design. Gossip shows read replicas, but only autopilot knows the standby
+ * servers of redundancy zones.
+ */
 static void find_reserves(struct diagnosis *diagnosis)
 {
 	FOR_EACH_SERVER (info, diagnosis) {
@@ -330,8 +356,9 @@ static void find_reserves(struct diagnosis *diagnosis)
 }
 
 /*
- * A voter that autopilot finds unhealthy does not count for the tolerance. For how long it has been so is unknown: in
- * raft-autopilot 0.1.6 (state.go) StableSince is the time at which this leader first saw the server.
+ * Reduces the failure tolerance for each voter that autopilot considers unhealthy. It is unknown how long a voter has
+ * been unhealthy, because in raft-autopilot 0.1.6 (state.go) StableSince is the time at which the current leader first
+ * saw the server.
  */
 static void infer_from_autopilot(struct diagnosis *diagnosis)
 {
@@ -351,7 +378,7 @@ static void infer_from_autopilot(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------ the assessment */
 
-/* The voters that know no leader leave the others without a majority. */
+/* Returns whether so many voters know of no leader that the remaining voters are not a majority. */
 static bool is_outvoted(const struct diagnosis *diagnosis)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
@@ -367,16 +394,19 @@ static bool is_outvoted(const struct diagnosis *diagnosis)
 }
 
 /*
- * The leader does not answer, gossip reports it as failed, and its followers have missed several heartbeats: it was
- * lost with its node. Followers name it until their election begins.
+ * Returns whether the leader was lost together with its node: it does not respond, gossip reports it as failed, and its
+ * followers have missed several heartbeats. The followers keep reporting it as the leader until their election starts.
  */
 static bool is_lost(const struct server_info *info, int64_t contact_ms)
 {
 	return !info->answered && contact_ms > HEARTBEATS_MS && info->member && info->member->status == MEMBER_FAILED;
 }
 
-/* The leader's pod is gone or stopped, or the leader removed itself from raft when it left: its followers do not know
- * yet. contact_ms: since the latest contact that any of them had to it. */
+/*
+ * Returns whether the followers report a leader that no longer exists. That is the case if the leader's pod was deleted
+ * or has stopped, or if the leader removed itself from Raft when it left. contact_ms is the time since the most recent
+ * contact of any follower with the leader.
+ */
 static bool is_gone(const struct diagnosis *diagnosis, int64_t contact_ms)
 {
 	const struct server *peers_of = diagnosis->peers_of;
@@ -393,7 +423,10 @@ static bool is_gone(const struct diagnosis *diagnosis, int64_t contact_ms)
 	return peers_of != NULL;
 }
 
-/* There is a leader, but these servers have no contact with it: they do not count for the quorum. */
+/*
+ * Marks the servers that know of no leader as not live. The cluster has a leader, but these servers have no contact
+ * with it, so they do not contribute to the quorum.
+ */
 static void discount_lonely(struct diagnosis *diagnosis)
 {
 	FOR_EACH_SERVER (info, diagnosis) {

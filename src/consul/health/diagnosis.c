@@ -1,4 +1,6 @@
-/* What the checks share: adding findings, groups of servers, and questions about a server. */
+/*
+ * This file contains the helpers that the checks share, for adding findings, grouping servers and examining a server.
+ */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -8,7 +10,7 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* Marks the row of a server that the finding is about. */
+/* Records that the finding is about this server, and raises the server's worst severity. */
 static void mark_server(struct server_info *info, struct finding *finding)
 {
 	strv_add_once(&finding->servers, server_name(info));
@@ -71,7 +73,7 @@ bool finding_has_cure(const struct finding *finding)
 	return finding->command && !finding->is_lookup;
 }
 
-/* A node's clock may be ahead of the API server's. */
+/* The age is never negative, although a node's clock may be ahead of the API server's clock. */
 char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at)
 {
 	return clock_format_age(diagnosis->state->taken_at > at ? diagnosis->state->taken_at - at : 0);
@@ -213,7 +215,9 @@ bool diagnosis_works(const struct diagnosis *diagnosis)
 	return diagnosis->leader_address && diagnosis_has_quorum(diagnosis);
 }
 
-/* A new server reads the leader's log from its beginning, and for a moment has peers that were all replaced long ago.
+/*
+ * Returns whether the server follows the agreed leader and is still catching up. A new server replays the leader's log
+ * from the beginning, so it briefly reports peers that were all replaced long ago.
  */
 static bool follows_leader(const struct diagnosis *diagnosis, const struct self *self)
 {

@@ -1,6 +1,6 @@
 /*
- * What the servers tell of others that could not be asked. Good for a verdict,
- * but not for the planner, for which a server that does not answer is dead.
+ * This file infers the quorum from what the servers report about servers that could not be queried. The result is good
+ * enough for a verdict, but not for the planner, which must treat a server that does not respond as dead.
  */
 #include "consul/health/diagnosis.h"
 
@@ -8,7 +8,7 @@
 #include "consul/model/parse.h"
 #include "util/mem.h"
 
-/* A follower hears a live leader several times a second. */
+/* A follower hears from a live leader several times per second. */
 #define FRESH_CONTACT_MS ((int64_t)1000)
 
 static void set_live_voters(struct quorum *quorum, int64_t live_voters)
@@ -21,7 +21,10 @@ static void set_live_voters(struct quorum *quorum, int64_t live_voters)
 
 /* ------------------------------------------------------------------------------------- by the leader */
 
-/* A leader without a quorum steps down within a second or two. */
+/*
+ * Returns whether the leader is working right now. This implies a quorum, because a leader without a quorum steps down
+ * within a second or two.
+ */
 static bool leads_now(const struct diagnosis *diagnosis)
 {
 	if (!diagnosis->leader_address || diagnosis_is_stalled(diagnosis))
@@ -36,7 +39,10 @@ static bool leads_now(const struct diagnosis *diagnosis)
 	return false;
 }
 
-/* By autopilot, else by gossip. member may be NULL. */
+/*
+ * Returns whether autopilot reports the peer as healthy or, if autopilot has no entry for it, whether gossip reports it
+ * as alive. member may be NULL.
+ */
 static bool is_vouched_for(const struct diagnosis *diagnosis, const struct peer *peer, const struct member *member)
 {
 	const struct server *leader = diagnosis->assessment->leader;
@@ -62,7 +68,7 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 
 		if (!member || !is_vouched_for(diagnosis, peer, member))
 			continue;
-		/* Gossip and autopilot notice late that a pod was scaled away. */
+		/* Gossip and autopilot are slow to notice that a scale-down has removed a pod. */
 		if (cluster_state_set_of_name(diagnosis->state, member->name))
 			doubtful++;
 		else
@@ -90,7 +96,10 @@ bool diagnosis_has_only_status(const struct diagnosis *diagnosis)
 	return has_status;
 }
 
-/* Of a server that names a leader; NULL: none does. */
+/*
+ * Returns the status of a server that reports a leader, or NULL if no server does. Sets leaders_disagree if the servers
+ * report different leaders.
+ */
 static const struct status_view *find_led(struct diagnosis *diagnosis)
 {
 	const struct status_view *led = NULL;
@@ -133,12 +142,18 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 	               xstrdup(assessment->leader ? assessment->leader->name : led->leader_address));
 	quorum.quorum = quorum.voters / 2 + 1;
 	set_live_voters(&quorum, live_voters);
-	/* Else the leader has voters that are not these pods. */
+	/*
+	 * With fewer live voters, the leader must have voters outside the observed pods, so the quorum figures stay
+	 * unknown.
+	 */
 	if (live_voters >= quorum.quorum)
 		assessment->quorum = quorum;
 }
 
-/* Too few servers can have data for a quorum of the peers that the others tell. False: that is not known. */
+/*
+ * Adds the finding quorum-lost and returns true if too few servers can have data to form a quorum of the reported
+ * peers. Returns false if that cannot be established.
+ */
 static bool add_quorum_lost(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group empty = GROUP_INIT;

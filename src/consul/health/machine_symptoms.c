@@ -1,6 +1,9 @@
 #include "consul/health/machine_symptoms.h"
 
-/* A server exchanges its member list with one random member every 30 s, so such a line is rare even during a fault. */
+/*
+ * A log line is recent for this long. A server exchanges its member list with only one random member every 30 s, so
+ * lines about a machine are rare even during a fault.
+ */
 #define RECENT_S ((int64_t)150)
 
 struct symptom_summary machine_symptom_summary(const struct cluster_state *state, const struct machine *machine,
