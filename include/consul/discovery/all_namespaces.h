@@ -1,10 +1,12 @@
 /*
- * consul/discovery/all_namespaces.h - finds the Consul clusters of all namespaces that the user may read.
+ * consul/discovery/all_namespaces.h - finds the Consul clusters in all namespaces that the user may read.
  *
- * Lists StatefulSets, Deployments and DaemonSets of the whole Kubernetes cluster; without that right, those of each namespace.
- * What runs servers is found by the pod templates and labels (consul/discovery/statefulset.h): no pods are read.
+ * The search lists the StatefulSets, Deployments and DaemonSets of the whole Kubernetes cluster. If the user lacks that
+ * permission, it lists the StatefulSets of each namespace instead. Workloads that run servers are recognized by their
+ * pod templates and labels (consul/discovery/statefulset.h), so no pods are read.
  *
- * RBAC: list on statefulsets in all namespaces; or list on namespaces, and list on statefulsets in some.
+ * RBAC: the user needs "list" on statefulsets in all namespaces, or "list" on namespaces and on the statefulsets of
+ * some namespaces.
  */
 #ifndef CONSUL_DISCOVERY_ALL_NAMESPACES_H
 #define CONSUL_DISCOVERY_ALL_NAMESPACES_H
@@ -15,7 +17,7 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* As many of both: the cluster's workload, by namespace and name. */
+/* The arrays namespaces and names have the same length. Each index identifies the workload of one Consul cluster. */
 struct found_clusters {
 	struct strv namespaces;
 	struct strv names;
@@ -25,7 +27,10 @@ struct found_clusters {
 #define FOUND_CLUSTERS_INIT { 0 }
 void found_clusters_release(struct found_clusters *clusters);
 
-/* ERR_FORBIDDEN names the right that is missing. Blocks until deadline_ms at most. */
+/*
+ * Finds the clusters in all namespaces. Blocks until deadline_ms at the latest. If a permission is missing, fails with
+ * ERR_FORBIDDEN and a hint that describes the permission.
+ */
 int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_clusters, struct err *err)
 	__attribute__((warn_unused_result));
 

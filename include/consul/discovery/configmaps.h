@@ -1,7 +1,7 @@
 /*
- * consul/discovery/configmaps.h - ConfigMaps with the configuration of agents, read when they are needed.
+ * consul/discovery/configmaps.h - reads the ConfigMaps that contain agent configuration, on demand.
  *
- * RBAC: get on configmaps. One that cannot be read is left out, and not requested again.
+ * RBAC: the user needs "get" on configmaps. A ConfigMap that cannot be read is omitted, and is not requested again.
  */
 #ifndef CONSUL_DISCOVERY_CONFIGMAPS_H
 #define CONSUL_DISCOVERY_CONFIGMAPS_H
@@ -14,20 +14,20 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* Most ConfigMaps that are read: one cluster does not have more. */
+/* This limits the number of ConfigMaps that are read. A single Consul cluster does not use more. */
 #define CONFIG_MAPS_MAX 32
 
 struct config_maps {
-	cJSON *list;       /* an array; NULL: none was read */
-	struct strv asked; /* their names, and those of ConfigMaps that could not be read */
+	cJSON *list;       /* A JSON array of the ConfigMaps, or NULL if none was read. */
+	struct strv asked; /* The names of all requested ConfigMaps, including unreadable ones. */
 };
 
 #define CONFIG_MAPS_INIT { 0 }
 void config_maps_release(struct config_maps *maps);
 
 /*
- * Reads those that were not requested before, all at the same time. Blocks, at the latest until deadline_ms; fails only when
- * interrupted.
+ * Reads, in parallel, the ConfigMaps in names that have not been requested before, and adds them to maps. Blocks until
+ * deadline_ms at the latest. Fails only if it is interrupted.
  */
 int config_maps_read(struct kube_client *client, const char *namespace_name, const struct strv *names,
                      int64_t deadline_ms, struct config_maps *maps, struct err *err)

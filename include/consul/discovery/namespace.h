@@ -1,8 +1,10 @@
 /*
- * consul/discovery/namespace.h - finds the Consul servers of a namespace that has no StatefulSet of the wanted name.
+ * consul/discovery/namespace.h - finds the Consul servers in a namespace that has no StatefulSet with the requested
+ * name.
  *
- * In another StatefulSet (consul/discovery/statefulset.h), or in a Deployment or DaemonSet (consul/discovery/workload.h).
- * Blocks for one round trip to the API server, and for a second one if it needs ConfigMaps.
+ * The servers can be in another StatefulSet (consul/discovery/statefulset.h), or in a Deployment or DaemonSet
+ * (consul/discovery/workload.h). The search blocks for one round trip to the API server, and for a second round trip if
+ * it needs ConfigMaps.
  */
 #ifndef CONSUL_DISCOVERY_NAMESPACE_H
 #define CONSUL_DISCOVERY_NAMESPACE_H
@@ -16,17 +18,18 @@
 
 struct discover_input {
 	const char *namespace_name;
-	const char *wanted;       /* the name that no StatefulSet has */
-	bool is_explicit;         /* the user has given that name */
-	bool any_workload;        /* also servers that only health can work with */
+	const char *wanted;       /* The requested name, which no StatefulSet has. */
+	bool is_explicit;         /* True if the user specified that name. */
+	bool any_workload;        /* Also accept workloads that only the health command supports. */
 	int64_t deadline_ms;
-	const cJSON *pods;        /* a PodList of the namespace; NULL: they could not be listed */
-	struct config_maps *maps; /* the ConfigMaps that were read are added */
+	const cJSON *pods;        /* The namespace's PodList, or NULL if listing the pods failed. */
+	struct config_maps *maps; /* The search adds the ConfigMaps that it reads here. */
 };
 
 /*
- * Fills an empty ret, which the caller releases. ERR_NOT_FOUND says what there is instead. It also fails if only health can
- * work with the servers, and any_workload is false.
+ * Finds the workload that runs the servers and stores it in ret. ret must be empty, and the caller releases it. If
+ * there is no such workload, fails with ERR_NOT_FOUND and describes the workloads that exist instead. Also fails if
+ * any_workload is false and only the health command supports the workload.
  */
 int discover_in_namespace(struct kube_client *client, const struct discover_input *input, struct workload *ret,
 			  struct err *err) __attribute__((warn_unused_result));

@@ -1,8 +1,9 @@
 /*
- * consul/discovery/sibling_workloads.h - finds other workloads of the namespace with servers of the same cluster. Pure.
+ * consul/discovery/sibling_workloads.h - finds other workloads in the namespace that run servers of the same Consul
+ * cluster. Pure.
  *
- * A cluster in several zones often has one StatefulSet for each. Then its servers name servers that are not among the
- * StatefulSet's pods. Only in that case does observe.c look for the others.
+ * A cluster that spans several zones often has one StatefulSet for each zone. Its servers then list members and peers
+ * that are not among the pods of the selected StatefulSet. observe.c looks for the other workloads only in that case.
  */
 #ifndef CONSUL_DISCOVERY_SIBLING_WORKLOADS_H
 #define CONSUL_DISCOVERY_SIBLING_WORKLOADS_H
@@ -14,25 +15,31 @@
 #include "consul/model/cluster_state.h"
 #include "util/err.h"
 
-/* A server names another one that is not in the state, or no server answered. */
+/* Returns true if a server lists another server that is not in the state, or if no server responded. */
 bool siblings_may_exist(const struct cluster_state *state);
 
 /*
- * Adds the StatefulSets of sets (a StatefulSetList) that belong to the same cluster to state->others, which is empty. They do
- * if a server's member list has one of their servers, by name or by the address of its pod (pods: a PodList), or if they run
- * servers with the same headless Service, by which servers find each other. The caller adds their servers.
+ * Adds the StatefulSets in sets (a StatefulSetList) that belong to the same Consul cluster to state->others, which must
+ * be empty. The caller adds their servers.
+ *
+ * A StatefulSet belongs to the cluster if a member list contains one of its servers, matched by name or by the address
+ * of its pod in pods (a PodList). It also belongs to the cluster if it runs servers and uses the same headless Service,
+ * through which servers find each other.
  */
 int siblings_find(const cJSON *sets, const cJSON *pods, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Adds other workloads whose pods are live servers of the cluster: Deployments and DaemonSets. They are known only from their
- * pods; replicas is the number of these pods.
+ * Adds the Deployments and DaemonSets whose pods are live servers of the cluster to state->others. These workloads are
+ * known only from their pods, so their replicas field is set to the number of pods.
  */
 int siblings_find_by_pods(const cJSON *pods, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* After their servers were asked: removes StatefulSets that are another cluster, and their servers. */
+/*
+ * Removes the StatefulSets that turn out to be a different Consul cluster, together with their servers. Call it after
+ * those servers have been queried.
+ */
 void siblings_drop_strangers(struct cluster_state *state);
 
 #endif

@@ -1,6 +1,8 @@
 /*
- * consul/discovery/statefulset.h - finds the StatefulSet with the Consul servers, by what its pods run, or by the labels of
- * the Helm charts and of the old examples. Pure.
+ * consul/discovery/statefulset.h - finds the StatefulSet that runs the Consul servers. Pure.
+ *
+ * The StatefulSet is recognized by the command that its pods run, or by the labels that the Helm charts and older
+ * example manifests use.
  */
 #ifndef CONSUL_DISCOVERY_STATEFULSET_H
 #define CONSUL_DISCOVERY_STATEFULSET_H
@@ -13,19 +15,29 @@
 #include "kube/objects/objects.h"
 #include "util/err.h"
 
-/* Whether the pods of this StatefulSet are Consul servers. config_maps: as in struct agent_source; NULL: none. */
+/*
+ * Returns true if the pods of this StatefulSet are Consul servers. config_maps is described in struct agent_source, and
+ * may be NULL.
+ */
 bool discover_runs_servers(const struct kube_statefulset *set, const cJSON *config_maps);
 
-/* Whether its labels say so. */
+/* Returns true if the labels of the StatefulSet identify it as a set of Consul servers. */
 bool discover_is_labelled(const struct kube_statefulset *set);
 
-/* Adds the names of the ConfigMaps that may have more configuration for the StatefulSets in list. */
+/*
+ * Adds to ret_names the names of the ConfigMaps that may contain further agent configuration for the StatefulSets in
+ * list.
+ */
 int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For a namespace without the StatefulSet of where: gives the name of the only one in list (a StatefulSetList) that runs
- * servers, or may do so; a new string. If there is none, or several, fails with ERR_NOT_FOUND, and says what there is and what
- * to do. If the user chose the name (is_explicit), it never gives another one.
+ * Finds the servers in a namespace that does not contain the StatefulSet specified by target. If exactly one
+ * StatefulSet in list (a StatefulSetList) runs servers or might run servers, stores its name in *ret_name, which the
+ * caller frees.
+ *
+ * If there is no such StatefulSet, or more than one, fails with ERR_NOT_FOUND. The error lists the existing
+ * StatefulSets and has a hint. If the user specified the name (is_explicit), the function never selects another
+ * StatefulSet.
  */
 int discover_other(const cJSON *list, const cJSON *config_maps, struct command_target target, bool is_explicit,
 		   char **ret_name, struct err *err) __attribute__((warn_unused_result));

@@ -1,8 +1,8 @@
 /*
  * consul/discovery/workload.h - finds the Consul servers of a namespace if they are not in a single StatefulSet. Pure.
  *
- * They can be in a Deployment, in a DaemonSet, or in several StatefulSets that are one cluster. Their pods show it, which all
- * users of this tool may list.
+ * The servers can be in a Deployment, in a DaemonSet, or in several StatefulSets that form one cluster. The search uses
+ * the list of pods, because every user of the plugin has permission to list pods.
  */
 #ifndef CONSUL_DISCOVERY_WORKLOAD_H
 #define CONSUL_DISCOVERY_WORKLOAD_H
@@ -18,36 +18,39 @@
 
 struct workload {
 	enum kube_workload kind;
-	char *name;           /* NULL: there is none */
-	size_t sets;          /* how many StatefulSets seem to be one cluster; 0: it is the only workload */
-	struct err otherwise; /* the error if their servers do not confirm that */
+	char *name;           /* NULL if no workload was found. */
+	size_t sets;          /* The number of StatefulSets that seem to form one cluster, or 0 for a single workload. */
+	struct err otherwise; /* The error to report if the servers turn out not to be one cluster. */
 };
 
 #define WORKLOAD_INIT { 0 }
 void workload_release(struct workload *workload);
 
 struct workload_input {
-	const struct connection_flags *connection; /* for hints; NULL: none */
+	const struct connection_flags *connection; /* Used for the commands in hints. May be NULL. */
 	const char *namespace_name;
 	const cJSON *sets;        /* a StatefulSetList of the namespace */
 	const cJSON *pods;        /* a PodList */
-	const cJSON *config_maps; /* as in struct agent_source; NULL: none */
-	const char *wanted;       /* the name that no StatefulSet has */
-	bool is_explicit;         /* the user chose it: do not take another one */
+	const cJSON *config_maps; /* See struct agent_source. May be NULL. */
+	const char *wanted;       /* The requested name, which no StatefulSet has. */
+	bool is_explicit;         /* The user specified the name, so no other workload may be selected. */
 };
 
-/* Adds the names of the ConfigMaps that may have more configuration for the pods. */
+/* Adds to ret_names the names of the ConfigMaps that may contain further agent configuration for the pods. */
 void workload_missing(const struct workload_input *input, struct strv *ret_names);
 
 /*
- * Fills an empty ret with the workload that runs the servers; of several StatefulSets with the same headless Service, by which
- * servers find each other, with the first. ret stays empty if only StatefulSets have pods that run servers. If several
- * workloads run servers, or another one than wanted, or one that is not supported, fails and names them.
+ * Stores the workload that runs the servers in ret, which must be empty. If several StatefulSets share a headless
+ * Service, through which servers find each other, stores the first of them. Otherwise ret remains empty if only
+ * StatefulSets run servers.
+ *
+ * Fails if several workloads run servers, if the workload is not the one that the user specified, or if its kind is not
+ * supported. The error lists the workloads.
  */
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
     __attribute__((warn_unused_result));
 
-/* The error for commands that change a cluster: they work with StatefulSets only. Returns -1. */
+/* Sets the error which explains that commands that change a cluster support only StatefulSets. Returns -1. */
 int workload_refuse(const struct workload_input *input, const struct workload *workload, struct err *err);
 
 #endif

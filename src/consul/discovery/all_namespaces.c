@@ -12,7 +12,10 @@ void found_clusters_release(struct found_clusters *clusters)
 	strv_release(&clusters->unread);
 }
 
-/* An object that cannot be decoded is no cluster that could be checked. */
+/*
+ * Adds the workloads in list that run Consul servers to ret. Objects that cannot be decoded are skipped, because their
+ * health could not be checked.
+ */
 static void take_list(const cJSON *list, enum kube_workload workload, struct found_clusters *ret)
 {
 	JSON_FOR_EACH (item, json_get(list, "items")) {
@@ -88,7 +91,10 @@ int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_c
 		return -1;
 	if (sets->err.kind == ERR_FORBIDDEN)
 		return search_each(client, deadline_ms, ret_clusters, err);
-	/* Without Deployments and DaemonSets only rare clusters are missing. */
+	/*
+	 * Errors from listing Deployments and DaemonSets are ignored, because these workloads rarely run Consul
+	 * servers.
+	 */
 	if (err_move(err, &sets->err) < 0)
 		return -1;
 	take_list(sets->json, KUBE_STATEFULSET, ret_clusters);

@@ -15,12 +15,18 @@ static struct command_target target_of(const struct search *search)
 	return kube_client_target(search->client, search->input->namespace_name, search->input->wanted);
 }
 
-/* If there is no StatefulSet at all, the namespace may not exist. Only users who may read namespaces get this error. */
+/*
+ * Fails if the namespace does not exist, which is possible only if list contains no StatefulSet. Only users who may
+ * read namespaces get this error.
+ */
 static int check_namespace(struct command_target target, const cJSON *list, struct kube_call *call, struct err *err)
 {
 	const cJSON *items = json_get(list, "items");
 
-	/* Other servers than Kubernetes' may answer "not found" to any path. */
+	/*
+	 * The message is checked too, because a server that is not a Kubernetes API server may respond with "not found"
+	 * to any path.
+	 */
 	if ((items && items->child) || call->err.kind != ERR_NOT_FOUND ||
 	    !str_starts_with(call->err.message, "namespaces "))
 		return 0;
@@ -44,7 +50,7 @@ static int find_set(const struct search *search, struct workload *ret, struct er
 	                      &ret->name, err);
 }
 
-/* Another workload, or several StatefulSets. ret stays empty if there is none. */
+/* Looks for servers in a Deployment or DaemonSet, or in several StatefulSets. Leaves ret empty if there are none. */
 static int find_workload(const struct search *search, struct workload *ret, struct err *err)
 {
 	struct workload_input input = { .connection = target_of(search).connection,

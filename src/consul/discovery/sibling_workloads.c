@@ -20,7 +20,10 @@ static bool has_pod_at(const struct cluster_state *state, const char *address)
 	return false;
 }
 
-/* Servers that have left are not missing. */
+/*
+ * Returns true if member is a server that matches no workload or pod in the state. Servers with the status "left" are
+ * ignored.
+ */
 static bool is_missing(const struct cluster_state *state, const struct member *member)
 {
 	return member->is_server && member->status != MEMBER_LEFT && !cluster_state_set_of_name(state, member->name) &&
@@ -54,7 +57,10 @@ bool siblings_may_exist(const struct cluster_state *state)
 		if (!agent_view_answered(view))
 			continue;
 		answered = true;
-		/* Servers with equal lists share one (agent_view_share). */
+		/*
+		 * Servers with equal lists share one array (agent_view_share), so a list that was just checked can be
+		 * skipped.
+		 */
 		if ((!before || before->members != view->members) && misses_member(state, view))
 			return true;
 		if ((!before || before->peers != view->peers) && misses_peer(state, view))
@@ -66,7 +72,7 @@ bool siblings_may_exist(const struct cluster_state *state)
 
 /* ------------------------------------------------------------------------------------- StatefulSets */
 
-/* Whether a server in any member list passes the test. */
+/* Returns true if is_it is true for a server in any member list. Servers with the status "left" are ignored. */
 static bool any_member(const struct cluster_state *state, bool (*is_it)(const struct member *member, const char *text),
                        const char *text)
 {
@@ -88,7 +94,10 @@ static bool is_of_set(const struct member *member, const char *set_name)
 	return kube_ordinal(set_name, member->name) >= 0;
 }
 
-/* Another pod may have the address of a server that is gone. */
+/*
+ * Returns true if member is alive and has this IP address. The address of a dead server may have been reused by another
+ * pod.
+ */
 static bool lives_at(const struct member *member, const char *ip)
 {
 	return member->status == MEMBER_ALIVE && str_equal(member->address, ip);
@@ -154,7 +163,10 @@ static struct kube_statefulset *find_other(struct cluster_state *state, const st
 	return NULL;
 }
 
-/* Pods with hostNetwork share the address of their node: a client agent may have the address of a server. */
+/*
+ * Returns true if the pod runs a live server of the cluster. The address alone is not enough: pods with hostNetwork
+ * share the address of their node, so a client agent can have the same address as a server.
+ */
 static bool is_live_server(const struct cluster_state *state, const struct kube_pod *pod)
 {
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
@@ -215,7 +227,10 @@ int siblings_find_by_pods(const cJSON *pods, struct cluster_state *state, struct
 
 /* ------------------------------------------------------------------------------------------- other clusters */
 
-/* Both have raft peers, and none in common. */
+/*
+ * Returns true if set is a different Consul cluster: its servers and the selected StatefulSet's servers both report
+ * Raft peers, but have no peer in common.
+ */
 static bool is_stranger(const struct cluster_state *state, const struct kube_statefulset *set)
 {
 	bool compared = false;
@@ -236,7 +251,7 @@ static bool is_stranger(const struct cluster_state *state, const struct kube_sta
 	return compared && !any_member(state, is_of_set, set->name);
 }
 
-/* Removes one of others, with its servers. */
+/* Removes state->others[index] and its servers. */
 static void drop(struct cluster_state *state, size_t index)
 {
 	struct kube_statefulset *set = &state->others[index];
@@ -248,7 +263,7 @@ static void drop(struct cluster_state *state, size_t index)
 			continue;
 		}
 		if (server->other && server->other > set)
-			server->other--; /* the ones after it move up */
+			server->other--; /* The later workloads move down by one index. */
 		state->servers[kept++] = *server;
 	}
 	state->server_count = kept;

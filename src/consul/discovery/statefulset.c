@@ -26,7 +26,7 @@ bool discover_runs_servers(const struct kube_statefulset *set, const cJSON *conf
 	return discover_is_labelled(set);
 }
 
-/* The StatefulSets of a namespace, by what they run. */
+/* This struct holds the names of the StatefulSets in a namespace, grouped by the kind of agent that they run. */
 struct candidates {
 	struct strv servers;
 	struct strv agents; /* Consul agents that may be servers */
@@ -44,7 +44,7 @@ static void candidates_release(struct candidates *candidates)
 	strv_release(&candidates->missing);
 }
 
-/* A program that is not known gets Consul's flag for servers: `/start.sh -server`. */
+/* Returns true if a container with a Consul image passes the -server flag to any program, as in `/start.sh -server`. */
 static bool passes_server_flag(const struct kube_container *container)
 {
 	return container && container->image && strstr(container->image, "consul") &&

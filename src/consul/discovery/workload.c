@@ -15,7 +15,7 @@ void workload_release(struct workload *workload)
 	*workload = (struct workload)WORKLOAD_INIT;
 }
 
-/* As far as the pod's own configuration tells. */
+/* Returns true if the pod's configuration shows that the pod runs a Consul server. */
 static bool runs_server(const struct kube_pod *pod, const cJSON *config_maps)
 {
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
@@ -27,8 +27,8 @@ static bool runs_server(const struct kube_pod *pod, const cJSON *config_maps)
 /* ------------------------------------------------------------------------------------ several StatefulSets */
 
 struct sets {
-	struct strv servers; /* names of those that run servers */
-	char *service;       /* the headless Service of all of them; NULL: they have several */
+	struct strv servers; /* The names of the StatefulSets that run servers. */
+	char *service;       /* Their common headless Service, or NULL if they use different Services. */
 };
 
 static void sets_release(struct sets *sets)
@@ -66,8 +66,8 @@ struct found {
 	struct workload *items;
 	size_t count;
 	bool has_sets;     /* StatefulSets run servers as well */
-	char *unsupported; /* a pod that runs a server, and belongs to none of these; NULL: none */
-	char *orphaned;    /* the name of such a pod's cluster, if deploy has made it; NULL: none */
+	char *unsupported; /* A server pod that belongs to no supported workload, or NULL. */
+	char *orphaned;    /* The cluster name of such a pod if deploy created it, or NULL. */
 };
 
 static void found_release(struct found *found)
@@ -79,7 +79,7 @@ static void found_release(struct found *found)
 	free(found->orphaned);
 }
 
-/* Takes name. */
+/* Adds a workload to found unless it is already there. Takes ownership of name. */
 static void add_once(struct found *found, enum kube_workload kind, char *name)
 {
 	for (size_t i = 0; i < found->count; i++) {
@@ -137,7 +137,7 @@ void workload_missing(const struct workload_input *input, struct strv *ret_names
 
 /* ---------------------------------------------------------------------------------------------- which one */
 
-/* "Deployment a and DaemonSet b". */
+/* Returns a new string such as "DaemonSet a and Deployment b". */
 static char *list_found(const struct found *found)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
