@@ -1,10 +1,13 @@
 /*
- * consul/failover/drill.h - crashes one server on purpose, and records what the cluster does about it, with times.
+ * consul/failover/drill.h - runs a failover drill: crashes one server on purpose, and records when each step of the
+ * recovery happens.
  *
- * Pure but for drill_observe and drill_run, which block, and reach the cluster through its operations only (consul/run/ops.h).
+ * All functions are pure except drill_observe and drill_run. These two block, and access the cluster only through
+ * struct cluster_ops (consul/run/ops.h).
  *
- * Only the other servers tell who leads, and a leader counts as new when raft's term is later: it may be the same server
- * again. What the crashed server says about itself counts from its return on.
+ * The leader is determined only from the responses of the servers that were not crashed. A leader is considered new if
+ * the Raft term has increased, even if the same server was elected again. The crashed server's own responses are used
+ * only after it has restarted.
  */
 #ifndef CONSUL_FAILOVER_DRILL_H
 #define CONSUL_FAILOVER_DRILL_H
@@ -19,110 +22,136 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* The events of a drill, as they are shown. Not every drill has all of them, or in this order. */
+/*
+ * These are the events of a drill, in the order in which they are displayed. A drill may have only some of the events,
+ * and they may happen in a different order.
+ */
 enum drill_mark_kind {
-	DRILL_DOWN,        /* the server does not answer, or its container has ended */
-	DRILL_LEADER_LOST, /* only if it was the leader: no other server names it as leader any more */
-	DRILL_NEW_LEADER,  /* only if it was the leader: all others name a leader of a later term, which says so itself; who: its pod */
-	DRILL_RESTARTED,   /* its container runs again, or it answers again, or its new pod runs */
-	DRILL_ALIVE,       /* all servers answer, and list it as alive with its present address */
-	DRILL_VOTER,       /* all servers have it as a voter with that address, and it follows a leader without lag */
-	DRILL_VERDICT,     /* the verdict is as good as before, the pod is ready, and Kubernetes knows of the restart; who: the verdict */
+	DRILL_DOWN,        /* The server does not respond, or its container has exited. */
+	DRILL_LEADER_LOST, /* Only if the leader was crashed: no other server still reports it as the leader. */
+	/*
+	 * Only if the leader was crashed: all other servers report a leader in a later term, and that server confirms
+	 * it.
+	 */
+	DRILL_NEW_LEADER,
+	DRILL_RESTARTED,   /* The server's container or new pod is running, or the server responds again. */
+	DRILL_ALIVE,       /* All servers respond, and list the server as alive at its current address. */
+	DRILL_VOTER,       /* All servers list it as a voter at that address, and it has caught up with a leader. */
+	DRILL_VERDICT,     /* The verdict is as good as before the crash, the pod is ready, and Kubernetes reports the restart. */
 };
 #define DRILL_MARKS 7
 
-const char *drill_mark_name(enum drill_mark_kind kind); /* "down", "leader-lost", … : as in reports */
+const char *drill_mark_name(enum drill_mark_kind kind); /* Returns the name used in reports, such as "leader-lost". */
 
 struct drill_mark {
-	bool expected; /* in this drill */
+	bool expected; /* True if the event applies to this drill. */
 	bool happened;
-	bool unseen;   /* it happened between two observations, since the later one shows its consequence */
-	int64_t at_ms; /* since the crash, in the first observation that shows it */
-	char *who;     /* NULL: no server. Owned */
+	bool unseen;   /* True if the event was not observed directly, but inferred from its effects. */
+	int64_t at_ms; /* The time from the crash to the first observation that shows the event. */
+	char *who;     /* Owned. The new leader for DRILL_NEW_LEADER, the verdict for DRILL_VERDICT, or NULL. */
 };
 
-/* One crash and its consequences. Owns its strings. */
+/* A drill records one crash and the events that follow it. The struct owns its strings. */
 struct drill {
-	char *victim;        /* pod */
+	char *victim;        /* The pod of the crashed server. */
 	char *pod_uid;
 	bool led;
-	int64_t restarts;    /* of its container, before */
-	uint64_t term;       /* raft's, before */
-	enum verdict before; /* the verdict */
-	bool in_doubt;       /* the answer to the crash order was lost, and Kubernetes does not show a crash yet */
+	int64_t restarts;    /* The container's restart count before the crash. */
+	uint64_t term;       /* The Raft term before the crash. */
+	enum verdict before; /* The verdict before the crash. */
+	bool in_doubt;       /* The response to the crash request was lost, and Kubernetes shows no crash yet. */
 	struct drill_mark marks[DRILL_MARKS];
-	int64_t observations;    /* observations since the crash */
-	int64_t since_ms;        /* when the last one was complete, since the crash */
-	int64_t longest_interval_ms; /* the longest time between two: how exact the times are */
+	int64_t observations;    /* The number of observations since the crash. */
+	int64_t since_ms;        /* The time from the crash to the end of the last observation. */
+	int64_t longest_interval_ms; /* The longest time between two observations, which limits precision. */
 };
 
 #define DRILL_INIT { 0 }
 void drill_release(struct drill *drill);
 
 /*
- * Whether the server in pod (NULL: the leader) may be crashed now. All servers must agree on a leader, answer, be stable
- * voters, and list each other as alive; no other change may be in progress; and the others must be a quorum. DECISION_DONE:
- * it may, and *ret_pod is borrowed from the state. DECISION_REFUSE: it may not; with is_transient perhaps later. The caller
- * releases ret_plan.
+ * Decides whether the server in pod may be crashed now. If pod is NULL, the leader is chosen.
+ *
+ * All servers must respond, agree on a leader, be stable voters, and list each other as alive. No other change may be
+ * in progress, and the remaining servers must form a quorum.
+ *
+ * The decision is DECISION_DONE if the crash is allowed, and *ret_pod is then borrowed from state. Otherwise it is
+ * DECISION_REFUSE, with is_transient set if the crash might be allowed later. The caller releases ret_decision.
  */
 void drill_check(const struct cluster_state *state, const char *pod, const char **ret_pod, struct decision *ret_decision);
 
-/* A drill that is about to begin, from the state that allowed it. */
+/* Initializes ret_drill just before the crash, from the state in which drill_check allowed the crash. */
 void drill_begin(const struct cluster_state *state, const char *pod, struct drill *ret_drill);
 
 /*
- * Reads a state, taken since_ms after the crash. Marks the events that it shows for the first time, and returns a bit
- * (1 << kind) for each. Marks nothing while the crash is in doubt: until Kubernetes reports that the container has ended
- * or is another one. A server that does not answer proves nothing, since its answer may have been lost.
+ * Updates the drill from a state that was observed since_ms after the crash. Marks the events that the state shows for
+ * the first time, and returns a mask with the bit (1 << kind) set for each of them.
+ *
+ * While in_doubt is set, no event is marked until Kubernetes reports that the container has exited or was replaced. A
+ * missing response from the server does not prove the crash, because that response may have been lost too.
  */
 unsigned drill_take(struct drill *drill, const struct cluster_state *state, int64_t since_ms);
 
-bool drill_is_over(const struct drill *drill); /* all expected events have happened */
+bool drill_is_over(const struct drill *drill); /* Returns true if all expected events have happened. */
 
-/* "consul-2 is the new leader": for users, also if it has not happened. New string. */
+/*
+ * Returns a new string that describes the event to users, such as "consul-2 is the new leader". The event need not have
+ * happened yet.
+ */
 char *drill_mark_text(const struct drill *drill, enum drill_mark_kind kind) __attribute__((warn_unused_result));
 
-/* Adds the texts of the expected events that have not happened. */
+/* Adds to list the descriptions of the expected events that have not happened yet. */
 void drill_list_missing(const struct drill *drill, struct strv *list);
 
 /* ------------------------------------------------------------------------------------------ the loop */
 
-/* After the crash (drill->observations is 0 then), and after each observation. marks: as from drill_take; may be 0. */
+/*
+ * This callback runs once after the crash, when drill->observations is 0, and then after each observation. marks is the
+ * result of drill_take, and may be 0.
+ */
 typedef void drill_notify(void *context, const struct drill *drill, unsigned marks);
 
 struct drill_options {
-	const char *pod;      /* NULL: the leader */
-	int64_t deadline_ms;  /* of ops->now_ms */
-	drill_notify *notify; /* this and those below may be NULL; all get context */
+	const char *pod;      /* The pod to crash, or NULL for the leader. */
+	int64_t deadline_ms;  /* On the clock of ops->now_ms. */
+	drill_notify *notify; /* All three callbacks are optional, and receive context. */
 
-	/* Why the crash has to wait: a refusal that may pass, or an observation that failed. */
+	/* This callback reports why the crash is delayed: either a temporary refusal or a failed observation. */
 	void (*wait)(void *context, const char *text);
 
-	/* Right before the crash, with the pod that was chosen. -1: no crash, and drill_run fails with err. */
+	/*
+	 * This callback runs just before the crash, with the chosen pod. If it returns -1, no server is crashed and
+	 * drill_run fails with err.
+	 */
 	int (*prepare)(void *context, const struct cluster_state *state, const char *pod, struct err *err);
 
 	void *context;
 };
 
-#define DRILL_INTERVAL_MS ((int64_t)100)        /* between two observations */
-#define DRILL_DOUBT_MS    ((int64_t)30 * 1000)  /* a crash that does not show by then did not happen; an exec ends well before */
+#define DRILL_INTERVAL_MS ((int64_t)100)        /* The time between two observations. */
+#define DRILL_DOUBT_MS    ((int64_t)30 * 1000)  /* The time to wait for evidence of a crash. An exec finishes much sooner. */
 
 /*
- * Observes until drill_check allows the crash. Tolerates refusals that may pass, and failing observations, for
- * RECONCILE_GRACE_MS. ERR_REFUSED: the reason of drill_check. The caller releases ret_state (CLUSTER_STATE_INIT) in either
- * case; *ret_pod is borrowed from it.
+ * Observes the cluster until drill_check allows the crash. Temporary refusals and failed observations are tolerated for
+ * RECONCILE_GRACE_MS. If the crash is refused, fails with ERR_REFUSED and the reason from drill_check.
+ *
+ * Initialize ret_state with CLUSTER_STATE_INIT, and release it even if the call fails. *ret_pod is borrowed from
+ * ret_state.
  */
 int drill_observe(const struct cluster_ops *ops, const struct drill_options *options, struct cluster_state *ret_state,
 		  const char **ret_pod, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Does what drill_observe does, crashes the server, and observes until the drill is over. The caller releases ret_drill
- * (DRILL_INIT) in either case; it has what was seen. victim NULL: no server was crashed (after ERR_INTERRUPTED one may have
- * been). ERR_TIMEOUT: names what has not happened. If the answer to the crash order was lost, its err is returned only
- * when no crash shows for DRILL_DOUBT_MS. A server with a waiting raft/peers.json is not crashed, since the restart would
- * change its peers: ERR_FAILED.
+ * Waits like drill_observe, crashes the server, and observes the cluster until the drill is over. The time of the crash
+ * is taken to be halfway between the crash request and its response.
  *
- * The time of the crash is the middle between the order and its answer.
+ * Initialize ret_drill with DRILL_INIT, and release it even if the call fails. It contains the events observed so far.
+ * If its victim is NULL, no server was crashed, except that a server may have been crashed if the error is
+ * ERR_INTERRUPTED.
+ *
+ * An ERR_TIMEOUT error lists the events that have not happened. If the response to the crash request was lost, that
+ * error is returned only if no crash is observed within DRILL_DOUBT_MS. If the server has a pending raft/peers.json
+ * file, the function fails with ERR_FAILED without crashing it, because the restart would change the server's peers.
  */
 int drill_run(const struct cluster_ops *ops, const struct drill_options *options, struct drill *ret_drill,
 	      struct err *err) __attribute__((warn_unused_result));

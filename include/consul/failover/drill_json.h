@@ -1,27 +1,33 @@
 /*
- * consul/failover/drill_json.h - drills as JSON: what `failover -o json` and `-o yaml` print. Pure.
+ * consul/failover/drill_json.h - converts drills to the document that `failover -o json` and `-o yaml` print. Pure.
  *
- * The schema is versioned as that of consul/health/output/json.h. A field whose value is not known is absent, if not said
- * otherwise.
+ * The schema is versioned in the same way as the schema in consul/health/output/json.h. Unless stated otherwise, a
+ * field is omitted if its value is unknown.
  *
  * apiVersion        "kubectl-consul/v1"
  * kind              "Failover"
- * metadata          .namespace, .name (of the StatefulSet)
- * verdict, summary  as in consul/health/output/json.h, after the last drill; absent if that observation failed
- * rounds[]          one for each crash
+ * metadata          .namespace and .name of the StatefulSet
+ * verdict, summary  the health after the last drill (consul/health/output/json.h); omitted if that observation failed
+ * rounds[]          one entry for each crash
  *   .victim         the pod whose server was crashed
- *   .led            whether it was the leader
- *   .before         the verdict before
- *   .over           all expected events have happened
- *   .inDoubt        true: the answer to the crash order was lost, and no crash shows; else absent
- *   .marks          the expected events: "down", "leader-lost", "new-leader" (both only of a leader), "restarted", "alive",
- *                   "voter", "verdict" (see consul/failover/drill.h); each .seconds since the crash (null: it did not happen), .unseen
- *                   (it happened between two observations: at the latest then), .who (the new leader; the verdict)
- *   .looks          number of observations
- *   .resolutionSeconds  the longest time between two observations: each event was at most that much earlier than .seconds
- *   .probe          with --probe only: .writes and .reads, each .tried .served .failed, .longestGapSeconds (between two that
- *                   were served), .firstError; .checked (all acknowledged writes were looked up at the end), .lost (how many
- *                   were missing; absent unless checked), .checkError, .left (prefix of keys that could not be removed)
+ *   .led            whether that server was the leader
+ *   .before         the verdict before the crash
+ *   .over           whether all expected events have happened
+ *   .inDoubt        true if the response to the crash request was lost and no crash was observed; otherwise omitted
+ *   .marks          the expected events (consul/failover/drill.h): "down", "restarted", "alive", "voter", "verdict",
+ *                   and, if the leader was crashed, "leader-lost" and "new-leader". Each event has these fields:
+ *     .seconds      the time since the crash, or null if the event did not happen
+ *     .unseen       true if the event was inferred from a later observation, so .seconds is an upper bound
+ *     .who          the new leader for "new-leader", and the verdict for "verdict"
+ *   .looks          the number of observations
+ *   .resolutionSeconds  the longest time between two observations; an event happened at most that long before .seconds
+ *   .probe          present only with --probe
+ *     .writes, .reads  each has .tried, .served, .failed, .firstError and .longestGapSeconds, which is the longest
+ *                   time between two successful requests
+ *     .checked      whether all acknowledged writes were looked up at the end
+ *     .lost         the number of acknowledged writes that were missing; omitted unless .checked is true
+ *     .checkError   why the writes could not be looked up
+ *     .left         the prefix of the keys that could not be removed
  */
 #ifndef CONSUL_FAILOVER_DRILL_JSON_H
 #define CONSUL_FAILOVER_DRILL_JSON_H
@@ -36,7 +42,7 @@
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
 
-/* One crash, and how clients noticed it. */
+/* A round consists of one crash and its effect on client requests. */
 struct drill_round {
 	struct drill drill;
 	bool probed;
@@ -46,7 +52,10 @@ struct drill_round {
 #define DRILL_ROUND_INIT { .drill = DRILL_INIT, .probe = KV_PROBE_RESULT_INIT }
 void drill_round_release(struct drill_round *round);
 
-/* assessment: after the last drill; NULL if that observation failed. The caller owns the result. */
+/*
+ * Returns the JSON document, which the caller owns. assessment is the health after the last drill, or NULL if that
+ * observation failed.
+ */
 cJSON *drill_json(const struct cluster_state *state, const struct assessment *assessment, const struct drill_round *rounds,
 		  size_t count) __attribute__((warn_unused_result));
 

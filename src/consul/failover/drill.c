@@ -1,5 +1,7 @@
-/* Which server may be crashed, and what a state shows after it. The loop is in
- * drill_run.c. */
+/*
+ * This file decides which server may be crashed, and detects the events of a drill in an observed state. The loops are
+ * in drill_run.c.
+ */
 #include "consul/failover/drill.h"
 
 #include <assert.h>
@@ -38,7 +40,7 @@ void drill_release(struct drill *drill)
 
 /* ---------------------------------------------------------------------------------- as all servers see it */
 
-/* The address that the server advertises, which may differ from that of its pod. */
+/* Returns the address that the server advertises, which may differ from the address of its pod. */
 static const char *address_of(const struct server_status *status)
 {
 	const struct agent_view *view = &status->server->view;
@@ -96,7 +98,7 @@ static bool refuse_target(struct planner *planner, const char *pod)
 	return true;
 }
 
-/* Rule 1: the others must be a quorum. */
+/* Refuses the crash if the remaining servers would not form a quorum (safety rule 1). */
 static bool refuse_loss(struct planner *planner, const struct server_info *target)
 {
 	const struct quorum *quorum = &planner->assessment.quorum;
@@ -125,7 +127,7 @@ static bool refuse_loss(struct planner *planner, const struct server_info *targe
 	return true;
 }
 
-/* Rule 7. */
+/* Refuses the crash if it could erase the last copy of the data (safety rule 7). */
 static bool refuse_to_erase(struct planner *planner, const struct server_info *target)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -137,7 +139,10 @@ static bool refuse_to_erase(struct planner *planner, const struct server_info *t
 	return true;
 }
 
-/* A server that others do not list as alive: its return would not show. */
+/*
+ * Refuses the crash unless every server is alive in every member list. Otherwise the drill could not detect the return
+ * of the crashed server.
+ */
 static bool refuse_disagreement(struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -172,7 +177,10 @@ static bool forbids(struct planner *planner, const char *pod, const char **ret_p
 	return false;
 }
 
-/* The plan would wait for another change: that is no time for a crash. */
+/*
+ * Turns a decision to wait for another change into a temporary refusal, because no server may be crashed during a
+ * change.
+ */
 static void refuse_to_wait(struct planner *planner)
 {
 	planner->decision->kind = DECISION_REFUSE;
@@ -184,7 +192,7 @@ static void refuse_to_wait(struct planner *planner)
 void drill_check(const struct cluster_state *state, const char *pod, const char **ret_pod,
                  struct decision *ret_decision)
 {
-	/* With this goal no server gets an order, and stopping pods are waited for. */
+	/* With this goal, the planner selects no server for an action, and waits for terminating pods. */
 	static const struct goal goal = { .kind = GOAL_REAP, .cannot_join = true };
 	struct planner planner = { .state = state, .goal = &goal, .decision = ret_decision };
 
@@ -223,15 +231,15 @@ void drill_begin(const struct cluster_state *state, const char *pod, struct dril
 
 /* --------------------------------------------------------------------------------------- what a state shows */
 
-/* What one observation shows, whether it was seen before or not. */
+/* This struct holds the events that one observation shows, including events that were already recorded. */
 struct drill_facts {
 	struct drill *drill;
 	const struct cluster_state *state;
-	const struct server *target; /* NULL: there is no such server any more */
+	const struct server *target; /* The crashed server, or NULL if it no longer exists. */
 	const struct server_status *status;
 	struct assessment assessment;
 	bool shows[DRILL_MARKS];
-	bool unseen[DRILL_MARKS]; /* it must have happened before this state */
+	bool unseen[DRILL_MARKS]; /* The event must have happened before this observation. */
 };
 
 static bool has_happened(const struct drill_facts *facts, enum drill_mark_kind kind)
@@ -239,7 +247,7 @@ static bool has_happened(const struct drill_facts *facts, enum drill_mark_kind k
 	return facts->drill->marks[kind].happened || facts->shows[kind];
 }
 
-/* Kubernetes reports another container than before the crash, or another pod. */
+/* Returns true if Kubernetes reports that the container has restarted or the pod was replaced since the crash. */
 static bool is_another(const struct drill_facts *facts)
 {
 	const struct server *target = facts->target;
@@ -258,7 +266,10 @@ static bool is_running(const struct server *server)
 	       (server->container ? server->container->running : str_equal(server->pod.phase, "Running"));
 }
 
-/* The server itself shows it earlier than Kubernetes. */
+/*
+ * Detects that the crashed server is down or has restarted. The server's own responses show these events earlier than
+ * the pod status does.
+ */
 static void see_target(struct drill_facts *facts)
 {
 	bool stopped = !is_running(facts->target), another = is_another(facts);
@@ -272,8 +283,9 @@ static void see_target(struct drill_facts *facts)
 }
 
 /*
- * The new leader must be there: right after the end of a leader the others still follow its old address. One that is no
- * pod of this cluster cannot be asked, but must be a member.
+ * Returns true if the reported leader really is the leader now. This check is needed because the other servers still
+ * report the old leader's address just after it has crashed. A leader that is not a pod of this cluster cannot be
+ * queried, so it only has to be in the member list.
  */
 static bool leads_now(const struct drill_facts *facts)
 {
@@ -289,8 +301,8 @@ static bool leads_now(const struct drill_facts *facts)
 }
 
 /*
- * A server that follows a leader in the term from before the crash follows the old leader. As long as one of the others
- * does not answer, they have not all found the new one.
+ * Detects the loss of the old leader and the election of a new leader. A server whose term has not increased since the
+ * crash still follows the old leader. The new leader is recorded only when all other servers respond and report it.
  */
 static void see_leader(struct drill_facts *facts)
 {

@@ -15,7 +15,7 @@ static cJSON *seconds_json(int64_t milliseconds)
 	return cJSON_CreateNumber((double)milliseconds / 1000);
 }
 
-/* Builders are laid out like the JSON they become. */
+/* The following functions are indented like the JSON that they build. */
 /* clang-format off */
 static cJSON *marks_json(const struct drill *drill)
 {

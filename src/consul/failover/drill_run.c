@@ -1,4 +1,4 @@
-/* The loops of include/consul/failover/drill.h: before the crash, and after it. */
+/* This file implements the two loops of consul/failover/drill.h, which run before and after the crash. */
 #include "consul/failover/drill.h"
 
 #include "consul/plan/start_guard.h"
@@ -6,19 +6,19 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* No server is crashed because of an older observation. */
+/* If the last observation is older than this, the cluster is observed again before the crash. */
 #define STALE_MS ((int64_t)3 * 1000)
 
 struct drill_run {
 	const struct cluster_ops *ops;
 	const struct drill_options *options;
 	struct poller poller;
-	struct cluster_state state; /* the last one */
-	int64_t begun_ms;           /* the present loop */
-	const char *pod;            /* the server that may be crashed; NULL: none. Borrowed from state */
+	struct cluster_state state; /* The most recent observation. */
+	int64_t begun_ms;           /* The time when the current loop started. */
+	const char *pod;            /* The server that may be crashed, or NULL. Borrowed from state. */
 	struct drill *drill;
 	int64_t crashed_ms;
-	struct err doubt; /* why it is not known whether the server has crashed; empty: it has */
+	struct err doubt; /* Set if it is unknown whether the crash request succeeded. */
 };
 
 static int observe_cluster(void *context, struct err *err)
@@ -53,7 +53,7 @@ static int run_poller(struct drill_run *run, poller_act_fn *act, int64_t interva
 
 /* ----------------------------------------------------------------------------------------- before the crash */
 
-/* A poller_act_fn: over when a server may be crashed. */
+/* This poller_act_fn finishes the loop when a server may be crashed. */
 static int choose(void *context, bool *ret_over, struct err *err)
 {
 	struct drill_run *run = context;
@@ -70,7 +70,7 @@ static int choose(void *context, bool *ret_over, struct err *err)
 	return 0;
 }
 
-/* Rule 8 for the server that was chosen. */
+/* Fails if the chosen server would not start again after the crash (safety rule 8). */
 static int check_start(struct drill_run *run, struct err *err)
 {
 	const struct cluster_ops *ops = run->ops;
@@ -93,7 +93,10 @@ int drill_observe(const struct cluster_ops *ops, const struct drill_options *opt
 	return status;
 }
 
-/* The probe and the Lease may have taken long: the server is crashed only if a fresh observation allows it. */
+/*
+ * Repeats the checks on a fresh observation, because starting the probe and acquiring the Lease may have taken a long
+ * time. Fails if a different server would now be chosen.
+ */
 static int choose_again(struct drill_run *run, struct err *err)
 {
 	_cleanup_free_ char *chosen = xstrdup(run->pod);
@@ -137,7 +140,10 @@ static void notify(const struct drill_run *run, unsigned marks)
 		run->options->notify(run->options->context, run->drill, marks);
 }
 
-/* A crash that shows nowhere by then did not happen. */
+/*
+ * Returns the deadline of the loop. If the crash is in doubt, the loop gives up after DRILL_DOUBT_MS and assumes that
+ * no crash happened.
+ */
 static int64_t deadline_of(const struct drill_run *run)
 {
 	int64_t doubt_ms = run->crashed_ms + DRILL_DOUBT_MS;
@@ -145,7 +151,7 @@ static int64_t deadline_of(const struct drill_run *run)
 	return run->drill->in_doubt && doubt_ms < run->options->deadline_ms ? doubt_ms : run->options->deadline_ms;
 }
 
-/* A poller_act_fn: over when all has happened. */
+/* This poller_act_fn finishes the loop when all expected events have happened. */
 static int follow(void *context, bool *ret_over, struct err *err)
 {
 	struct drill_run *run = context;

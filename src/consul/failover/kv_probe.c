@@ -14,9 +14,12 @@
 #include "util/str.h"
 
 #define KV_PATH "/v1/kv/"
-/* How long a lane rests after its tunnel has failed. */
+/* A lane is not used for this long after its tunnel has failed. */
 #define REST_MS ((int64_t)1000)
-/* Looking up or removing the keys: time between two tries, and limit of one, longer than Consul waits for a leader. */
+/*
+ * These limits apply to the final lookup and deletion of the keys. RETRY_MS is the delay between two attempts. ORDER_MS
+ * is the timeout of one attempt, and is longer than the time that Consul waits for a leader.
+ */
 #define RETRY_MS ((int64_t)100)
 #define ORDER_MS ((int64_t)10000)
 
@@ -27,20 +30,20 @@ struct target {
 	struct agent_endpoint endpoint;
 };
 
-/* One tunnel, and the one request that may be under way in it. */
+/* A lane is one tunnel to a server. It carries at most one request at a time. */
 struct lane {
 	struct kv_probe *probe;
 	struct target *target;
 	struct kube_tunnel *tunnel;
 	struct kube_tunnel_call call;
 	enum purpose purpose;
-	uint64_t number; /* of a write */
+	uint64_t number; /* The sequence number of the current write. */
 	char *path, *body;
 	bool is_busy;
 	int64_t rests_until_ms;
 };
 
-/* The lanes of one kind of request. Neighbours lead to different servers. */
+/* A stream holds the lanes for either the writes or the reads. Adjacent lanes connect to different servers. */
 struct stream {
 	struct lane *lanes;
 	size_t turn;
@@ -50,17 +53,18 @@ struct stream {
 struct kv_probe {
 	const struct kube_client *client;
 	struct loop *loop;
-	struct loop_timer *timer; /* NULL: no further requests begin */
+	struct loop_timer *timer; /* Starts new requests. NULL once the probe is stopping. */
 	int64_t next_ms;
 	struct target *targets;
-	size_t target_count, lane_count; /* lanes: of each stream */
+	size_t target_count, lane_count; /* lane_count is the number of lanes in each stream. */
 	struct stream writes, reads;
-	char *prefix; /* of the keys */
+	char *prefix; /* The common prefix of this probe's keys. */
 	uint64_t last_number, first_acknowledged;
-	bool *acknowledged; /* by number */
+	bool *acknowledged; /* Indexed by the sequence number of the write. */
 	size_t acknowledged_capacity;
 	size_t busy_count;
-	struct err start_err; /* the last error before the first success; ERR_FORBIDDEN stays, since it does not pass */
+	/* The last error before the first success. ERR_FORBIDDEN is permanent, so it is never replaced. */
+	struct err start_err;
 };
 
 /* ------------------------------------------------------------------------------------------ counts */
@@ -135,7 +139,9 @@ static int explain(const struct lane *lane, struct err *err)
 	                    "kubectl auth can-i create pods --subresource=portforward {namespace}");
 }
 
-/* Consul answers "true" to a write that it has carried out. */
+/*
+ * Returns 0 if the lane's request succeeded, and sets err otherwise. Consul responds with "true" to a successful write.
+ */
 static int take_outcome(struct lane *lane, struct err *err)
 {
 	struct kube_tunnel_call *call = &lane->call;
@@ -191,7 +197,7 @@ static void on_done(void *context, struct kube_tunnel_call *call)
 
 /* ---------------------------------------------------------------------------------------- requests */
 
-/* The next free lane; NULL: none is. */
+/* Returns the next available lane, or NULL if there is none. */
 static struct lane *next_lane(const struct kv_probe *probe, struct stream *stream)
 {
 	int64_t now = clock_monotonic_ms();
@@ -205,7 +211,7 @@ static struct lane *next_lane(const struct kv_probe *probe, struct stream *strea
 	return NULL;
 }
 
-/* path and body (NULL: none) are taken over. */
+/* Starts a request on the lane. Takes ownership of path and of body, which may be NULL. */
 static void send_request(struct lane *lane, enum purpose purpose, enum kube_method method, char *path, char *body,
                          int64_t deadline_ms)
 {
@@ -255,7 +261,10 @@ static void begin_read(struct kv_probe *probe, int64_t now)
 		             now + KV_PROBE_TIMEOUT_MS);
 }
 
-/* Keeps the interval, but does not catch up after a busy machine was late. */
+/*
+ * Starts one write and one read at a fixed interval. If the timer fires late on a busy machine, the missed requests are
+ * skipped.
+ */
 static void on_timer(void *context)
 {
 	struct kv_probe *probe = context;
@@ -345,7 +354,7 @@ static char *new_prefix(void)
 	return xasprintf(KV_PROBE_PREFIX "%016" PRIx64 "/", number);
 }
 
-/* One write and one read were served, or a missing permission prevents it. */
+/* Returns true if one write and one read have succeeded, or if a missing permission makes that impossible. */
 static bool is_decided(void *context)
 {
 	const struct kv_probe *probe = context;
@@ -402,8 +411,8 @@ static bool is_quiet(void *context)
 }
 
 /*
- * Tries one server after the other until one carries it out, or until deadline_ms. *ret_lane has its answer; 404, no
- * such key, is an answer, too.
+ * Sends a request for the probe's key prefix to each server in turn, until one attempt succeeds or deadline_ms is
+ * reached. *ret_lane contains the response. Status 404 (no such key) is treated as success.
  */
 static int order(struct kv_probe *probe, enum kube_method method, const char *query, int64_t deadline_ms,
                  struct lane **ret_lane, struct err *err)
@@ -417,7 +426,7 @@ static int order(struct kv_probe *probe, enum kube_method method, const char *qu
 		if (lane) {
 			send_request(lane, PROBE_ORDER, method, xasprintf(KV_PATH "%s%s", probe->prefix, query), NULL,
 			             clock_sooner(deadline_ms, ORDER_MS));
-			/* The request ends by itself at its deadline. */
+			/* No deadline is needed here, because the request has its own deadline. */
 			if (loop_run(probe->loop, is_quiet, probe, CLOCK_NEVER, err) < 0)
 				return -1;
 			*ret_lane = lane;
@@ -432,7 +441,9 @@ static int order(struct kv_probe *probe, enum kube_method method, const char *qu
 	return -1;
 }
 
-/* text: the present keys, a JSON array. *ret_lost: how many acknowledged writes are missing. */
+/*
+ * Stores the number of acknowledged writes that are missing in *ret_lost. text is a JSON array of the keys that exist.
+ */
 static int count_lost(const struct kv_probe *probe, const char *text, size_t length, int64_t *ret_lost, struct err *err)
 {
 	_cleanup_json_ cJSON *keys = NULL;
@@ -450,7 +461,7 @@ static int count_lost(const struct kv_probe *probe, const char *text, size_t len
 	return 0;
 }
 
-/* Both put errors into result, and fail only when interrupted. */
+/* check and clean_up both record their errors in result, and fail only if they are interrupted. */
 static int check(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
 	struct err *why = &result->check_err;
