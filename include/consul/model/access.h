@@ -1,12 +1,14 @@
 /*
- * consul/model/access.h - how to reach the servers of one cluster: by tunnel or by exec, and with which ACL token.
+ * consul/model/access.h - the transport (tunnel or exec) and the ACL token that are used to query the servers of one
+ * cluster.
  *
- * The token is the first of: the user's own (--token-file, CONSUL_HTTP_TOKEN, CONSUL_HTTP_TOKEN_FILE); the one in the
- * servers' Secret (access_secret), if RBAC allows reading it; none. A tunnel sends it as a header, exec over stdin: it is
- * never in a URL, in argv, in a log, or in an error.
+ * The plugin prefers the user's own token (--token-file, CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE). Otherwise it
+ * uses the token in the servers' Secret (access_secret) if RBAC allows reading that Secret, or else no token. A tunnel
+ * sends the token in a header, and exec passes it on stdin. The token never appears in a URL, in argv, in a log or in
+ * an error.
  *
- * A server that has had no leader since it started knows no token except its own recovery token
- * (consul/security/acl.h), which is in the same Secret. The recovery token is used for such servers only.
+ * A server that has had no leader since it started accepts only its own recovery token (consul/security/acl.h), which
+ * is stored in the same Secret. The recovery token is used only for such servers.
  */
 #ifndef CONSUL_MODEL_ACCESS_H
 #define CONSUL_MODEL_ACCESS_H
@@ -20,57 +22,66 @@
 #include "util/err.h"
 
 struct access {
-	enum agent_via via; /* VIA_NONE: tunnel, else exec */
-	const char *given;  /* the user's token; secret, borrowed; NULL: none */
+	enum agent_via via; /* VIA_NONE means: try a tunnel, and fall back to exec. */
+	const char *given;  /* The user's token, or NULL. Secret and borrowed. */
 
-	/* What observe found; owned. */
-	char *found;       /* the Secret's token; secret; NULL: none */
-	char *recovery;    /* the servers' recovery token, of the same Secret; secret; NULL: none */
-	bool looked; /* the Secret was read, or cannot be: do not read it again */
-	struct err err;    /* why the Secret could not be read; empty: it was read, or deploy did not create it */
+	/* The observer sets the following fields, and the struct owns them. */
+	char *found;       /* The token from the Secret, or NULL. Must be kept secret. */
+	char *recovery;    /* The recovery token from that Secret, or NULL. Must be kept secret. */
+	bool looked; /* True if reading the Secret was already attempted, so it is not read again. */
+	struct err err;    /* Why the Secret could not be read. Empty if it was read, or if deploy did not create it. */
 };
 
 #define ACCESS_INIT { 0 }
 
 /*
- * Tunnel or exec (VIA_NONE: auto), and the token to send, borrowed (NULL: none). access may be NULL: auto, without
- * a token.
+ * access_via returns the transport, where VIA_NONE selects it automatically. access_token returns the borrowed token to
+ * send, or NULL if there is none. If access is NULL, they return VIA_NONE and NULL.
  */
 enum agent_via access_via(const struct access *access);
 const char *access_token(const struct access *access);
 
-/* Sets the token that was found, or the recovery token. Takes ownership; secret. */
+/*
+ * These functions set the token from the Secret and the recovery token, respectively. They take ownership of token, and
+ * wipe it when it is freed.
+ */
 void access_take(struct access *access, char *token);
 void access_take_recovery(struct access *access, char *token);
 
 /*
- * The token for a server that does not know the other one; borrowed. NULL: none, or the user gave a token. access
- * may be NULL.
+ * Returns the borrowed recovery token, for a server that does not recognize the regular token. Returns NULL if there is
+ * no recovery token, if the user specified a token, or if access is NULL.
  */
 const char *access_recovery(const struct access *access);
 
-/* Whether the pods of set mount the Secret NAME-acl: deploy made the cluster, with ACLs. */
+/*
+ * Returns true if the pods of set mount the Secret NAME-acl, which means that deploy created the cluster with ACLs
+ * enabled.
+ */
 bool access_is_secured(const struct kube_statefulset *set);
 
-/* The Secret with the token, if there is one: that of HashiCorp's chart, else deploy's NAME-acl-bootstrap. New string. */
+/*
+ * Returns the name of the Secret that would contain the token, as a new string. This is the Secret of HashiCorp's chart
+ * if there is one, and otherwise NAME-acl-bootstrap, which deploy creates.
+ */
 char *access_secret(const struct kube_statefulset *set, const struct owner *owner) __attribute__((warn_unused_result));
 
-/* Wipes what is owned. */
+/* Wipes and frees the tokens that access owns. */
 void access_release(struct access *access);
 
 /*
- * Reads the token in the text of a file or Secret: its first line without surrounding white space. A new string,
- * secret. ERR_INVALID as access_check_token.
+ * Extracts a token from the contents of a file or Secret. The token is the first line, without surrounding whitespace.
+ * *ret_token is a new string that must be kept secret. Fails with ERR_INVALID in the same cases as access_check_token.
  */
 int access_parse_token(const char *text, size_t length, char **ret_token, struct err *err)
     __attribute__((warn_unused_result));
 
-/* Whether Consul's answer says that it does not know the token ("ACL not found"). */
+/* Returns true if Consul's response text means that Consul does not recognize the token ("ACL not found"). */
 bool access_is_unknown_token(const char *words);
 
 /*
- * Whether text may be sent as a token: 1 to 512 printable ASCII characters, no space. ERR_INVALID otherwise; the text is
- * not quoted.
+ * Checks that text can be sent as a token: it must have 1 to 512 printable ASCII characters and no spaces. Otherwise
+ * fails with ERR_INVALID. The error message never contains the text.
  */
 int access_check_token(const char *text, struct err *err) __attribute__((warn_unused_result));
 

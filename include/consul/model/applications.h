@@ -1,9 +1,13 @@
 /*
- * consul/model/applications.h - what applications have at the servers, and so may lose by a change. Plain data, part of the
- * state: consul/observe/applications.h fills it, and consul/plan/applications.h reads it. All zeros is "not read".
+ * consul/model/applications.h - the services, checks and sessions that applications have registered with the servers,
+ * and could lose during a change. Plain data, and part of the cluster state.
  *
- * A registration belongs to the agent that took it: the agent keeps it in its data directory, and makes the catalog agree.
- * A session belongs to the agent's node, and ends when that node leaves or fails.
+ * consul/observe/applications.h fills in the structs, and consul/plan/applications.h reads them. A struct that is all
+ * zeros was not read.
+ *
+ * A registration belongs to the agent that received it. The agent stores the registration in its data directory and
+ * synchronizes it to the catalog. A session belongs to the agent's node, and is invalidated when that node leaves or
+ * fails.
  */
 #ifndef CONSUL_MODEL_APPLICATIONS_H
 #define CONSUL_MODEL_APPLICATIONS_H
@@ -11,31 +15,32 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* What belongs to one agent, which is a server or a client agent. Names are sorted, and safe to print. */
+/* This struct lists the registrations of one server or client agent. The names are sorted and safe to print. */
 struct registrations {
-	struct strv services; /* each name once, without "consul" */
-	struct strv checks;   /* that belong to no service */
-	struct strv sessions; /* the name of each, else its id */
-	struct err err;       /* why the lists may lack something */
+	struct strv services; /* Distinct service names, excluding "consul". */
+	struct strv checks;   /* The checks that belong to no service. */
+	struct strv sessions; /* The name of each session, or its ID if it has no name. */
+	struct err err;       /* Why the lists may be incomplete. */
 
-	struct strv healthy;     /* the services that have an instance without a critical check; only from the catalog */
-	struct strv session_ids; /* sorted */
+	/* The services that have an instance without a critical check. Set only when read from the catalog. */
+	struct strv healthy;
+	struct strv session_ids; /* Sorted. */
 	struct strv locked_keys; /* the keys that these sessions hold */
 	char *locks_gap;         /* why locked_keys may be incomplete; NULL if all keys were searched */
 
-	bool can_copy;       /* the agent has files for them, and these can be read */
-	struct err copy_err; /* why they cannot be read; empty if that was not tried */
-	bool copy_waits;     /* a copy of the files of its former volume was saved, and is not registered again yet */
+	bool can_copy;       /* The agent has stored the registrations in files that can be read. */
+	struct err copy_err; /* Why the files cannot be read. Empty if reading was not attempted. */
+	bool copy_waits;     /* A copy of the files from the agent's previous volume is waiting to be registered again. */
 	int64_t copied_at;
 };
 
-/* The sidecar proxies and gateways of the service mesh, in the whole catalog. */
+/* This struct lists the sidecar proxies and gateways of the service mesh in the whole catalog. */
 struct proxies {
 	struct strv names;
-	struct err err; /* why the list may lack some */
+	struct err err; /* Why the list may be incomplete. */
 };
 
-bool registrations_exist(const struct registrations *registrations); /* services or checks */
+bool registrations_exist(const struct registrations *registrations); /* Returns true if there is a service or a check. */
 void registrations_release(struct registrations *registrations);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * consul/model/claim_age.h - whether a claim, or a pod, was created after the last contact with a leader: then it has no data
- * of a voter. Pure.
+ * consul/model/claim_age.h - determines whether a PVC or a pod was created after the servers last had contact with a
+ * leader. Such a PVC or pod cannot contain the data of a voter. Pure.
  *
- * If that is not certain, the answer is no: otherwise the data could be deleted.
+ * If there is any doubt, the object is not considered newer, because a wrong result could cause data to be deleted.
  */
 #ifndef CONSUL_CLAIM_AGE_H
 #define CONSUL_CLAIM_AGE_H
@@ -15,13 +15,15 @@
 #define CLAIM_AGE_UNKNOWN ((int64_t)-1)
 
 /*
- * The last time (seconds, by the state's clock) at which a running server with data had contact with a leader; of a server
- * that has had none since its start, the time of that start. UNKNOWN: no server with data runs or reports it, or an object is
- * newer than the state, so that the clock is wrong.
+ * Returns the latest time at which a running server with data had contact with a leader, in seconds on the state's
+ * clock. For a server that has had no contact since it started, its start time is used.
+ *
+ * Returns CLAIM_AGE_UNKNOWN if no running server reports data or such a time. Also returns CLAIM_AGE_UNKNOWN if an
+ * object is newer than the state, which means that the clock is wrong.
  */
 int64_t claim_age_heard_at(const struct cluster_state *state);
 
-/* Created after that, by more than the clocks of machines differ. */
+/* Returns true if created_at is later than heard_at by more than the clock skew that is allowed between machines. */
 bool claim_age_is_newer(int64_t created_at, int64_t heard_at);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * consul/model/cluster_state.h - the state of a cluster at one moment, on three planes: Kubernetes, gossip, raft. Plain data.
+ * consul/model/cluster_state.h - the state of a cluster at one moment, in Kubernetes, in gossip and in Raft. Plain
+ * data.
  *
- * consul/observe/observe.h fills it (or the simulation and the tests), and assess and plan read it. Who is the leader, and
- * whether the cluster is healthy: see consul/health/assess.h.
+ * consul/observe/observe.h fills in the state, and so do the simulation and the tests. The health assessment and the
+ * planner read it. consul/health/assess.h determines the leader and whether the cluster is healthy.
  */
 #ifndef CONSUL_MODEL_CLUSTER_STATE_H
 #define CONSUL_MODEL_CLUSTER_STATE_H
@@ -23,218 +24,266 @@
 #include "kube/objects/objects.h"
 #include "util/err.h"
 
-/* A server: a pod that exists, or an ordinal below the replica count that has no pod. */
+/* A server is either an existing pod, or an ordinal below the replica count whose pod does not exist. */
 struct server {
 	char *name;             /* the pod's name */
-	int64_t ordinal;        /* in state.set; -1 for a pod that is not named SET-N */
-	const struct kube_statefulset *other; /* the other StatefulSet of its pod, in state.others; NULL: state.set */
+	int64_t ordinal;        /* The ordinal in state.set, or -1 if the pod is not named SET-N. */
+	const struct kube_statefulset *other; /* The pod's workload in state.others, or NULL if the pod belongs to state.set. */
 	bool has_pod;
-	struct kube_pod pod;    /* KUBE_POD_INIT when it has none */
-	const struct kube_container *container; /* the one that runs Consul; borrowed from pod; NULL: not known */
-	struct agent_settings agent; /* what the pod says of its agent */
-	struct agent_view view; /* what the server reports; empty if it was not asked */
-	enum startup_error startup_error; /* why the container ended, if its log was read (consul/observe/data_dir.h) */
-	char *exit_message;     /* the line of that log with the reason; NULL: none, or it was not read */
-	bool other_key;         /* it has none of the cluster's gossip keys, if that was checked (consul/observe/join_failure.h) */
+	struct kube_pod pod;    /* KUBE_POD_INIT if there is no pod. */
+	const struct kube_container *container; /* The container that runs Consul, borrowed from pod, or NULL if unknown. */
+	struct agent_settings agent; /* The agent's configuration according to the pod spec. */
+	struct agent_view view; /* What the server reports. Empty if it was not queried. */
+	enum startup_error startup_error; /* Why the container exited, if its log was read (consul/observe/data_dir.h). */
+	char *exit_message;     /* The log line with that reason, or NULL if there is none or the log was not read. */
+	bool other_key;         /* A check found that it has none of the cluster's gossip keys (consul/observe/join_failure.h). */
 	struct server_diagnostics diagnostics;
-	struct registrations registrations; /* only for a plan (consul/observe/applications.h) */
+	struct registrations registrations; /* Read only when a change is planned (consul/observe/applications.h). */
 };
 
 struct pdb_state {
-	bool known;            /* could be listed */
-	bool exists;           /* one selects the servers' pods */
-	bool old_policy;       /* this Kubernetes has only policy/v1beta1 */
+	bool known;            /* The PodDisruptionBudgets could be listed. */
+	bool exists;           /* A PodDisruptionBudget selects the servers' pods. */
+	bool old_policy;       /* This Kubernetes version has only policy/v1beta1. */
 	struct kube_budget budget;
-	int64_t others;        /* pods that it selects and that are not servers */
-	struct strv at_limit;  /* servers' pods that several budgets select: Kubernetes does not evict them */
-	struct strv rivals;    /* the other budgets that select them */
-	bool rival_has_others; /* the first of them selects other pods as well */
-	struct err err;        /* why not known */
+	int64_t others;        /* The number of selected pods that are not servers. */
+	struct strv at_limit;  /* The server pods that several budgets select. Kubernetes refuses to evict them. */
+	struct strv rivals;    /* The other budgets that select those pods. */
+	bool rival_has_others; /* The first of those budgets also selects other pods. */
+	struct err err;        /* Why the budgets could not be listed. */
 };
 
-/* Autopilot's settings for servers that come and go. */
+/* This struct holds the autopilot settings that affect adding and removing servers. */
 struct autopilot_state {
 	bool known;
-	bool has_min_quorum;   /* this Consul has the setting (about 1.6.2) */
-	int64_t min_quorum;    /* 0: not set */
+	bool has_min_quorum;   /* This Consul version has the setting, which was added around 1.6.2. */
+	int64_t min_quorum;    /* 0 if not set. */
 	bool cleans_up;        /* cleanup_dead_servers */
-	bool migrates;         /* Enterprise: servers with a newer version do not vote until there are enough of them */
-	struct err err;        /* why not known; empty if it was not asked */
+	bool migrates;         /* In Consul Enterprise, servers with a newer version vote only when there are enough of them. */
+	struct err err;        /* Why the query failed. Empty if it was not sent. */
 };
 
 /*
- * bootstrap_expect of a server that starts now. It matters only without data: with 1, such a server does not wait for others,
- * and starts a separate cluster.
+ * This struct holds the bootstrap_expect value that a server would use if it started now. The value matters only for a
+ * server without data. If it is 1, such a server does not wait for other servers, and starts a separate cluster.
  */
 struct expect_state {
 	bool known;
 	int64_t expect;
-	bool can_change; /* it is in the ConfigMap that deploy made */
-	char *resource_version; /* of that ConfigMap, and the configuration in it; NULL: it is set elsewhere */
+	bool can_change; /* The value is in the ConfigMap that deploy created. */
+	char *resource_version; /* This and config come from that ConfigMap. NULL if the value is set elsewhere. */
 	cJSON *config;
-	char *place;     /* where it is set, if it cannot be changed: "-bootstrap-expect=1"; NULL: not known */
-	struct err err;  /* why it could not be read; empty if there is nothing to read, or it was not asked */
+	char *place;     /* Where the value is set if it cannot be changed, such as "-bootstrap-expect=1", or NULL. */
+	struct err err;  /* Why the value could not be read. Empty if no read was needed or attempted. */
 };
 
-/* The CronJob that saves snapshots (consul/manifest/cronjob.h). */
+/* This struct describes the CronJob that saves snapshots (consul/manifest/cronjob.h). */
 struct schedule_state {
-	bool exists;        /* false also if it could not be read, or was not asked for */
+	bool exists;        /* Also false if the CronJob was not read or could not be read. */
 	char *cron;         /* "0 3 * * *" */
 	bool suspended;
 	int64_t created_at;
-	int64_t saved_at;   /* of the newest snapshot or, if no pod reports that, when its job succeeded; 0: none has yet */
-	char *remote;       /* to which the jobs copy; NULL: none */
-	bool jobs_known;    /* they could be listed */
-	int64_t copied_at;  /* when the last job for that remote succeeded; 0: none is seen */
+	int64_t saved_at;   /* The time of the newest snapshot, or when its job succeeded if no pod reports that. 0 if none. */
+	char *remote;       /* The remote storage to which the jobs copy snapshots, or NULL. */
+	bool jobs_known;    /* The Jobs could be listed. */
+	int64_t copied_at;  /* When the last job for that remote storage succeeded, or 0 if none was found. */
 
-	bool has_old_scripts; /* an earlier release created or last changed it */
+	bool has_old_scripts; /* An earlier release of the plugin created or last changed the CronJob. */
 	bool disables_holds;
 
-	bool was_removed;   /* it does not exist, because `uninstall` has removed it */
+	bool was_removed;   /* The CronJob does not exist because `uninstall` removed it. */
 
-	/* What the newest job that has succeeded holds, unless a user has released that since. */
+	/*
+	 * The following fields describe the snapshots that the newest successful job is holding back from deletion,
+	 * unless a user has released them since.
+	 */
 	int64_t held_count;
-	char *held_because; /* fit to be shown; NULL: none are held */
-	int64_t held_at;    /* when that job was created */
+	char *held_because; /* The reason, safe to print, or NULL if no snapshots are held. */
+	int64_t held_at;    /* The creation time of that job. */
 
-	/* The newest job that has ended or is in trouble. */
-	char *job;          /* NULL: none */
-	int64_t job_at;     /* when it was created */
+	/* The following fields describe the newest job that has finished or has a problem. */
+	char *job;          /* The job's name, or NULL if there is none. */
+	int64_t job_at;     /* The job's creation time. */
 	bool job_fails;
-	char *job_words;    /* why; or the warnings of one that has succeeded. Fit to be shown; NULL: none are seen */
+	char *job_words;    /* Why the job fails, or the warnings of a successful job. Safe to print, or NULL. */
 };
 
-/* The ACL token for the questions to servers (consul/agent/access.h): none, the user's, or that of the Secret. */
+/*
+ * This is the source of the ACL token that is sent to the servers (consul/model/access.h): no token, the user, or the
+ * Secret.
+ */
 enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
 
 struct token_state {
 	enum token_source source;
-	struct err err; /* why the Secret's token could not be read; empty if it was read or not needed, or there is no Secret */
+	/*
+	 * Why the token could not be read from the Secret. Empty if it was read or not needed, or if there is no
+	 * Secret.
+	 */
+	struct err err;
 };
 
 /*
- * A cluster may have its servers in several StatefulSets, most often one for each zone. The user chooses one of them: set,
- * which scale, reap and deploy change. servers also has the servers of the others, so that code that counts voters, finds the
- * leader, or waits for healthy servers does that for the whole cluster. They have no ordinal (-1), so that code that adds,
- * removes or replaces servers finds only those of set.
+ * The servers of a cluster may be spread over several StatefulSets, usually one for each zone. The user selects one of
+ * them, which is stored in set. Only that StatefulSet is changed by scale, reap and deploy.
+ *
+ * The servers array also contains the servers of the other StatefulSets. Code that counts voters, finds the leader or
+ * waits for healthy servers therefore covers the whole cluster. Those servers have the ordinal -1, so code that adds,
+ * removes or replaces servers finds only the servers of set.
  */
 struct cluster_state {
 	char *namespace_name;
-	const struct connection_flags *connection; /* of the run that took it; borrowed; NULL: none */
+	const struct connection_flags *connection; /* The connection flags of the current command. Borrowed, and may be NULL. */
 	struct kube_statefulset set;
-	struct agent_settings agent; /* what the set's pod template says of the agent */
-	struct owner owner;          /* of set */
-	struct kube_statefulset *others; /* the other StatefulSets of the same cluster (consul/discovery/sibling_workloads.h), by name */
+	struct agent_settings agent; /* The agent's configuration according to the pod template of set. */
+	struct owner owner;          /* The tool that manages set. */
+	/* The cluster's other workloads, sorted by name (consul/discovery/sibling_workloads.h). */
+	struct kube_statefulset *others;
 	size_t other_count;
-	struct server *servers;   /* by ordinal, ascending; then pods without an ordinal; then those of others */
+	struct server *servers;   /* Sorted by ordinal, followed by pods without an ordinal, and then by the servers of others. */
 	size_t server_count;
-	struct kube_claim *claims;                 /* of the claim templates of set and others, also those of removed servers */
+	/* The PVCs from the templates of set and others, including PVCs of removed servers. */
+	struct kube_claim *claims;
 	size_t claim_count;
-	struct kube_claim *unused_claims;          /* others that no pod mounts, and that are named like a Consul server's */
+	struct kube_claim *unused_claims;          /* Other PVCs that no pod mounts and whose names suggest a Consul server. */
 	size_t unused_claim_count;
 	bool claims_known;
 	struct err claims_err;
-	bool mounts_unknown;      /* there are more pods than were listed: another pod may mount a claim */
+	bool mounts_unknown;      /* Not all pods were listed, so an unlisted pod may mount a PVC. */
 	struct pdb_state budget;
-	struct autopilot_state autopilot; /* only with OBSERVE_AUTOPILOT */
-	struct expect_state expect;       /* the same */
-	struct schedule_state schedule;   /* only with OBSERVE_SCHEDULE */
-	struct start_blockers blockers;       /* missing objects with OBSERVE_NEEDS; all after foresee (consul/startcheck/startcheck.h) */
-	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
-	bool pauses_authority;            /* that is `rotate ca --pause` */
+	struct autopilot_state autopilot; /* Read only with OBSERVE_AUTOPILOT. */
+	struct expect_state expect;       /* Read only with OBSERVE_AUTOPILOT. */
+	struct schedule_state schedule;   /* Read only with OBSERVE_SCHEDULE. */
+	/* OBSERVE_NEEDS adds missing objects, and consul/startcheck/startcheck.h adds the rest. */
+	struct start_blockers blockers;
+	bool rotates_certs;               /* The StatefulSet is marked because a certificate rotation is unfinished. */
+	bool pauses_authority;            /* That rotation is `rotate ca --pause`. */
 	bool rotates_gossip_key;
-	bool shares_injector_label;       /* injector_shares_label of the StatefulSet (consul/model/owners/injector.h) */
+	bool shares_injector_label;       /* The result of injector_shares_label (consul/model/owners/injector.h). */
 	struct token_state token;
 	struct diagnostics diagnostics;
-	struct inventory inventory; /* only with OBSERVE_INVENTORY */
-	struct proxies proxies;   /* only with OBSERVE_PROXIES */
-	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
-	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */
+	struct inventory inventory; /* Read only with OBSERVE_INVENTORY. */
+	struct proxies proxies;   /* Read only with OBSERVE_PROXIES. */
+	bool hides_unready;       /* A check found that the Service of set has no DNS names for pods that are not ready. */
+	int64_t taken_at;         /* The observation time in seconds, by the API server's clock, or else the local clock. */
 };
 
 #define CLUSTER_STATE_INIT { .set = KUBE_STATEFULSET_INIT, .agent = AGENT_SETTINGS_INIT }
 
-/* For commands that lead to this cluster. */
+/* Returns the target with which printed commands select this cluster. */
 struct command_target cluster_state_target(const struct cluster_state *state);
 
-/* The server of this name; NULL when there is none. */
+/* Returns the server with this pod name, or NULL if there is none. */
 const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name);
 
-/* The first server that reports itself as leader, whether the others agree or not; NULL: none does. */
+/*
+ * Returns the first server that reports itself as the leader, even if the other servers disagree. Returns NULL if there
+ * is none.
+ */
 const struct server *cluster_state_claimed_leader(const struct cluster_state *state);
 
-/* Consul's container runs, and its pod is not being deleted. */
+/* Returns true if the Consul container is running and its pod is not being deleted. */
 bool server_is_running(const struct server *server);
 
 /*
- * A server may advertise another address than its pod's, such as its node's, where a client agent may have the same one.
- * These four are the way to find it in Consul's lists.
+ * Use the following four functions to find a server in Consul's member and peer lists. Comparing pod addresses is not
+ * enough: a server may advertise another address, such as its node's address, and a client agent may have that address
+ * too.
  */
 
-/* What it advertises, without a port; the address that its pod is configured with if it does not tell. NULL: it has none. */
+/*
+ * Returns the address that the server advertises, without a port. If the server does not report its address, returns
+ * the address that its pod is configured to advertise. Returns NULL if there is no address.
+ */
 const char *server_address(const struct server *server);
 
-/* Whether address, with or without a port, is that one; if the server does not tell: that of its pod or node. */
+/*
+ * Returns true if address, with or without a port, is the address that the server advertises. If the server does not
+ * report its address, the addresses of its pod and its node are compared instead.
+ */
 bool server_has_address(const struct server *server, const char *address);
 
-/* The entry of the running server: with its node id, and not at the address of a former pod. NULL: view has none. */
+/*
+ * Returns the running server's entry in the member list of view, or NULL. The entry must have the server's node ID and
+ * current address, so an entry left by a previous pod does not match.
+ */
 const struct member *server_member_in(const struct agent_view *view, const struct server *server);
 
-/* Its raft peer: by node id, or by address where an id is not known. NULL: view has none. */
+/*
+ * Returns the server's entry in the Raft peers of view, or NULL. Peers are matched by node ID, or by address if an ID
+ * is unknown.
+ */
 const struct peer *server_peer_in(const struct agent_view *view, const struct server *server);
 
-/* viewer lists the running server as an alive member. */
+/* Returns true if the member list of viewer shows the running server as alive. */
 bool server_sees_alive(const struct server *viewer, const struct server *server);
 
-/* The claim of this name, which may be NULL; NULL when there is none. */
+/* Returns the PVC with this name, or NULL if there is none. name may be NULL. */
 const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name);
 
-/* Whether the raft peers of view have this server, by its id, address or name. */
+/* Returns true if the Raft peers of view contain this server, matched by ID, address or name. */
 bool cluster_state_is_peer(const struct agent_view *view, const struct server *server);
 
-/* The StatefulSet of a server's pod: set, or one of others. */
+/* Returns the StatefulSet to which the server's pod belongs, which is either state->set or one of state->others. */
 const struct kube_statefulset *cluster_state_set_of(const struct cluster_state *state, const struct server *server);
 
-/* The same by the pod's name, whether the pod exists or not; NULL: no StatefulSet of the cluster has such a pod. */
+/*
+ * Returns the StatefulSet to which a pod with this name would belong, whether or not the pod exists. Returns NULL if
+ * the name matches no StatefulSet of the cluster.
+ */
 const struct kube_statefulset *cluster_state_set_of_name(const struct cluster_state *state, const char *pod_name);
 
-/* The number of servers in all StatefulSets, if set has this number of replicas. */
+/* Returns the number of servers in all StatefulSets, assuming that state->set has the given number of replicas. */
 int64_t cluster_state_size_with(const struct cluster_state *state, int64_t replicas);
 
-/* The same with its present replicas. */
+/* Returns the current number of replicas of all StatefulSets together. */
 int64_t cluster_state_size(const struct cluster_state *state);
 
-/* The N of a claim named TEMPLATE-SET-N of set; -1: it has another name. */
+/* Returns the ordinal N if the PVC is named TEMPLATE-SET-N for state->set, and -1 otherwise. */
 int64_t cluster_state_claim_ordinal(const struct cluster_state *state, const char *claim_name);
 
-/* The SET-N in a claim's name TEMPLATE-SET-N, of any StatefulSet of the cluster: its pod. NULL: it has another name. */
+/*
+ * Returns the pod name SET-N if the PVC is named TEMPLATE-SET-N for any StatefulSet of the cluster, and NULL otherwise.
+ */
 const char *cluster_state_claim_pod(const struct cluster_state *state, const char *claim_name);
 
-/* Adds the pods of StatefulSets that are scaled to 0, whose claims still exist. */
+/* Adds to ret_pods the names of the pods whose StatefulSet is scaled to 0 but whose PVCs still exist. */
 void cluster_state_asleep(const struct cluster_state *state, struct strv *ret_pods);
 
-/* Whether the replicas of its StatefulSet include the server; true for a pod that is not named SET-N. */
+/*
+ * Returns true if the server is within the replica count of its StatefulSet. Also returns true for a pod that is not
+ * named SET-N.
+ */
 bool cluster_state_wants(const struct cluster_state *state, const struct server *server);
 
-/* The same by the pod's name; false if no StatefulSet of the cluster has such a pod. */
+/*
+ * Returns true if a pod with this name is within the replica count of its StatefulSet. Returns false if the name
+ * matches no StatefulSet of the cluster.
+ */
 bool cluster_state_wants_name(const struct cluster_state *state, const char *pod_name);
 
-/* Whether the replicas of set include this ordinal; false for -1. */
+/* Returns true if the ordinal is within the replica count of state->set. Returns false for -1. */
 bool cluster_state_wants_ordinal(const struct cluster_state *state, int64_t ordinal);
 
-/* The same with this number of replicas. */
+/* Returns true if state->set would have a pod with this ordinal at the given number of replicas. */
 bool cluster_state_would_want(const struct cluster_state *state, int64_t ordinal, int64_t replicas);
 
-/* Whether the server's pod exists, and has an older revision than the newest. */
+/* Returns true if the server's pod exists and does not have the StatefulSet's latest revision. */
 bool cluster_state_has_old_pod(const struct cluster_state *state, const struct server *server);
 
-/* Whether the partition of its StatefulSet keeps updates from the server: a new pod gets the old template, too. */
+/*
+ * Returns true if the StatefulSet's rolling update partition excludes the server from updates. Even a recreated pod
+ * then gets the old template.
+ */
 bool cluster_state_is_held(const struct cluster_state *state, const struct server *server);
 
-/* Whether an update waits for a server of set that is held; or did so, until a `restart` that has not ended. */
+/*
+ * Returns true if the partition is holding back a pending update of a server in state->set. Also returns true if an
+ * unfinished `restart` has temporarily overridden that partition.
+ */
 bool cluster_state_has_held_update(const struct cluster_state *state);
 
-/* Whether Kubernetes itself is replacing the pods of set. */
+/* Returns true if Kubernetes itself is replacing the pods of state->set in a rolling update. */
 bool cluster_state_is_rolling(const struct cluster_state *state);
 
 void cluster_state_server_release(struct server *server);

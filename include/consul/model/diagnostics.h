@@ -1,7 +1,9 @@
 /*
- * consul/model/diagnostics.h - what shows that a cluster with a leader is broken all the same. Plain data, part of the state.
+ * consul/model/diagnostics.h - the signals that show that a cluster is broken even though it has a leader. Plain data,
+ * and part of the cluster state.
  *
- * All zeros is "not read". A signal that was wanted and could not be had has an err: it never changes the verdict.
+ * A struct that is all zeros was not read. If a requested signal could not be read, its err field is set. Such an error
+ * never changes the verdict.
  */
 #ifndef CONSUL_MODEL_DIAGNOSTICS_H
 #define CONSUL_MODEL_DIAGNOSTICS_H
@@ -22,68 +24,77 @@
 
 /* ------------------------------------------------------------------------------------------ one server */
 
-/* The write-ahead log allocates a whole segment at once; this is its size by default. */
+/* This is the default size of a segment of the write-ahead log, which allocates a whole segment at once. */
 #define WAL_SEGMENT_MIB 64
 
 struct usage {
 	uint64_t used; /* bytes */
-	uint64_t size; /* 0: not known, or there is no limit */
+	uint64_t size; /* 0 if the size is unknown or unlimited. */
 };
 
-/* The scheduler's periods in which a container wanted to run, and those in which it reached its CPU limit. */
+/*
+ * This struct counts the CPU scheduler periods in which a container was runnable, and the periods in which it reached
+ * its CPU limit.
+ */
 struct throttling {
-	uint64_t periods; /* 0: not measured */
+	uint64_t periods; /* 0 if not measured. */
 	uint64_t throttled;
 };
 
 struct server_diagnostics {
 	struct recent_log log;
-	struct usage volume; /* the file system of the data directory; only with OBSERVE_DEEP */
-	struct usage memory; /* of the container, without the cache of files; the same */
-	struct throttling cpu; /* of the last seconds; the same */
-	bool has_wal;          /* its raft log is a write-ahead log; the same */
-	char *busiest_client;  /* the address with the most connections to a port of its HTTP API; the same. NULL: none */
+	struct usage volume; /* The file system of the data directory. Read only with OBSERVE_DEEP. */
+	struct usage memory; /* The container's memory, excluding the page cache. Read only with OBSERVE_DEEP. */
+	struct throttling cpu; /* CPU throttling in the last few seconds. Read only with OBSERVE_DEEP. */
+	bool has_wal;          /* The Raft log store is the write-ahead log. Read only with OBSERVE_DEEP. */
+	/* The address with the most connections to an HTTP API port, or NULL. Read only with OBSERVE_DEEP. */
+	char *busiest_client;
 	int64_t its_connections;
 	struct err usage_err;
-	bool stores_nothing;   /* a voter that lacks committed entries was not seen to get any; only with OBSERVE_STORES */
-	struct container_quote own;   /* of Consul's container, if it has ended or does not answer; only if investigated */
-	struct container_quote other; /* of the init container or sidecar that holds the server up; the same */
-	bool cert_untrusted; /* it still uses a certificate for RPC that the present file of authorities does not accept */
+	/* The voter is missing committed entries, and its log did not grow. Read only with OBSERVE_STORES. */
+	bool stores_nothing;
+	/* The Consul container's output, if it has exited or does not respond and was investigated. */
+	struct container_quote own;
+	/* The output of the init container or sidecar that blocks the server, if it was investigated. */
+	struct container_quote other;
+	bool cert_untrusted; /* The server still uses an RPC certificate that the current CA file does not verify. */
 };
 
 /* --------------------------------------------------------------------------------------------- cluster */
 
-/* The leader has log entries that it does not commit. */
+/* A stall means that the leader has log entries that it does not commit. */
 struct stall {
-	int64_t watched_ms; /* for how long its commit index was seen to stand still; 0: it does not */
-	bool is_undecided;  /* it may, but the leader did not answer again */
+	int64_t watched_ms; /* How long the leader's commit index was observed not to advance, or 0 if there is no stall. */
+	bool is_undecided;  /* There may be a stall, but the leader did not respond to a repeated query. */
 };
 
-/* What a certificate is for. */
+/* These are the purposes for which a certificate can be used. */
 enum cert_use { CERT_USE_RPC, CERT_USE_HTTPS, CERT_USE_GRPC, CERT_USE_MESH };
 
-/* A certificate that the cluster depends on. */
+/* This struct describes a certificate that the cluster depends on. */
 struct cert_in_use {
 	struct certificate certificate;
-	bool is_leaf;      /* a server's own; else an authority */
-	unsigned int uses; /* bits: 1 << enum cert_use */
+	bool is_leaf;      /* True for a server certificate, and false for a CA. */
+	unsigned int uses; /* A mask of 1 << enum cert_use. */
 	char *place;       /* "ca.crt of secret/consul-tls" */
 };
 
-/* The files that a server would read if it started now, and the authority of the service mesh. */
+/* This struct holds the certificates that a server would read if it started now, and the CA of the service mesh. */
 struct certificates {
 	struct cert_in_use *items;
 	size_t count;
-	struct err err;      /* why files are missing */
-	bool is_leaf_shared; /* all servers read their certificate for HTTPS from one key of one object */
-	struct err unusable; /* why a server that starts with the files of RPC would fail, or get no vote */
-	const char *renewer; /* static: tls_secret_renewer, for the servers of deploy */
-	bool publishes_other_authority; /* the ConfigMap NAME-ca does not verify the certificate of that renewer */
-	int64_t published_expires_s; /* when the CA in that ConfigMap expires, if the Secret has a renewed one; else 0 */
-	bool is_own_ca;              /* the certificate of that renewer is its own CA */
-	struct early_expiry early_expiry; /* of the certificate for RPC, if another tool is known to renew it */
+	struct err err;      /* Why some files could not be read. */
+	bool is_leaf_shared; /* All servers read their HTTPS certificate from the same key of the same object. */
+	struct err unusable; /* Why a server with these RPC files would fail to start, or would not become a voter. */
+	/* The tool that renews the certificate (tls_secret_renewer), for servers created by deploy. Static. */
+	const char *renewer;
+	/* The CA in the ConfigMap NAME-ca does not verify the certificate that this tool issued. */
+	bool publishes_other_authority;
+	int64_t published_expires_s; /* When the CA in that ConfigMap expires, if the Secret has a renewed CA. Otherwise 0. */
+	bool is_own_ca;              /* The certificate that this tool issued is its own CA. */
+	struct early_expiry early_expiry; /* Set for the RPC certificate if another tool is known to renew it. */
 	struct err mesh_err;
-	bool mesh_lacks_root; /* the mesh is on, and has no active authority */
+	bool mesh_lacks_root; /* The service mesh is enabled, but has no active root CA. */
 };
 
 struct federation {
@@ -92,69 +103,69 @@ struct federation {
 
 	bool replication_known;  /* this is a secondary datacenter that replicates ACLs */
 	bool replication_fails;
-	int64_t replicated_at;   /* the last success; 0: none */
-	char *replication_words; /* Consul's last error; NULL: this version does not tell it */
+	int64_t replicated_at;   /* The time of the last successful replication, or 0. */
+	char *replication_words; /* Consul's last replication error, or NULL if this version does not report it. */
 	struct err replication_err;
 };
 
 struct service_port {
 	int64_t port;
-	int64_t target;    /* in the pod; 0: it goes by name */
+	int64_t target;    /* The port in the pod, or 0 if target_name identifies it. */
 	char *target_name;
 };
 
-/* A Service that leads to the servers, or seems to be meant to. */
+/* This struct describes a Service that selects the servers, or seems to be intended to select them. */
 struct service_view {
 	char *name;
 	char *selector; /* "app=consul" */
 	bool is_headless;
 	bool selects_servers;
-	struct service_port *ports; /* TCP */
+	struct service_port *ports; /* Only the TCP ports. */
 	size_t port_count;
 };
 
 enum { DNS_SERVFAIL = 2, DNS_NXDOMAIN = 3 };
 
-/* A service of Consul whose instances all have a critical check. */
+/* This struct describes a Consul service whose instances all have a critical check. */
 struct unhealthy_service {
 	char *name;
 	size_t instances;
-	char *output; /* of one such check, fit to be shown; NULL: none is known */
+	char *output; /* The output of one critical check, safe to print, or NULL if unknown. */
 };
 
-/* Whether clients are served. */
+/* This struct holds the signals that show whether clients can use the cluster. */
 struct client_access {
 	struct service_view *services;
 	size_t service_count;
-	bool lacks_governing; /* the Service that the StatefulSet names does not exist */
+	bool lacks_governing; /* The Service in the StatefulSet's serviceName does not exist. */
 	struct err services_err;
 
-	char *dns_name;     /* that a server was asked for; only with OBSERVE_DEEP. NULL: there is no answer */
+	char *dns_name;     /* The name in the test DNS query, or NULL without a response. Read only with OBSERVE_DEEP. */
 	char *dns_server;
-	int dns_code;       /* RCODE: 0 is success */
+	int dns_code;       /* The RCODE of the response, where 0 means success. */
 	struct err dns_err;
 
-	struct unhealthy_service *unhealthy; /* only if a check was seen to fail */
+	struct unhealthy_service *unhealthy; /* Read only if a failing check was observed. */
 	size_t unhealthy_count;
 	struct err unhealthy_err;
 };
 
-/* The input of consul/model/traffic.h. */
+/* This struct is the input of consul/model/traffic.h. */
 struct network_policies {
 	cJSON *items;   /* the policies in the servers' namespace; NULL if they were not read */
 	cJSON *foreign; /* the policies in other namespaces that have client agents; NULL if they were not read */
 	cJSON *servers; /* the servers' pod template */
-	bool has_own;   /* the values that deploy has stored ask for its NetworkPolicies */
+	bool has_own;   /* The values that deploy stored enable the plugin's own NetworkPolicies. */
 	struct err err, foreign_err;
 };
 
-/* A Secret of `client` whose token Consul does not know. */
+/* This struct describes a Secret created by `client` whose token Consul does not recognize. */
 struct lost_secret {
 	char *place;   /* "secret/consul-app-web in namespace shop" */
-	char *command; /* that reissues the token */
+	char *command; /* The command that reissues the token. */
 };
 
-/* Whether Consul knows the tokens that clients hold. */
+/* This struct records whether Consul recognizes the tokens that clients hold. */
 struct token_holders {
 	bool are_logins_known;
 	struct login_tokens logins; /* sorted */
@@ -164,34 +175,40 @@ struct token_holders {
 };
 
 struct diagnostics {
-	struct network_policies policies; /* only with OBSERVE_NEEDS */
+	struct network_policies policies; /* Read only with OBSERVE_NEEDS. */
 	struct stall stall;
 	struct certificates certs;
 	struct federation federation;
 	struct client_access clients;
-	struct instance_counts instances; /* only with OBSERVE_CLIENTS and OBSERVE_DEEP */
-	struct token_holders tokens;      /* only with OBSERVE_HOLDERS and OBSERVE_DEEP */
+	struct instance_counts instances; /* Read only with OBSERVE_CLIENTS and OBSERVE_DEEP. */
+	struct token_holders tokens;      /* Read only with OBSERVE_HOLDERS and OBSERVE_DEEP. */
 	struct investigation investigation;
-	bool is_deep; /* it was read with OBSERVE_DEEP */
+	bool is_deep; /* The diagnostics were read with OBSERVE_DEEP. */
 };
 
 const char *log_error_name(enum log_error_kind log_error); /* "full", "storage", … */
 const char *cert_use_name(enum cert_use use);              /* "rpc", "https", "grpc", "mesh" */
 
-/* For programs: "storage" includes "sealed", which was a part of it first. */
+/*
+ * Returns the number of log errors of one kind, for machine-readable output. For compatibility, the count for
+ * LOG_ERROR_STORAGE includes LOG_ERROR_SEALED.
+ */
 int64_t recent_log_count(const struct recent_log *log, enum log_error_kind log_error);
 
-/* Used, of 100, rounded up as df does. The size must be known. */
+/* Returns the usage as a percentage, rounded up as df does. The size must be known. */
 int64_t usage_percent(const struct usage *usage);
 
 /*
- * Adds the certificate of leaf_pem and the authorities that it depends on (certificate_chain), each once. Either text may be
- * NULL. What is not PEM sets trust->err.
+ * Adds the certificate in leaf_pem and the CAs that it depends on (certificate_chain) to certs, without duplicates.
+ * Either PEM text may be NULL. If a text is not valid PEM, certs->err is set.
  */
 void certificates_add(struct certificates *certs, unsigned int uses, const char *leaf_pem, const char *leaf_place,
 		      const char *authorities_pem, const char *authorities_place);
 
-/* "the authority of RPC and HTTPS", "the servers' certificate for RPC". New string. */
+/*
+ * Returns a new string that describes the certificate, such as "the CA for RPC and HTTPS" or "the servers' certificate
+ * for RPC".
+ */
 char *cert_in_use_name(const struct cert_in_use *cert) __attribute__((warn_unused_result));
 
 void server_diagnostics_release(struct server_diagnostics *diagnostics);

@@ -5,7 +5,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Consul's own tokens are UUIDs, of 36 characters. */
+/* This limit is generous, because the tokens that Consul generates are UUIDs of 36 characters. */
 #define TOKEN_MAX 512
 
 enum agent_via access_via(const struct access *access)

@@ -58,7 +58,7 @@ void autopilot_view_release(struct autopilot_view *autopilot)
 	*autopilot = (struct autopilot_view){ 0 };
 }
 
-/* True: other views still use the list. *shared is NULL afterwards. */
+/* Drops one reference to a shared list, and sets *shared to NULL. Returns true if other views still use the list. */
 static bool leave_shared(size_t **shared)
 {
 	size_t *count = TAKE(*shared);
@@ -115,7 +115,7 @@ static int compare_members(const void *a, const void *b)
 	return order ? order : strcmp(left->address, right->address);
 }
 
-/* A shared list is sorted already. */
+/* Sorts the members by name and address. A shared list is skipped, because it is already sorted. */
 static void sort_members(struct agent_view *view)
 {
 	for (size_t i = 1; !view->members_shared && i < view->member_count; i++) {
@@ -159,7 +159,7 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 	return true;
 }
 
-/* Counts one more view for the list. */
+/* Adds one reference to a list, and returns its reference count for the new view to store. */
 static size_t *join_shared(size_t **shared)
 {
 	if (!*shared) {

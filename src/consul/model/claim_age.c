@@ -1,6 +1,6 @@
 #include "consul/model/claim_age.h"
 
-/* The clocks of machines differ. */
+/* This is the clock skew that is allowed between machines. */
 #define CLOCK_SLACK_S ((int64_t)30)
 
 static int64_t later(int64_t a, int64_t b)
@@ -22,7 +22,7 @@ static bool clock_is_behind(const struct cluster_state *state)
 	return latest > state->taken_at + CLOCK_SLACK_S;
 }
 
-/* It runs, and reports a log or peers. */
+/* Returns true if the server is running and reports Raft log entries or peers. */
 static bool reports_data(const struct server *server)
 {
 	const struct agent_view *view = &server->view;

@@ -20,7 +20,10 @@ const struct server *cluster_state_server_by_name(const struct cluster_state *st
 	return NULL;
 }
 
-/* Only pods of StatefulSets have an ordinal; other names may end in digits by chance. */
+/*
+ * Returns the pod's ordinal in set, or -1. Only the pods of a StatefulSet have ordinals, although other pod names may
+ * end in digits by chance.
+ */
 static int64_t ordinal_in(const struct kube_statefulset *set, const char *pod_name)
 {
 	return set->name && set->workload == KUBE_STATEFULSET ? kube_ordinal(set->name, pod_name) : -1;
@@ -53,7 +56,7 @@ int64_t cluster_state_size(const struct cluster_state *state)
 	return cluster_state_size_with(state, state->set.replicas);
 }
 
-/* The SET-N in a claim's name TEMPLATE-SET-N; NULL: it does not belong to this StatefulSet. */
+/* Returns the pod name SET-N from a PVC name TEMPLATE-SET-N, or NULL if the PVC does not belong to this StatefulSet. */
 static const char *claim_pod(const struct kube_statefulset *set, const char *claim_name)
 {
 	const struct strv *templates = &set->claim_templates;
@@ -138,7 +141,10 @@ bool server_is_running(const struct server *server)
 	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
 }
 
-/* In its own list. A loopback address would be that of every server. */
+/*
+ * Returns the server's entry in its own member list, or NULL. An entry with a loopback address is ignored, because that
+ * address would match every server.
+ */
 static const struct member *own_entry(const struct server *server)
 {
 	const struct member *own =
@@ -147,7 +153,7 @@ static const struct member *own_entry(const struct server *server)
 	return own && own->address && !parse_address_is_loopback(own->address) ? own : NULL;
 }
 
-/* NULL: not known. */
+/* Returns the server's node ID, or NULL if it is unknown. */
 static const char *node_id_of(const struct server *server)
 {
 	const struct member *own = own_entry(server);
@@ -170,7 +176,10 @@ bool server_has_address(const struct server *server, const char *address)
 		return parse_address_is(address, own->address);
 	if (parse_address_is(address, server->pod.ip))
 		return true;
-	/* During a changeover, the node's address may belong to another server on the same node. */
+	/*
+	 * While the servers switch between pod addresses and node addresses, the node's address may belong to another
+	 * server on that node.
+	 */
 	return parse_address_is(address, server->pod.host_ip) && !node_addresses_not_used_by(server->container);
 }
 
@@ -179,7 +188,10 @@ const struct member *server_member_in(const struct agent_view *view, const struc
 	const char *id = node_id_of(server);
 	const struct member *named = id ? NULL : agent_view_member_by_name(view, server->name);
 
-	/* A server that has moved to another node leaves an entry with the same address behind. */
+	/*
+	 * The name is tried first, because a server that has moved to another node leaves behind an entry that can have
+	 * the same address.
+	 */
 	if (named && named->is_server && server_has_address(server, named->address))
 		return named;
 	ARRAY_FOR_EACH (member, view->members, view->member_count)
@@ -189,7 +201,7 @@ const struct member *server_member_in(const struct agent_view *view, const struc
 	return NULL;
 }
 
-/* With raft protocol 2 the id of a peer is its address. */
+/* With Raft protocol 2, the ID of a peer is its address, so such peers are matched by address. */
 const struct peer *server_peer_in(const struct agent_view *view, const struct server *server)
 {
 	const char *id = node_id_of(server);

@@ -34,7 +34,10 @@ int64_t usage_percent(const struct usage *usage)
 	return (int64_t)percent + (percent > (double)(int64_t)percent);
 }
 
-/* Takes the certificate. */
+/*
+ * Adds a certificate, or merges its uses into an existing entry with the same fingerprint. Takes ownership of
+ * certificate.
+ */
 static void add_once(struct certificates *certs, const struct cert_in_use *added, struct certificate *certificate,
                      const char *place)
 {

@@ -1,13 +1,22 @@
-/* consul/model/app/address_guess.h - finds the address of an application whose settings have unknown names. Pure. */
+/*
+ * consul/model/app/address_guess.h - guesses the Consul address that an application uses if the plugin does not know
+ * the names of its settings. Pure.
+ */
 #ifndef CONSUL_MODEL_APP_ADDRESS_GUESS_H
 #define CONSUL_MODEL_APP_ADDRESS_GUESS_H
 
 #include "consul/model/app/app.h"
 
-/* Returns the first flag or variable that has "consul" in its name and seems to be an address, or NULL. A new string. */
+/*
+ * Returns the name of the first flag or environment variable whose name contains "consul" and whose value looks like an
+ * address. The result is a new string, or NULL.
+ */
 char *app_guess_address_name(const struct app_container *scope) __attribute__((warn_unused_result));
 
-/* If the spec does not reveal the address, takes it from the newest line of app->log that shows a request to Consul. */
+/*
+ * If the pod spec does not contain Consul's address, takes the address from the newest line of app->log that shows a
+ * request to Consul.
+ */
 void app_take_address_from_log(struct app *app);
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * consul/model/app/app.h - what was observed about one application and its path to Consul. Plain data.
+ * consul/model/app/app.h - the observed state of one application and of its connection to Consul. Plain data.
  *
- * consul/observe/app.h fills it, and consul/health/app/report.h judges it. All zeros means "not read".
+ * consul/observe/app.h fills in the struct, and consul/health/app/report.h evaluates it. A field that is all zeros was
+ * not read.
  */
 #ifndef CONSUL_MODEL_APP_H
 #define CONSUL_MODEL_APP_H
@@ -11,40 +12,45 @@
 #include "consul/model/app/settings.h"
 #include "consul/model/logs/container_log.h"
 
-/* The response of Consul's HTTP API to one request. It was not sent if it has neither a status nor an err. */
+/*
+ * This is the response of Consul's HTTP API to one request. If neither status nor err is set, the request was not sent.
+ */
 struct app_response {
 	long status;
-	cJSON *json; /* secret; the body, if the status is 200 and the body is JSON */
-	char *words; /* otherwise the body, safe to print */
+	cJSON *json; /* The body, if the status is 200 and the body is JSON. May contain secrets. */
+	char *words; /* The body in all other cases, made safe to print. */
 	struct err err;
 };
 
-/* What the port at the end of the route showed. No request to it has the application's token. */
+/*
+ * This struct holds the results of probing the port that the application connects to. The probes never send the
+ * application's token.
+ */
 struct app_probe {
-	struct app_response leader; /* /v1/status/leader, with the application's scheme */
+	struct app_response leader; /* /v1/status/leader, requested with the application's scheme (HTTP or HTTPS). */
 	bool has_other_scheme;      /* the port responds only to the scheme that the application does not use */
 	char *chain;                /* the certificates that the port presents, as PEM */
 	struct strv listeners;      /* the TCP addresses of the agent's APIs; empty if they are unknown */
 };
 
-/* What NetworkPolicies need to know about a namespace. */
+/* This struct holds the data about a namespace that is needed to evaluate NetworkPolicies. */
 struct app_namespace {
-	cJSON *object;   /* NULL if it could not be read */
-	cJSON *policies; /* a list */
+	cJSON *object;   /* The Namespace, or NULL if it could not be read. */
+	cJSON *policies; /* The list of NetworkPolicies. */
 	struct err err;  /* why the policies could not be listed */
 };
 
 enum dns_path {
-	DNS_NOT_CONSUL, /* no resolver of the pod is known to forward queries */
-	DNS_NAMESERVER, /* route is the pod's first nameserver */
-	DNS_FORWARDED,  /* the cluster DNS forwards Consul's domain to route */
-	DNS_ALL_FORWARDED, /* the cluster DNS forwards all names that are not Kubernetes' to route */
+	DNS_NOT_CONSUL, /* None of the pod's resolvers is known to forward queries to Consul. */
+	DNS_NAMESERVER, /* The route leads to the pod's first nameserver. */
+	DNS_FORWARDED,  /* The cluster DNS forwards Consul's domain to the route's address. */
+	DNS_ALL_FORWARDED, /* The cluster DNS forwards all non-Kubernetes names to the route's address. */
 };
 
 struct app_dns {
 	char *name; /* a name in Consul's domain that the pod's spec or log contains, or NULL */
 	bool uses_cluster_dns;
-	bool knows_cluster_dns; /* a configuration of the cluster DNS was read */
+	bool knows_cluster_dns; /* True if the configuration of the cluster DNS could be read. */
 	char *cluster_dns_ip;   /* read only for a pod that has its own nameserver; NULL if it is unknown */
 	enum dns_path path;
 	struct app_route route;
@@ -58,28 +64,28 @@ struct app_dns {
 };
 
 struct app {
-	struct app_reference reference; /* complete, once the workload has been found */
+	struct app_reference reference; /* All its fields are set once the workload has been found. */
 	cJSON *workload;
 	cJSON *pods; /* an array of the workload's pods */
 	cJSON *pod;  /* the pod that is checked, or the workload's template if has_pod is false */
 	bool has_pod;
-	struct kube_pod status; /* pod, decoded */
+	struct kube_pod status; /* The decoded form of pod. */
 	struct inventory_event event;
 
 	struct app_objects objects;
 	struct app_settings settings;
-	bool has_address_from_log; /* the spec does not reveal the address, but the log does */
+	bool has_address_from_log; /* The address was found in the log, because the pod spec does not contain it. */
 	bool has_named_servers;    /* the user has selected the servers' namespace with -n */
 
 	char *log_container;
-	struct strv log; /* its recent lines about Consul, the oldest first; redacted and safe to print */
+	struct strv log; /* That container's recent lines about Consul, oldest first, redacted for printing. */
 	struct err log_err;
-	struct container_quote last_words; /* of the container that has stopped or holds up the pod */
+	struct container_quote last_words; /* The last output of the container that has stopped or blocks the pod. */
 
-	cJSON *services;         /* an array of the Services in the namespaces that matter */
-	struct err services_err; /* why some of them could not be listed */
+	cJSON *services;         /* An array of the Services in the relevant namespaces. */
+	struct err services_err; /* Why some Services could not be listed. */
 	struct app_route route;
-	cJSON *server_pod; /* read only if the address names a Service that does not exist */
+	cJSON *server_pod; /* Read only if the address refers to a Service that does not exist. */
 	struct app_probe probe;
 	struct app_response mesh_roots; /* read only if a client agent has presented a certificate */
 	struct app_namespace source, destination;
@@ -87,14 +93,14 @@ struct app {
 	struct app_response token; /* the application's token, or the anonymous token if the application has none */
 	struct app_response auth_method, binding_rules;
 
-	struct strv service_names; /* under which the pod might be registered, the most likely first */
-	cJSON *instances;          /* an array of their entries in /v1/health/service */
+	struct strv service_names; /* The names under which the pod might be registered, most likely first. */
+	cJSON *instances;          /* An array of the entries for these names in /v1/health/service. */
 	struct err instances_err;
 
 	struct app_dns dns;
 };
 
-/* Returns the Secret of `client app` from which a value comes, or NULL. Borrowed. */
+/* Returns the Secret that contains the value if `client app` created that Secret, or NULL. The result is borrowed. */
 const cJSON *app_client_secret(const struct app *app, const struct app_value *value);
 
 /* Returns the status of the container that has the application's settings, or NULL. */
@@ -106,16 +112,19 @@ bool app_lacks_pods(const struct app *app);
 /* Returns whether a Kubernetes Service selects the application's pod. */
 bool app_is_selected_by(const struct app *app, const cJSON *service);
 
-/* Returns whether the injector has added its containers to the pod. */
+/* Returns whether the service mesh injector has added its containers to the pod. */
 bool app_is_in_mesh(const struct app *app);
 
-/* Returns whether the agent at the application's address has named a leader that is not one of these servers. */
+/* Returns whether the agent at the application's address reports a leader that is not one of the servers in state. */
 bool app_uses_other_cluster(const struct app *app, const struct cluster_state *state);
 
 /* Returns whether the address leads, or might lead, to something other than an agent of this cluster. */
 bool app_may_use_other_cluster(const struct app *app, const struct cluster_state *state);
 
-/* Returns whether the route, the token's Secret or the user has identified these servers as the application's. */
+/*
+ * Returns whether the application's token may be sent to the servers in state. The route, the token's Secret or the
+ * user must have confirmed that the application uses these servers.
+ */
 bool app_may_send_token(const struct app *app, const struct cluster_state *state);
 
 /* Returns the container that keeps the pod from being ready because it has stopped or has not completed, or NULL. */

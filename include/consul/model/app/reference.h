@@ -1,4 +1,7 @@
-/* consul/model/app/reference.h - the workload that `health --from` names, and the choice of one of its pods. Pure. */
+/*
+ * consul/model/app/reference.h - parses the workload argument of `health --from`, and chooses one of the workload's
+ * pods. Pure.
+ */
 #ifndef CONSUL_MODEL_APP_REFERENCE_H
 #define CONSUL_MODEL_APP_REFERENCE_H
 
@@ -8,7 +11,7 @@
 #include "util/err.h"
 
 struct app_kind {
-	const char *word; /* "deployment"; NULL ends app_kinds */
+	const char *word; /* For example "deployment". NULL marks the end of app_kinds. */
 	const char *short_word;
 	enum kube_resource resource;
 	const char *template_path; /* NULL for a pod */
@@ -18,12 +21,12 @@ struct app_kind {
 extern const struct app_kind app_kinds[];
 
 struct app_reference {
-	char *namespace_name;        /* NULL if the user gave none */
-	const struct app_kind *kind; /* NULL if the user gave only a name */
+	char *namespace_name;        /* NULL if the user specified no namespace. */
+	const struct app_kind *kind; /* NULL if the user specified only a name. */
 	char *name;
 };
 
-/* Reads NAME, KIND/NAME or NAMESPACE/KIND/NAME. KIND is spelled as for kubectl. Fails with ERR_USAGE. */
+/* Parses NAME, KIND/NAME or NAMESPACE/KIND/NAME. KIND accepts the same spellings as kubectl. Fails with ERR_USAGE. */
 int app_reference_parse(const char *text, struct app_reference *ret_reference, struct err *err)
 	__attribute__((warn_unused_result));
 void app_reference_release(struct app_reference *reference);
@@ -33,12 +36,13 @@ bool app_owns_pod(const struct app_reference *reference, const cJSON *pod);
 
 bool app_pod_is_ready(const cJSON *pod);
 
-/* Returns whether the pod has neither ended nor been deleted. */
+/* Returns whether the pod has neither terminated nor been marked for deletion. */
 bool app_pod_is_active(const cJSON *pod);
 
 /*
- * Returns the workload's pod that is most likely to show a fault, or NULL. A pod that is not ready comes first, then the
- * oldest ready pod, which has the oldest credentials, and then the newest pod that has ended.
+ * Returns the workload's pod that is most likely to show a fault, or NULL. A pod that is not ready is preferred. The
+ * next choice is the oldest ready pod, because it has the oldest credentials. The last choice is the newest terminated
+ * pod.
  */
 const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *pods);
 

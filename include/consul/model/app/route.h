@@ -1,7 +1,8 @@
 /*
- * consul/model/app/route.h - to which pod an address leads when an application connects to it. Pure.
+ * consul/model/app/route.h - determines which pod an application reaches when it connects to an address. Pure.
  *
- * A Service's endpoints are derived from its selector and the pods' readiness, as Kubernetes derives them.
+ * The endpoints of a Service are computed in the same way as in Kubernetes, from the Service's selector and the
+ * readiness of the pods.
  */
 #ifndef CONSUL_MODEL_APP_ROUTE_H
 #define CONSUL_MODEL_APP_ROUTE_H
@@ -25,35 +26,41 @@ struct app_route {
 	int64_t port;
 	const char *protocol; /* "TCP" or "UDP", static */
 
-	/* Set by route_resolve. */
+	/* route_resolve sets the following fields. */
 	enum route_kind kind;
-	char *namespace_name; /* of the Service or the pod */
+	char *namespace_name; /* The namespace of the Service or the pod. */
 	char *service_name;
-	char *pod_name;            /* if the address names one pod */
-	const cJSON *service;      /* borrowed from the list of Services; so is service_port */
+	char *pod_name;            /* Set if the address refers to a single pod. */
+	const cJSON *service;      /* This and service_port are borrowed from the list of Services. */
 	const cJSON *service_port; /* NULL if the Service does not have the port */
 	bool is_node_local;        /* only a pod on the application's node can respond */
 
-	/* Set by the observer: an array that contains every pod to which the address might lead, or why it is unknown. */
+	/*
+	 * The observer sets the following fields. pods is an array of every pod to which the address might lead. err is
+	 * set if the pods are unknown.
+	 */
 	cJSON *pods;
 	struct err err;
 
-	/* Set by route_choose. */
-	size_t selected, ready; /* the pods to which the address leads, and how many of them receive traffic */
+	/* route_choose sets the following fields. */
+	size_t selected, ready; /* The number of pods behind the address, and how many of them receive traffic. */
 	const cJSON *pod;       /* one of the selected pods, if possible a ready one; borrowed */
 	int64_t target_port;    /* the port in that pod; 0 if the pod has no port with that name */
 };
 
-/* Returns the namespace that a DNS name would have as the name of a Service, or NULL. A new string. */
+/* Interprets host as the DNS name of a Service, and returns its namespace as a new string, or NULL. */
 char *route_namespace_of(const char *host) __attribute__((warn_unused_result));
 
-/* Returns the cluster's DNS domain without the final dot, usually "consul". A new string. */
+/* Returns Consul's DNS domain without the final dot, usually "consul", as a new string. */
 char *route_consul_domain(const struct cluster_state *state) __attribute__((warn_unused_result));
 
-/* Classifies the host and port of the route. from is the application's pod, and services is an array. */
+/*
+ * Determines the kind and the target of the route from its host and port. from is the application's pod, and services
+ * is an array of Services.
+ */
 void route_resolve(struct app_route *route, const cJSON *from, const cJSON *services, const struct cluster_state *state);
 
-/* Chooses among route->pods. */
+/* Counts the pods in route->pods to which the address leads, and chooses one of them. */
 void route_choose(struct app_route *route, const cJSON *from, const struct cluster_state *state);
 
 /* Returns whether a pod on this node would reach a ready pod through a node-local route. */

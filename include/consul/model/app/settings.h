@@ -1,4 +1,4 @@
-/* consul/model/app/settings.h - how an application is configured to reach Consul, according to the spec of its pod. Pure. */
+/* consul/model/app/settings.h - reads an application's Consul connection settings from its pod spec. Pure. */
 #ifndef CONSUL_MODEL_APP_SETTINGS_H
 #define CONSUL_MODEL_APP_SETTINGS_H
 
@@ -6,30 +6,33 @@
 #include "util/str.h"
 
 struct app_settings {
-	const cJSON *container; /* the one that has the address, or else the first one; borrowed from the pod */
+	const cJSON *container; /* The container that has the address setting, or else the first container. Borrowed. */
 
-	struct app_value address; /* unset if the spec names none */
-	char *host;               /* NULL if the address is unknown; the default address if the pod has an agent */
+	struct app_value address; /* Unset if the pod spec contains no address. */
+	char *host;               /* NULL if unknown. Defaults to 127.0.0.1 if the pod runs an agent. */
 	int64_t port;             /* 0 if the address is invalid */
 	bool uses_tls;
-	bool uses_grpc;     /* it is a mesh pod or a controller of HashiCorp's chart */
-	bool is_full_url;   /* address alone determines the scheme, the host and the port */
+	bool uses_grpc;     /* The pod is a mesh pod or a controller of HashiCorp's chart. */
+	bool is_full_url;   /* The address setting alone determines the scheme, host and port. */
 
 	struct app_value ca_path;
 	struct app_value ca; /* PEM */
 	struct app_value server_name;
 	bool skips_verification;
 	bool has_client_certificate;
-	bool has_own_trust_store; /* its library does not take a CA from the spec */
+	bool has_own_trust_store; /* The client library ignores CAs in the pod spec. */
 
 	struct app_value token;
-	char *auth_method; /* with which the pod logs in, or NULL */
+	char *auth_method; /* The auth method with which the pod logs in, or NULL. */
 
-	char *service;  /* the name under which it registers, if the spec says so */
-	bool registers; /* the spec shows that it registers a service */
+	char *service;  /* The service name that the application registers, if the spec shows it. */
+	bool registers; /* The spec shows that the application registers a service. */
 };
 
-/* Fills a struct of zeros from a pod or a template. Call it again after reading the objects that it has added. */
+/*
+ * Fills in ret_settings, which must be zeroed, from a pod or a pod template. Adds the Secrets and ConfigMaps that it
+ * needs to objects. Call it again after reading the added objects.
+ */
 void app_settings_read(const cJSON *pod, struct app_objects *objects, struct app_settings *ret_settings);
 void app_settings_release(struct app_settings *settings);
 

@@ -1,9 +1,9 @@
 /*
- * consul/model/app/values.h - the values that a container gets from its pod's spec: variables, flags, mounted files, and the
- * settings in mounted configuration files. Pure.
+ * consul/model/app/values.h - looks up the values that a container gets from its pod spec: environment variables,
+ * flags, mounted files, and the settings in mounted configuration files. Pure.
  *
- * A lookup adds each Secret or ConfigMap that it needs to a struct app_objects. The caller reads the new objects, and repeats
- * the lookup, so that no unrelated Secret is read.
+ * A lookup adds each Secret or ConfigMap that it needs to a struct app_objects. The caller then reads the added objects
+ * and repeats the lookup. This way, no unrelated Secret is read.
  */
 #ifndef CONSUL_MODEL_APP_VALUES_H
 #define CONSUL_MODEL_APP_VALUES_H
@@ -16,11 +16,14 @@
 #include "kube/objects/pod_sources.h"
 #include "util/err.h"
 
-/* A Secret or a ConfigMap in the application's namespace. It has not been read yet if it has neither json nor err. */
+/*
+ * This is a Secret or a ConfigMap in the application's namespace. If neither json nor err is set, the object has not
+ * been read yet.
+ */
 struct app_object {
 	const char *kind; /* "secret" or "configmap", static */
 	char *name;
-	cJSON *json; /* secret */
+	cJSON *json; /* May contain secrets. */
 	struct err err;
 };
 
@@ -29,27 +32,30 @@ struct app_objects {
 	size_t count;
 };
 
-/* Returns the object of a source, or NULL. */
+/* Returns the Secret or ConfigMap to which source refers, or NULL. */
 const struct app_object *app_objects_find(const struct app_objects *objects, const struct kube_source *source);
 void app_objects_release(struct app_objects *objects);
 
-/* Returns when the key of a source was last written at the latest, or 0. ret_manager is the writer's name, or NULL. */
+/*
+ * Returns an upper bound for the time when the source's key was last written, according to managedFields, or 0 if it is
+ * unknown. Sets *ret_manager to the name of the field manager that wrote the key, or to NULL.
+ */
 int64_t app_source_written_at(const struct app_objects *objects, const struct kube_source *source, const char **ret_manager);
 
 enum app_value_state {
 	VALUE_UNSET,
 	VALUE_KNOWN,
-	VALUE_UNKNOWN,     /* it is set, but only the running container knows the value, or its object is unreadable */
-	VALUE_NOT_MOUNTED, /* it is a file on no volume, which only the image could contain */
-	VALUE_MISSING,     /* it is a file that its Secret or ConfigMap does not have */
+	VALUE_UNKNOWN,     /* The value is set, but is computed in the container or stored in an unreadable object. */
+	VALUE_NOT_MOUNTED, /* The file is not on a volume, so only the image could contain it. */
+	VALUE_MISSING,     /* The file is missing from the mounted Secret or ConfigMap. */
 };
 
 struct app_value {
 	enum app_value_state state;
-	char *text;                /* secret; only if the value is known */
-	char *name;                /* of the variable, flag or setting, or the path of the file */
+	char *text;                /* Set only if the value is known. May be a secret. */
+	char *name;                /* The name of the variable, flag or setting, or the path of the file. */
 	bool is_variable;
-	struct kube_source source; /* the object that contains the value; its kind is NULL for the pod's spec */
+	struct kube_source source; /* The object that contains the value. Its kind is NULL if the value is in the pod spec. */
 };
 
 struct app_container {
@@ -59,8 +65,9 @@ struct app_container {
 };
 
 /*
- * Looks up a variable ("CONSUL_HTTP_ADDR"), a flag ("-http-addr") or a setting in a mounted ConfigMap ("consul.url"). An
- * empty value is unset. Variables in the value are expanded as Kubernetes or a shell would expand them.
+ * Looks up an environment variable ("CONSUL_HTTP_ADDR"), a flag ("-http-addr") or a setting in a mounted ConfigMap
+ * ("consul.url"). An empty value is treated as unset. Variables in the value are expanded as Kubernetes or a shell
+ * would expand them.
  */
 struct app_value app_value_of(const struct app_container *scope, const char *name) __attribute__((warn_unused_result));
 
@@ -68,7 +75,10 @@ struct app_value app_value_of(const struct app_container *scope, const char *nam
 struct app_value app_value_of_file(const struct app_container *scope, const struct app_value *path)
 	__attribute__((warn_unused_result));
 
-/* Expands $NAME, ${NAME} and ${NAME:DEFAULT} in a known value, which becomes unknown if a variable is unknown. */
+/*
+ * Expands $NAME, ${NAME} and ${NAME:DEFAULT} in a known value. The value becomes unknown if one of the variables is
+ * unknown.
+ */
 void app_value_expand(const struct app_container *scope, struct app_value *value);
 
 void app_value_release(struct app_value *value);

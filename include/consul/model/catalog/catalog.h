@@ -1,9 +1,11 @@
 /*
- * consul/model/catalog/catalog.h - what pods leave behind in Consul: service instances, virtual nodes, failed client agents and login
- * tokens. Plain data, without secrets: consul/observe/catalog.h fills it, and consul/model/catalog/judge.h judges it.
+ * consul/model/catalog/catalog.h - the entries that pods can leave behind in Consul: service instances, virtual nodes,
+ * failed client agents and login tokens. Plain data, without secrets.
  *
- * Source: consul-k8s' endpoints controller, API gateway, catalog sync and client DaemonSet, for the meta that names a pod;
- * consul-esm's README, for external nodes.
+ * consul/observe/catalog.h fills in the catalog, and consul/model/catalog/judge.h decides which entries are dead.
+ *
+ * Sources: the metadata that identifies a pod comes from consul-k8s (the endpoints controller, the API gateway, catalog
+ * sync and the client DaemonSet). The metadata of external nodes comes from the README of consul-esm.
  */
 #ifndef CONSUL_MODEL_CATALOG_H
 #define CONSUL_MODEL_CATALOG_H
@@ -12,16 +14,19 @@
 
 #include "consul/model/agent_view.h"
 
-/* Most entries of one kind, and most pods. */
+/* This is the maximum number of entries of one kind, and also the maximum number of pods. */
 #define CATALOG_MAX 100000
 
-/* consul-k8s registers the pods of a Kubernetes node on a node with its name and this. */
+/*
+ * consul-k8s registers the pods of a Kubernetes node on a Consul node whose name is the Kubernetes node's name plus
+ * this suffix.
+ */
 #define CATALOG_VIRTUAL_SUFFIX "-virtual"
 
 enum entry_kind { ENTRY_INSTANCE, ENTRY_NODE, ENTRY_AGENT, ENTRY_TOKEN, ENTRY_KINDS };
 enum entry_verdict { ENTRY_UNKNOWN, ENTRY_ALIVE, ENTRY_DEAD, ENTRY_VERDICTS };
 
-/* Each belongs to one verdict: see entry_reason. */
+/* Each reason implies one verdict, which entry_reason returns. */
 enum entry_reason {
 	REASON_NOT_LISTED,
 	REASON_POD_UNCONFIRMED,
@@ -65,52 +70,55 @@ enum entry_reason {
 
 struct reason_row {
 	enum entry_verdict verdict;
-	const char *name;   /* for programs: "pod-gone" */
-	const char *text;   /* "its pod is gone" */
-	const char *advice; /* of an unknown entry: what would decide it; may be NULL */
+	const char *name;   /* The machine-readable name, such as "pod-gone". */
+	const char *text;   /* The text for users, such as "the pod exists". */
+	const char *advice; /* For an unknown entry, the options that would decide it. May be NULL. */
 };
 
-/* What `reap` has done with an entry. */
+/* The outcome records what `reap` has done with an entry. */
 enum entry_outcome { OUTCOME_NONE, OUTCOME_PLANNED, OUTCOME_REMOVED, OUTCOME_CHANGED, OUTCOME_FAILED, OUTCOMES };
 
-/* A node of Consul. Addresses here and below are those of cidr_canonical. Any string but name may be NULL. */
+/*
+ * This is a node in Consul's catalog. All addresses in this header are in the form that cidr_canonical returns. Any
+ * string except name may be NULL.
+ */
 struct catalog_node {
 	char *name;
 	char *address;
-	char *pod;     /* of a client agent of HashiCorp's chart, with */
-	char *host_ip; /* the address of its Kubernetes node */
+	char *pod;     /* The pod name, for a client agent of HashiCorp's chart. */
+	char *host_ip; /* The address of that pod's Kubernetes node. */
 	bool is_virtual;
-	bool has_agent; /* it is a gossip member, in any state */
+	bool has_agent; /* The node is a gossip member, with any status. */
 	bool has_live_agent;
-	char *agent_pod; /* in the servers' namespace, where that agent is reached; NULL: nowhere */
-	size_t first, count; /* its instances among the entries, sorted by id */
+	char *agent_pod; /* The pod in the servers' namespace through which the agent can be reached, or NULL. */
+	size_t first, count; /* The range of the node's instances in catalog.entries, sorted by ID. */
 };
 
-/* Any string but id and group may be NULL. */
+/* This is one entry that a pod could have left behind. Any string except id and group may be NULL. */
 struct catalog_entry {
 	enum entry_kind kind;
 	struct catalog_node *node; /* NULL for a token */
-	char *id;                  /* of an instance; the name of a node or agent; the accessor of a token */
-	char *group;               /* the service of an instance, the auth method of a token; else "" */
+	char *id;                  /* The ID of an instance, the name of a node or agent, or the accessor ID of a token. */
+	char *group;               /* The service of an instance, the auth method of a token, or "". */
 	char *address;
-	char *namespace_name, *pod, *uid; /* that the entry names; a token may name only a namespace */
-	char *destination;                /* of a sidecar proxy: the id of its instance */
+	char *namespace_name, *pod, *uid; /* The pod to which the entry refers. A token may have only a namespace. */
+	char *destination;                /* For a sidecar proxy, the ID of the instance that it serves. */
 	char *synced_node;                /* the Kubernetes node that catalog sync recorded for the pod */
 	int64_t index;                    /* ModifyIndex */
-	int64_t created_at;               /* of a token, by Consul's clock */
-	bool is_synced;                   /* catalog sync registered it for a Kubernetes Service */
-	bool is_external;                 /* its meta or its node says that it runs outside Kubernetes */
-	bool is_critical;                 /* a check of it or of its node is, so that lookups leave it out */
-	bool is_failing;                  /* its own check or its agent has failed, and it is not in maintenance */
-	bool is_probed;                   /* it has a passing check that connects to it or runs a command */
-	bool has_heartbeat;               /* it has a passing TTL check */
-	bool is_shared;                   /* a global token of several datacenters */
+	int64_t created_at;               /* The creation time of a token, by Consul's clock. */
+	bool is_synced;                   /* Catalog sync registered the instance for a Kubernetes Service. */
+	bool is_external;                 /* Its metadata or its node shows that the instance runs outside Kubernetes. */
+	bool is_critical;                 /* A check of the instance or its node is critical, so lookups omit the instance. */
+	bool is_failing;                  /* The instance's own check or its agent has failed, and it is not in maintenance. */
+	bool is_probed;                   /* The instance has a passing check that connects to it or runs a command. */
+	bool has_heartbeat;               /* The instance has a passing TTL check. */
+	bool is_shared;                   /* The token is global, so all datacenters share it. */
 
 	enum entry_reason reason;
 	enum entry_outcome outcome;
 };
 
-/* What a health check says about an instance or a node. A check can have several signs. */
+/* A sign is a fact that a health check reveals about an instance or a node. One check can have several signs. */
 enum check_sign { SIGN_CRITICAL, SIGN_FAILING, SIGN_MAINTENANCE, SIGN_PROBED, SIGN_HEARTBEAT, SIGN_EXTERNAL, SIGNS };
 
 struct catalog {
@@ -119,50 +127,57 @@ struct catalog {
 	size_t counts[ENTRY_KINDS];
 	struct catalog_node **nodes;
 	size_t node_count;
-	struct strv own_methods; /* auth methods with which only pods of this Kubernetes cluster can log in */
-	int64_t tokens_read_at;  /* by Consul's clock; 0 if it is not known */
+	struct strv own_methods; /* The auth methods that accept only pods of this Kubernetes cluster. */
+	int64_t tokens_read_at;  /* The time by Consul's clock, or 0 if unknown. */
 	struct err hidden;       /* why nodes may have more instances than are listed */
-	struct strv unchecked;   /* what could not be read, each with the reason */
+	struct strv unchecked;   /* A description of each thing that could not be read, with the reason. */
 
-	/* The node that is being decoded. */
+	/* The following fields hold temporary data about the node that is being decoded. */
 	struct strv signs[SIGNS]; /* the ids of the instances with each sign; "" stands for all instances */
-	size_t pending;           /* the number of its instances so far */
+	size_t pending;           /* The number of the node's instances that were decoded so far. */
 	size_t pending_checks;
 };
 
-/* For `health`. */
+/* This struct summarizes the verdicts of the service instances for `health`. */
 struct instance_counts {
 	bool known;
 	size_t of[ENTRY_VERDICTS];
 	size_t dead_passing;
-	size_t doubtful;           /* unknown ones that name a pod which is not here, or whose check fails */
-	struct strv dead_services; /* those with passing instances first */
+	size_t doubtful;           /* Unknown instances whose pod is not in this cluster, or whose check fails. */
+	struct strv dead_services; /* Services whose dead instances still pass their checks come first. */
 	struct strv doubtful_services;
-	struct err err; /* why they are not known, or may be too low */
+	struct err err; /* Why the counts are unknown or may be too low. */
 };
 
 const struct reason_row *entry_reason(enum entry_reason reason);
 enum entry_verdict entry_verdict(const struct catalog_entry *entry);
 const char *entry_verdict_name(enum entry_verdict verdict); /* "dead" */
 
-/* Orders by kind, node and id: 0 for the same entry of two reads. */
+/* Compares two entries by kind, node and ID. Returns 0 for the same entry in two different reads of the catalog. */
 int entry_compare(const struct catalog_entry *a, const struct catalog_entry *b);
 
-/* Returns the name of the Kubernetes node that a node of Consul stands for, as a new string. */
+/* Returns the name of the Kubernetes node that corresponds to a Consul node, as a new string. */
 char *catalog_kubernetes_name(const struct catalog_node *node) __attribute__((warn_unused_result));
 
-/* The instance of a node with this id; NULL: none. */
+/* Returns the instance with this ID on the node, or NULL if there is none. */
 const struct catalog_entry *catalog_instance(const struct catalog *catalog, const struct catalog_node *node, const char *id);
 
 /*
- * Functions for util/json_stream.h, whose context is the catalog: the parts and items of /v1/internal/ui/nodes, and the items of
- * /v1/acl/tokens. What a peer exports is left out, and so are tokens of no pod's login. ERR_TOO_LARGE past CATALOG_MAX.
+ * These are callbacks for util/json_stream.h, and their context is the catalog. For /v1/internal/ui/nodes,
+ * catalog_take_part decodes a service or check of a node, and catalog_take_node decodes the node itself.
+ * catalog_take_token decodes an item of /v1/acl/tokens.
+ *
+ * Entries imported from a cluster peer are skipped, and so are tokens that were not created by a login. The callbacks
+ * fail with ERR_TOO_LARGE if there are more than CATALOG_MAX entries.
  */
 int catalog_take_part(void *context, const cJSON *json, struct err *err) __attribute__((warn_unused_result));
 int catalog_take_node(void *context, const cJSON *json, struct err *err) __attribute__((warn_unused_result));
 int catalog_take_token(void *context, const cJSON *json, struct err *err) __attribute__((warn_unused_result));
 
-/* After all nodes: marks those with a live agent, and adds the failed client agents. */
+/*
+ * Marks the nodes that have a live agent, and adds an entry for each failed client agent. Call it after all nodes have
+ * been decoded.
+ */
 void catalog_take_members(struct catalog *catalog, const struct agent_view *view);
 
 void catalog_count(const struct catalog *catalog, struct instance_counts *ret_counts);

@@ -1,9 +1,15 @@
 /*
- * consul/model/catalog/judge.h - whether each entry of consul/model/catalog/catalog.h is dead, alive or not known, and why. Pure.
+ * consul/model/catalog/judge.h - decides whether each entry of consul/model/catalog/catalog.h is dead, alive or
+ * unknown, and why. Pure.
  *
- * No living entry may ever be called dead. The pods must have been read after the catalog: a pod exists before its entries do.
- * A proxy may filter lists, so a pod or node that is not listed is gone only if the API server has confirmed that.
- * Nothing in an entry names its Kubernetes cluster, so a missing pod counts only with a sign that it was in this one.
+ * A live entry must never be judged dead. This leads to three rules:
+ *
+ * - The pods must be read after the catalog, because a pod exists before its entries do.
+ * - A pod or node that is missing from a list is considered deleted only if the API server has confirmed that, because
+ *   a
+ *   proxy may filter lists.
+ * - A missing pod makes an entry dead only if there is evidence that the pod was in this Kubernetes cluster, because an
+ *   entry does not identify its Kubernetes cluster.
  */
 #ifndef CONSUL_MODEL_CATALOG_JUDGE_H
 #define CONSUL_MODEL_CATALOG_JUDGE_H
@@ -11,29 +17,41 @@
 #include "consul/model/catalog/catalog.h"
 #include "consul/model/catalog/pod_index.h"
 
-/* What only the user knows. It decides entries that are not known, and never one that is alive or is not a pod. */
+/*
+ * This struct holds facts that only the user knows, from the command line. They can decide unknown entries, but never
+ * affect an entry that is alive or does not belong to a pod.
+ */
 struct user_word {
 	bool is_only_cluster; /* no other Kubernetes cluster uses this datacenter */
-	struct strv ranges;   /* only pods of this cluster have these addresses */
-	struct strv methods;  /* only pods of this cluster log in with these */
+	struct strv ranges;   /* The address ranges that only pods of this cluster use. */
+	struct strv methods;  /* The auth methods that only pods of this cluster use. */
 
 	/*
-	 * These are dead: an instance as NODE/ID, or by an id that is on one node only; a node without a live agent, with its
-	 * instances; the failing instances of a service; a token, by its accessor.
+	 * These are the entries that the user declares dead. Each name is one of the following:
+	 * - an instance, as NODE/ID, or as an ID that exists on only one node
+	 * - a node without a live agent, which includes its instances
+	 * - a service, which stands for its failing instances
+	 * - the accessor ID of a token
 	 */
 	struct strv names;
 };
 
-/* Sets each entry's reason. Adds to unused, which may be NULL, the names that have decided nothing. */
+/*
+ * Sets the reason of each entry. Adds to unused, which may be NULL, each name in word->names that did not decide any
+ * entry.
+ */
 void catalog_judge(struct catalog *catalog, const struct pod_index *index, const struct user_word *word, struct strv *unused);
 
 /*
- * Returns whether a dead entry depends on the list of pods being complete: the entry has no reliable pod name, so the only
- * evidence is that no listed pod has its address, or is old enough to hold it.
+ * Returns whether the verdict "dead" relies on the list of pods being complete. That is the case if the entry has no
+ * reliable pod name. The only evidence is then that no listed pod has the entry's address, or is old enough to hold the
+ * token.
  */
 bool catalog_relies_on_list(const struct catalog_entry *entry);
 
-/* Whether an entry that the user has agreed to remove is, by a later read, unchanged and still dead. */
+/*
+ * Returns true if an entry that the user agreed to remove (planned) is unchanged and still dead in a later read (now).
+ */
 bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now);
 
 #endif

@@ -1,7 +1,9 @@
 /*
- * consul/model/catalog/pod_index.h - the pods and nodes of a Kubernetes cluster, as far as Consul's entries can name them. Pure.
+ * consul/model/catalog/pod_index.h - an index of the Kubernetes pods and nodes to which entries in Consul can refer.
+ * Pure.
  *
- * A pod lives until its phase is Succeeded or Failed: also while it is pending or being deleted.
+ * A pod is considered live until its phase is Succeeded or Failed. This includes pods that are pending or being
+ * deleted.
  */
 #ifndef CONSUL_MODEL_POD_INDEX_H
 #define CONSUL_MODEL_POD_INDEX_H
@@ -19,58 +21,70 @@ struct indexed_pod {
 	bool has_ended;
 };
 
-/* The listed pods of one namespace. */
+/* This struct summarizes the listed pods of one namespace. */
 struct indexed_namespace {
 	char *name;
 	size_t count;
-	int64_t oldest_at; /* when its oldest living pod was created; INT64_MAX if no pod lives */
+	int64_t oldest_at; /* The creation time of the oldest live pod, or INT64_MAX if there is none. */
 };
 
 struct pod_index {
-	/* The lists that were read to their end. A proxy may still have filtered them. */
+	/* The following fields record which lists were read completely. A proxy may still have filtered those lists. */
 	bool has_all_pods;
-	struct strv namespaces; /* whose pods it has, otherwise */
+	struct strv namespaces; /* The namespaces whose pods were listed, if has_all_pods is false. */
 	bool has_all_nodes;
 	bool has_all_ingresses;
 	bool is_filtered; /* there is evidence that a list omits objects */
 
-	/* The objects for which the API server answered a GET with NotFound. Only these are proven to be gone. */
+	/*
+	 * These lists contain the objects for which a GET request returned NotFound. Only these objects are proven to
+	 * be deleted.
+	 */
 	struct strv gone_pods; /* "NAMESPACE/NAME" */
 	struct strv gone_nodes;
 
-	/* The namespaces whose number of pods the API server has confirmed, or that do not exist. */
+	/*
+	 * This list contains the namespaces whose pod count the API server has confirmed, and the namespaces that do
+	 * not exist.
+	 */
 	struct strv counted;
-	int64_t counted_at; /* when it did so, by its own clock */
+	int64_t counted_at; /* The time of that confirmation, by the API server's clock. */
 
 	struct indexed_pod *pods;
 	size_t count;
 	struct indexed_namespace *spaces;
 	size_t space_count;
-	struct strv agents;    /* the Consul node names of the client agents in living pods */
-	struct strv addresses; /* of living pods: "IP", and "IP NAME" */
-	struct strv nodes;     /* also those that only a living pod names: "NAME", "IP", and "NAME IP" */
-	struct strv ingresses; /* the addresses of their load balancers */
-	struct strv networks;  /* the /16 or /48 ranges in which living pods have addresses */
-	char *starting;        /* the key of a living pod that has a node, and no address yet; NULL: none */
+	struct strv agents;    /* The Consul node names of the client agents in live pods. */
+	struct strv addresses; /* "IP" and "IP NAME" for each live pod. */
+	struct strv nodes;     /* "NAME", "IP" and "NAME IP" for each node, including nodes known only from a live pod. */
+	struct strv ingresses; /* The load balancer addresses of all Ingresses. */
+	struct strv networks;  /* The /16 or /48 ranges in which live pods have addresses. */
+	char *starting;        /* The key of a live pod that is scheduled but has no address yet, or NULL. */
 };
 
 void pod_index_add_pod(struct pod_index *index, const cJSON *json);
 void pod_index_add_node(struct pod_index *index, const cJSON *json);
 void pod_index_add_ingress(struct pod_index *index, const cJSON *json);
 
-/* After the last of these, and before the first question. */
+/* Prepares the index for lookups. Call it after adding the last object and before the first lookup. */
 void pod_index_sort(struct pod_index *index);
 
-/* NULL: it has none. */
+/* Returns the pod with this name, or NULL if the index does not contain it. */
 const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name);
 
-/* Returns the listed pods of the namespace. If it has none, the result has no name. Borrowed. */
+/*
+ * Returns the summary of the namespace's listed pods, which is borrowed. If the namespace has no pods, the result's
+ * name is NULL.
+ */
 const struct indexed_namespace *pod_index_namespace(const struct pod_index *index, const char *namespace_name);
 
-/* Returns whether gone_pods has this pod. */
+/* Returns whether the API server has confirmed that this pod does not exist. */
 bool pod_index_is_gone(const struct pod_index *index, const char *namespace_name, const char *name);
 
-/* Whether addresses or nodes has this pair. False if either is NULL. */
+/*
+ * Returns whether list, which is an index's addresses or nodes, contains the item "FIRST SECOND". Returns false if
+ * either string is NULL.
+ */
 bool pod_index_has_pair(const struct strv *list, const char *first, const char *second);
 
 void pod_index_release(struct pod_index *index);

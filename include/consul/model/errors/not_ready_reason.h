@@ -1,6 +1,6 @@
 /*
- * consul/model/errors/not_ready_reason.h - why one server does not work yet, in one line for people: from its pod and container,
- * from raft, and from Kubernetes' events.
+ * consul/model/errors/not_ready_reason.h - explains in one line why a server is not ready yet. The reason comes from
+ * the status of its pod and container, from Raft, and from Kubernetes events.
  */
 #ifndef CONSUL_MODEL_NOT_READY_REASON_H
 #define CONSUL_MODEL_NOT_READY_REASON_H
@@ -11,35 +11,47 @@
 
 #include "consul/model/cluster_state.h"
 
-/* What a container's waiting reason means. Source: kubelet, pkg/kubelet/images/types.go and kuberuntime_container.go. */
+/*
+ * These are the categories of a container's waiting reason. Source: the kubelet's pkg/kubelet/images/types.go and
+ * kuberuntime_container.go.
+ */
 enum not_ready_kind {
 	NOT_READY_STARTING, /* ContainerCreating, PodInitializing, or no reason */
-	NOT_READY_PULL,     /* the node cannot pull the image, and tries again */
-	NOT_READY_IMAGE,    /* the image cannot be used: its name is invalid, or the node must have it and does not */
+	NOT_READY_PULL,     /* The node cannot pull the image, and keeps retrying. */
+	NOT_READY_IMAGE,    /* The image cannot be used, for example because its name is invalid or it may not be pulled. */
 	NOT_READY_CONFIG,   /* the container cannot be created with its configuration */
-	NOT_READY_RUN,      /* the container was created, and does not start: the next try may succeed */
+	NOT_READY_RUN,      /* The container was created but failed to start. The next attempt may succeed. */
 	NOT_READY_CRASHED,  /* CrashLoopBackOff */
 	NOT_READY_OTHER,
 };
 
-/* reason may be NULL. */
+/* Returns the category of a waiting reason. reason may be NULL. */
 enum not_ready_kind not_ready_kind_of(const char *reason);
 
-/* The part of a long message of Kubernetes that has the cause: its end. Borrowed. */
+/*
+ * Returns the end of a long Kubernetes message, which is the part that contains the cause. The result points into
+ * message.
+ */
 const char *not_ready_cause(const char *message);
 
 struct not_ready {
-	char *reason;        /* one line, escaped: "cannot pull image: …", "starting", "joined, not a voter yet". Owned */
-	bool broken;         /* it needs a repair: an image that cannot be pulled, a crash loop, … */
-	bool needs_events; /* Kubernetes' events may say more: not_ready_add_event */
+	char *reason;        /* One escaped line, such as "cannot pull image: …" or "joined, not a voter yet". Owned. */
+	bool broken;         /* The server needs a repair, for example because of an image pull error or a crash loop. */
+	bool needs_events; /* Kubernetes events may have more details (not_ready_add_event). */
 };
 
 #define NOT_READY_INIT { 0 }
 
-/* peer and voter: whether the server is in the peer set that counts, and votes there. Always gives a reason. */
+/*
+ * Explains why the server is not ready, and always sets a reason. peer is true if the server is in the authoritative
+ * list of Raft peers, and voter is true if it is a voter in that list.
+ */
 void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready);
 
-/* Adds what a list of events says of the server, if needs_events: "…: FailedCreate: …". NULL events add nothing. */
+/*
+ * If needs_events is set, appends the newest relevant event about the server to the reason, as in "…: FailedCreate: …".
+ * Does nothing if events is NULL.
+ */
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
 			 struct not_ready *not_ready);
 

@@ -1,5 +1,5 @@
 /*
- * consul/model/errors/permission_error.h - which ACL or RBAC permission is missing, read from a server's errors.
+ * consul/model/errors/permission_error.h - determines from a server's errors which ACL or RBAC permission is missing.
  */
 #ifndef CONSUL_MODEL_PERMISSION_ERROR_H
 #define CONSUL_MODEL_PERMISSION_ERROR_H
@@ -9,31 +9,40 @@
 #include "consul/model/agent_view.h"
 #include "util/err.h"
 
-/* Whether Consul's ACLs caused err: no token, an unknown token, or one that lacks a permission. */
+/* Returns true if Consul's ACLs caused err, because the token is missing, unknown, or lacks a permission. */
 bool permission_error_is_acl(const struct err *err);
 
-/* Whether the consul command says so in this line of its output. */
+/* Returns true if this line of the consul command's output reports an ACL error. */
 bool permission_error_is_in_output(const char *text);
 
-/* The server's first err that ACLs caused, in the order self, members, raft peers; NULL: none. */
+/*
+ * Returns the first of the view's errors that ACLs caused, checking self, members and Raft peers in that order. Returns
+ * NULL if there is none.
+ */
 const struct err *permission_error_first(const struct agent_view *view);
 
 /*
- * The message of err, shorter if both ways failed: which permissions the user lacks in Kubernetes, or why Consul refused the
- * tunnel's request. New string.
+ * Returns the message of err as a new string. If both the tunnel and exec failed, the message is shortened where
+ * possible. It then states only which Kubernetes permissions the user lacks, or why Consul denied the request through
+ * the tunnel.
  */
 char *permission_error_message(const struct err *err);
 
 /*
- * The server does not know the token, but answered its recovery token or no token (consul/agent/query.h): its view is
- * complete.
+ * Returns true if the server rejected the token as unknown, but responded to a request with its recovery token or
+ * without a token (consul/agent/query.h). The view is then complete.
  */
 bool permission_error_was_bypassed(const struct agent_view *view);
 
-/* The user that Kubernetes' message names: "jane". New string; NULL: none. */
+/*
+ * Returns the user name in a Kubernetes error message, such as "jane", as a new string. Returns NULL if there is none.
+ */
 char *permission_error_user(const struct err *err);
 
-/* The RBAC permission that is missing: "create on pods/exec"; without the verb if err has none. New string. */
+/*
+ * Returns the missing RBAC permission as a new string, such as "create on pods/exec". Returns only the resource if err
+ * contains no verb for it.
+ */
 char *permission_error_right(const struct err *err, const char *resource);
 
 #endif

@@ -14,22 +14,25 @@
 #include "util/str.h"
 
 /*
- * An annotation of the ConfigMap NAME-ca, which records when clients first got a CA with a new key. A certificate does not
- * show that: a renewed CA may have kept its key, and the user's own CA may be years old.
+ * This annotation on the ConfigMap NAME-ca records when clients first received a CA with a new key. The dates in the
+ * certificate do not show that time, because a renewed CA may have kept its key, and a CA that the user provides may be
+ * years old.
  */
 #define CA_CHANGE_ANNOTATION "kubectl-consul/ca-change"
 
-/* Returns the value of that annotation, as a new string. */
+/* Returns the value for CA_CHANGE_ANNOTATION as a new string. */
 char *ca_change_text(int64_t changed_at, const char *new_ca_pem) __attribute__((warn_unused_result));
 
 struct ca_copy {
 	char *namespace_name;
 	struct kube_source source;
-	char *pem;          /* the certificates of that key, without any other text */
-	int64_t written_at; /* the key has not changed since then; 0 if that is unknown */
+	char *pem;          /* The certificates in that key of the object, without any other text. */
+	int64_t written_at; /* A time since which the key has not changed, or 0 if unknown. */
 };
 
-/* A certificate with the name client.DATACENTER.consul, in a Secret that the agents of a workload mount. */
+/*
+ * This is a certificate for the name client.DATACENTER.consul, stored in a Secret that the agents of a workload mount.
+ */
 struct agent_certificate {
 	char *namespace_name;
 	char *workload;
@@ -38,11 +41,11 @@ struct agent_certificate {
 };
 
 struct ca_copies {
-	struct strv certificates;  /* what the servers present on their ports, the one for RPC first; empty if unknown */
+	struct strv certificates;  /* The certificates on the servers' ports, starting with RPC. Empty if unknown. */
 	char *authorities;         /* the CAs that the servers trust for RPC */
-	struct kube_source source; /* of authorities, in the servers' namespace */
+	struct kube_source source; /* The object that contains authorities, in the servers' namespace. */
 
-	char *new_ca; /* from CA_CHANGE_ANNOTATION, or NULL */
+	char *new_ca; /* The CA that CA_CHANGE_ANNOTATION records, or NULL. */
 	int64_t changed_at;
 
 	struct ca_copy *items;
@@ -54,7 +57,10 @@ struct ca_copies {
 /* Reads CA_CHANGE_ANNOTATION. config_map may be NULL, and an invalid value is ignored. */
 void ca_copies_read_change(struct ca_copies *copies, const cJSON *config_map);
 
-/* Returns the copy in this key of an object, or NULL if it was not read. */
+/*
+ * Returns the copy of the CA that is stored in the given key of a Secret or ConfigMap, or NULL if that key was not
+ * read.
+ */
 const struct ca_copy *ca_copies_find(const struct ca_copies *copies, const char *namespace_name,
 				     const struct kube_source *source);
 
@@ -62,7 +68,7 @@ const struct ca_copy *ca_copies_find(const struct ca_copies *copies, const char 
 void ca_copies_add(struct ca_copies *copies, const char *namespace_name, const struct kube_source *source,
 		   const cJSON *object);
 
-/* Adds the names of the Secrets that the agent of a pod or pod template mounts, if they can contain a certificate. */
+/* Adds to names the Secrets that the agent of a pod or pod template mounts and that could contain a certificate. */
 void ca_copies_agent_secrets(const cJSON *pod, struct strv *names);
 
 /* Adds the agent certificates that the pod mounts from this Secret. */

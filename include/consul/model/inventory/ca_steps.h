@@ -10,19 +10,25 @@
 #include "consul/model/inventory/restarts.h"
 
 /*
- * Adds the numbered steps as lines, in the format of restart_steps_lines. Adds nothing if there is nothing to do. With
- * updates_secrets, the Secrets of `client` are omitted, because the running command updates them.
+ * Adds the numbered steps to lines, in the format of restart_steps_lines. Adds nothing if there is nothing to do. If
+ * updates_secrets is true, the Secrets created by `client` are omitted, because the running command updates them.
  */
 void ca_steps_lines(const struct ca_holders *holders, bool updates_secrets, struct strv *lines);
 
-/* Returns the command that renews the certificate of the agents of `client agent`. A new string. */
+/* Returns the command that renews the certificate of the agents created by `client agent`, as a new string. */
 char *ca_steps_agents_command(const struct cluster_state *state) __attribute__((warn_unused_result));
 
-/* Returns the command that writes the servers' CAs to the object from which a workload gets its CA, or NULL. A new string. */
+/*
+ * Returns the command that writes the servers' CAs to the object from which a workload gets its CA. The result is a new
+ * string, or NULL if the source of the servers' CAs is unknown.
+ */
 char *ca_steps_copy_command(const struct cluster_state *state, const struct inventory_workload *workload)
 	__attribute__((warn_unused_result));
 
-/* Returns "secret/consul-ca in namespace shop" for that object. A new string. */
+/*
+ * Returns a new string that describes the object from which a workload gets its CA, such as "secret/consul-ca in
+ * namespace shop".
+ */
 char *ca_steps_copy_text(const struct inventory_workload *workload) __attribute__((warn_unused_result));
 
 #endif

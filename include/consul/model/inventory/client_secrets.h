@@ -1,8 +1,9 @@
 /*
- * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app` and `client prometheus` write, in any
- * namespace. Pure.
+ * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app` and `client prometheus` write, in
+ * any namespace. Pure.
  *
- * Any user who may write a Secret can give it these labels, so the labels entitle a Secret to nothing but the public CA.
+ * Any user who can write a Secret can add these labels to it. The plugin therefore writes only the public CA to a
+ * Secret on the basis of its labels.
  */
 #ifndef CONSUL_MODEL_CLIENT_SECRETS_H
 #define CONSUL_MODEL_CLIENT_SECRETS_H
@@ -14,25 +15,28 @@
 #include "consul/model/inventory/credentials.h"
 #include "kube/config/printed_command.h"
 
-/* The kind of the Secret of `ui --create-token`. */
+/* This is the value of the kind label on the Secret that `ui --create-token` creates. */
 #define CLIENT_KIND_UI "ui"
 
-/* Returns the name of the Secret that `client app` writes for an application. A new string. */
+/* Returns the name of the Secret that `client app` writes for an application, as a new string. */
 char *client_secret_app_name(const char *set_name, const char *application) __attribute__((warn_unused_result));
 
 /* Returns whether `client app` wrote the Secret for this application of this cluster. This function accepts any Secret. */
 bool client_secret_is_of_app(const cJSON *secret, const char *namespace_name, const char *set_name, const char *application);
 
-/* Returns the label selector for the Secrets of a cluster. A new string. */
+/* Returns the label selector for the client Secrets of a cluster, as a new string. */
 char *client_secret_selector(const char *namespace_name, const char *set_name) __attribute__((warn_unused_result));
 
-/* Returns whether `client` could have written these labels and annotations. The other functions require that. */
+/*
+ * Returns whether the Secret's labels and annotations are ones that `client` could have written. Unless stated
+ * otherwise, the other functions require such a Secret.
+ */
 bool client_secret_is_well_formed(const cJSON *secret);
 
-/* Returns "secret/consul-app-web in namespace shop". A new string. This function accepts any Secret. */
+/* Returns a new string such as "secret/consul-app-web in namespace shop". This function accepts any Secret. */
 char *client_secret_text(const cJSON *secret) __attribute__((warn_unused_result));
 
-/* Returns the command that renews the Secret. A new string. */
+/* Returns the command that renews the Secret, as a new string. */
 char *client_secret_command(struct command_target target, const cJSON *secret) __attribute__((warn_unused_result));
 
 /* Returns whether a field manager other than the plugin has written this key. secret may be NULL. */
@@ -41,7 +45,7 @@ bool client_secret_is_edited(const cJSON *secret, const char *key);
 /* Returns whether the Secret has a copy of the CA, and its address does not lead to a client agent. */
 bool client_secret_needs_ca(const cJSON *secret);
 
-/* Adds the keys of the Secret that contain a token, or a CA that its users need. */
+/* Adds to known the keys of the Secret that contain a token, and the key with the CA if the Secret's users need it. */
 void client_secret_add_sources(const cJSON *secret, struct known_sources *known);
 
 #endif

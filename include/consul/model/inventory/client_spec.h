@@ -12,7 +12,10 @@
 
 #include "util/str.h"
 
-/* Returns the item after container in a pod spec, where the init containers come first. NULL starts and ends the list. */
+/*
+ * Returns the container that follows container in a pod spec, with the init containers first. Pass NULL to get the
+ * first container. Returns NULL after the last container.
+ */
 const cJSON *client_next_container(const cJSON *spec, const cJSON *container);
 
 #define FOR_EACH_CONTAINER(container_, spec_) \
@@ -20,12 +23,16 @@ const cJSON *client_next_container(const cJSON *spec, const cJSON *container);
 	     (container_) = client_next_container(spec_, container_))
 
 /*
- * Adds the values of these flags (without dashes, ended by NULL) in a container's command and arguments, including those in
- * an inline shell script. Quotes are removed, but variables are not expanded.
+ * Finds the given flags in a container's command and arguments, including inline shell scripts, and adds their values
+ * to values. flags is a NULL-terminated list of names without dashes. Quotes are removed, but variables are not
+ * expanded.
  */
 void client_flag_values(const cJSON *container, const char *const *flags, struct strv *values);
 
-/* Adds the server addresses in a pod spec: the join flags of agents, and the variables and flags of the controllers. */
+/*
+ * Adds the server addresses that a pod spec contains to addresses. They come from the join flags of agents, and from
+ * the variables and flags of controllers.
+ */
 void client_server_addresses(const cJSON *spec, struct strv *addresses);
 
 enum address_match {
@@ -34,13 +41,16 @@ enum address_match {
 	ADDRESS_ELSEWHERE,
 };
 
-/* Compares the addresses of a pod in pod_namespace with the names of Services in the namespace home. */
+/*
+ * Checks whether the addresses that a pod in pod_namespace uses refer to one of the given Services, which are in the
+ * namespace home.
+ */
 enum address_match client_addresses_match(const struct strv *addresses, const char *pod_namespace,
 					  const struct strv *services, const char *home);
 
 /*
- * Returns the Consul node name of the agent in a pod: the value of -node, or else the host name. Returns NULL if the value
- * depends on a variable that the pod does not reveal. A new string.
+ * Returns the Consul node name of the agent in a pod as a new string. The name is the value of -node, or else the host
+ * name. Returns NULL if the name depends on a variable whose value is not in the pod object.
  */
 char *client_member_name(const cJSON *pod, const cJSON *container) __attribute__((warn_unused_result));
 

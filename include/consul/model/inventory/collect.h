@@ -2,16 +2,17 @@
  * consul/model/inventory/collect.h - decides which Kubernetes objects belong to an installation, and adds them to the
  * inventory of the state. Pure.
  *
- * A workload in the servers' namespace belongs to the installation unless its labels or addresses assign it to other servers
- * in that namespace. An address that is merely wrong does not exclude it, because that is a fault to report. A workload in
- * another namespace belongs to the installation only if it names these servers, or uses a Secret of `client`.
+ * A workload in the servers' namespace belongs to the installation unless its labels or addresses assign it to other
+ * servers in that namespace. A wrong address does not exclude a workload, because a wrong address is a fault to report.
+ * A workload in another namespace belongs to the installation only if it refers to these servers, or uses a Secret
+ * created by `client`.
  */
 #ifndef CONSUL_MODEL_COLLECT_H
 #define CONSUL_MODEL_COLLECT_H
 
 #include "consul/model/cluster_state.h"
 
-/* The label selector for the workloads of HashiCorp's chart. */
+/* This label selector matches the workloads of HashiCorp's chart. */
 #define COLLECT_CHART_SELECTOR "chart=consul-helm"
 
 struct collector {
@@ -20,7 +21,7 @@ struct collector {
 	struct known_sources known; /* the objects that contain the cluster's CA or tokens */
 };
 
-/* Uses the Secrets that the inventory has at this moment. */
+/* Initializes the collector from the Secrets that are in the inventory at the time of the call. */
 void collector_init(struct collector *collector, struct cluster_state *state);
 
 /* Sorts the inventory's workloads, which invalidates pointers to them. */
@@ -31,7 +32,10 @@ void collector_finish(struct collector *collector);
 /* Returns whether a pod or a pod template runs a client agent or a part of the chart. If so, sets ret_component. */
 bool collect_classify(const cJSON *pod, enum component *ret_component);
 
-/* Records the other Consul servers in the list of the namespace's pods. set is the servers' workload. Call this first. */
+/*
+ * Records any other Consul servers that run in the namespace. pods is the list of the namespace's pods, and set is the
+ * workload of this cluster's servers. Call this function before the other collect functions.
+ */
 void collect_neighbors(const cJSON *pods, const cJSON *set, struct cluster_state *state);
 
 /* Adds the items of a list of DaemonSets or Deployments. Call this before their pods are added. list may be NULL. */
@@ -43,20 +47,23 @@ void collect_pods(struct collector *collector, const cJSON *list);
 /* Sets inventory.unfinished_job from the list of the namespace's pods. Call this after collect_neighbors. */
 void collect_jobs(const struct collector *collector, const cJSON *pods);
 
-/* The objects that the webhooks are compared with. Each is NULL if it is unknown or incomplete. */
+/*
+ * This struct holds the webhook configurations and the objects against which they are checked. Each field is NULL if
+ * the object is unknown or the list is incomplete.
+ */
 struct webhook_input {
 	const cJSON *configurations;   /* the list of MutatingWebhookConfigurations */
 	const cJSON *deployments;      /* the list of the chart's Deployments */
-	const cJSON *services, *pods;  /* the lists of the servers' namespace */
-	const cJSON *namespace_object; /* if it is given, blocks_servers is evaluated for the pods of set */
+	const cJSON *services, *pods;  /* The lists of Services and pods in the servers' namespace. */
+	const cJSON *namespace_object; /* If not NULL, blocks_servers is evaluated for the pods of set. */
 	const cJSON *set;
 };
 
 void collect_webhooks(struct cluster_state *state, const struct webhook_input *input);
 
 /*
- * Chooses pods from a list for inventory.inspected: a sample of the agents, further agents that are not ready or not members,
- * and one pod of each controller. May be called again when the members are known.
+ * Chooses the pods for inventory.inspected from a list: a sample of the agents, additional agents that are not ready or
+ * are not members, and one pod of each controller. It may be called again once the members are known.
  */
 void collect_inspected(const cJSON *list, bool is_deep, struct cluster_state *state);
 

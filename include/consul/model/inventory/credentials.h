@@ -1,5 +1,6 @@
 /*
- * consul/model/inventory/credentials.h - which CA and which ACL token a client holds, according to the spec of its pod. Pure.
+ * consul/model/inventory/credentials.h - determines from a client's pod spec which CA and which ACL token the client
+ * holds. Pure.
  *
  * This module recognizes the variables and flags of the Consul CLI, consul-dataplane, consul-k8s 1.0.9 and Patroni.
  */
@@ -14,9 +15,9 @@
 #include "util/str.h"
 
 enum credential_kind {
-	CREDENTIAL_UNKNOWN, /* the spec shows none; the pod may still have one, for example in its image */
-	CREDENTIAL_OBJECT,  /* it comes from a Secret or a ConfigMap */
-	CREDENTIAL_COPIED,  /* it is a literal value in the spec, so only a new pod can get another one */
+	CREDENTIAL_UNKNOWN, /* The spec shows no credential, but the pod may still have one, for example in its image. */
+	CREDENTIAL_OBJECT,  /* The credential comes from a Secret or a ConfigMap. */
+	CREDENTIAL_COPIED,  /* The credential is a literal value in the spec, so only a new pod can get a new value. */
 	CREDENTIAL_LOGIN,   /* the pod gets its token from an auth method when it starts */
 };
 
@@ -31,7 +32,7 @@ struct held_credentials {
 	struct credential token;
 };
 
-/* One key of an object that is known to contain the cluster's CA or one of its tokens. */
+/* This is one key of a Secret or ConfigMap that is known to contain the cluster's CA or one of its tokens. */
 struct known_source {
 	char *namespace_name;
 	struct kube_source source;
@@ -43,14 +44,15 @@ struct known_sources {
 	size_t count;
 };
 
-/* kind is "secret" or "configmap", and must be static. */
+/* Adds one key of an object to known. kind must be the static string "secret" or "configmap". */
 void known_sources_add(struct known_sources *known, const char *namespace_name, const char *kind, const char *name,
 		       const char *key, bool is_token);
 void known_sources_release(struct known_sources *known);
 
 /*
- * Reads a pod spec, including its init containers. If no variable or flag names a credential, the pod holds the known source
- * whose object it uses in any way. The caller releases the result.
+ * Returns the credentials that a pod spec shows, including its init containers. If no variable or flag specifies a
+ * credential, but the pod references the object of a known source in any way, that source is assumed. The caller
+ * releases the result.
  */
 struct held_credentials credentials_read(const cJSON *spec, const char *namespace_name, const struct known_sources *known)
 	__attribute__((warn_unused_result));
@@ -61,10 +63,13 @@ bool credentials_are_known(const struct held_credentials *credentials, const cha
 
 void credentials_release(struct held_credentials *credentials);
 
-/* Returns the PEM text that the injector has copied into a pod spec, or NULL. Borrowed. */
+/* Returns the CA's PEM text that the injector has copied into a pod spec, or NULL. The result is borrowed. */
 const char *credentials_copied_ca(const cJSON *spec);
 
-/* Returns "secret/consul-tls", "pod spec" or "login", or NULL if the kind is unknown. A new string. */
+/*
+ * Returns a new string that describes the credential's source, such as "secret/consul-tls", "pod spec" or "login".
+ * Returns NULL if the source is unknown.
+ */
 char *credential_text(const struct credential *credential) __attribute__((warn_unused_result));
 
 #endif

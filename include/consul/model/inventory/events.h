@@ -4,19 +4,25 @@
 
 #include "consul/model/inventory/inventory.h"
 
-/* A controller retries after 17 minutes at most, so an older event describes the past. */
+/*
+ * A controller retries at least every 17 minutes, so an event that is older than this limit does not describe a current
+ * problem.
+ */
 #define EVENT_AGE_MAX_S ((int64_t)20 * 60)
 
 /* Returns when the event last occurred, or 0. */
 int64_t event_time(const cJSON *event);
 
-/* Returns an event's message so that it is safe to print. The name of a rejecting webhook is never cut. A new string. */
+/*
+ * Returns an event's message as a new string that is safe to print. If the message is shortened, the name of a
+ * rejecting webhook is kept.
+ */
 char *event_quote(const char *message) __attribute__((warn_unused_result));
 
 /* Sets workload->event from a list of the warning events in the workload's namespace. list may be NULL. */
 void workload_take_event(struct inventory_workload *workload, const cJSON *list, int64_t now_s);
 
-/* A workload whose pod was rejected because a webhook was unreachable. */
+/* This struct describes a workload whose pod was rejected because a webhook was unreachable. */
 struct rejection {
 	enum kube_workload kind;
 	char *namespace_name;
@@ -25,19 +31,22 @@ struct rejection {
 };
 
 struct rejections {
-	struct rejection *items; /* the newest first, and each workload once */
+	struct rejection *items; /* One item for each workload, newest first. */
 	size_t count;
 };
 
-/* Fills a struct rejections of zeros from a list of FailedCreate events. list may be NULL. */
+/*
+ * Finds the workloads that the webhook rejected in a list of FailedCreate events. ret_rejections must be zeroed. list
+ * may be NULL.
+ */
 void rejections_find(const cJSON *list, const struct inventory_webhook *webhook, int64_t now_s,
 		     struct rejections *ret_rejections);
 void rejections_release(struct rejections *rejections);
 
-/* Returns whether a Deployment, StatefulSet or DaemonSet has fewer pods than it wants. */
+/* Returns whether a Deployment, StatefulSet or DaemonSet has fewer pods than desired. */
 bool workload_misses_pods(const cJSON *controller);
 
-/* Names the workload in webhook->rejected. The first call also moves the event to the webhook. */
+/* Adds the workload's name to webhook->rejected. The first call also moves the event from rejection to the webhook. */
 void webhook_add_rejection(struct inventory_webhook *webhook, struct rejection *rejection, const char *home);
 
 #endif

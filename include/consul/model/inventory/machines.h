@@ -1,8 +1,10 @@
 /*
- * consul/model/inventory/machines.h - the machines outside Kubernetes for which `client machine` has written a directory. Pure.
+ * consul/model/inventory/machines.h - the machines outside Kubernetes for which `client machine` has written a
+ * directory. Pure.
  *
- * The ConfigMap NAME-machines has one key for each machine. Its value is a JSON object that describes the directory that was
- * written last, and contains no secret. The plugin cannot know whether the user has copied that directory to the machine.
+ * The ConfigMap NAME-machines has one key for each machine. The value is a JSON object that describes the most recently
+ * written directory, and contains no secrets. The plugin cannot know whether the user has copied that directory to the
+ * machine.
  */
 #ifndef CONSUL_MODEL_MACHINES_H
 #define CONSUL_MODEL_MACHINES_H
@@ -18,25 +20,28 @@
 #define MACHINES_SUFFIX    "-machines"
 #define MACHINES_COMPONENT "machines" /* the ConfigMap's app.kubernetes.io/component */
 
-/* The result of a TCP connection from a server to the machine's gossip port. */
+/* This is the result of a test TCP connection from a server to the machine's gossip port. */
 enum machine_connection {
 	MACHINE_NOT_TESTED,
 	MACHINE_CONNECTS,
 	MACHINE_TIMES_OUT,
-	MACHINE_FAILS, /* at once, for example because the connection is refused */
+	MACHINE_FAILS, /* The connection failed immediately, for example because it was refused. */
 };
 
 struct machine {
-	char *name; /* also its Consul node name */
+	char *name; /* The machine's name, which is also its Consul node name. */
 	int64_t written_at;
 	bool has_token;
 	struct strv trusted_cas; /* the fingerprints of the CAs in its directory; empty without TLS */
 
-	/* Its own certificate. NULL and 0 without TLS, and if the servers issue it (auto_encrypt). */
+	/*
+	 * These fields describe the machine's own certificate. They are NULL and 0 without TLS, or if the servers issue
+	 * the certificate (auto_encrypt).
+	 */
 	char *issuer;
 	int64_t not_before, not_after;
 
-	/* Only after connection_tests_run_machines. */
+	/* The following fields are set only by connection_tests_run_machines. */
 	enum machine_connection connection;
 	char *connection_text; /* "consul-0 to 10.0.0.7:8301 (TCP): timed out" */
 };
@@ -44,17 +49,23 @@ struct machine {
 struct machines {
 	struct machine *items; /* sorted by name */
 	size_t count;
-	bool is_read;   /* the record was requested */
-	struct err err; /* why it could not be read */
+	bool is_read;   /* The ConfigMap was requested. */
+	struct err err; /* Why the ConfigMap could not be read. */
 };
 
-/* Fails with ERR_USAGE unless name is valid in DNS, and for the node identity and service identity of an ACL token. */
+/*
+ * Fails with ERR_USAGE unless name is valid as a DNS label, and as the node identity and service identity of an ACL
+ * token.
+ */
 int machine_check_name(const char *name, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds the machines of a ConfigMap, which may be NULL. Ignores a ConfigMap of another tool, and keys that are not valid names. */
+/*
+ * Adds the machines that a ConfigMap records. config_map may be NULL. A ConfigMap that another tool created is ignored,
+ * and so are keys that are not valid machine names.
+ */
 void machines_decode(const cJSON *config_map, struct machines *machines);
 
-/* Returns the value of the machine's key in the ConfigMap. A new string. */
+/* Returns the value for the machine's key in the ConfigMap, as a new string. */
 char *machine_encode(const struct machine *machine) __attribute__((warn_unused_result));
 
 /* Sets the CAs and the certificate from PEM texts. certificate_pem may be NULL. Fails if a text is not PEM. */
@@ -64,7 +75,7 @@ int machine_set_certificates(struct machine *machine, const char *bundle_pem, co
 /* Returns whether the machine's directory has every CA of a PEM bundle. */
 bool machine_trusts(const struct machine *machine, const char *bundle_pem);
 
-/* Returns the machine of this name, or NULL. */
+/* Returns the machine with this name, or NULL. */
 const struct machine *machines_find(const struct machines *machines, const char *name);
 
 /* Adds the names of all machines. */
@@ -73,7 +84,7 @@ void machines_add_names(const struct machines *machines, struct strv *names);
 /* Returns the machine's entry in a server's member list, or NULL. */
 const struct member *machine_member(const struct machine *machine, const struct agent_view *view);
 
-/* Returns the command that writes the machine's directory again. A new string. */
+/* Returns the command that regenerates the machine's directory, as a new string. */
 char *machine_renew_command(const struct machine *machine, struct command_target target) __attribute__((warn_unused_result));
 
 void machine_release(struct machine *machine);

@@ -14,8 +14,8 @@
 struct restart_step {
 	enum component component;
 	char *title;          /* "mesh pods (12 pods in 3 namespaces)" */
-	struct strv commands; /* to be run in this order; they wait for the new pods if a later step needs those */
-	struct strv notes;    /* sentences about what no command restarts, such as pods without a controller */
+	struct strv commands; /* The commands in order. They wait for the new pods if a later step depends on them. */
+	struct strv notes;    /* Instructions for workloads that no command can restart, such as pods without a controller. */
 };
 
 struct restart_steps {
@@ -27,13 +27,13 @@ struct restart_steps {
 typedef bool restart_test(const struct inventory_workload *workload, const void *context);
 
 /*
- * Returns the steps for the workloads that pass the test. Workloads that are known to have no pods are omitted. target is the
- * cluster's. The caller releases the result.
+ * Returns the steps that restart the workloads for which needs_restart returns true. Workloads that are known to have
+ * no pods are omitted. target identifies the Consul cluster. The caller releases the result.
  */
 struct restart_steps restart_steps_of(const struct inventory *inventory, restart_test *needs_restart, const void *context,
 				      struct command_target target) __attribute__((warn_unused_result));
 
-/* The indentation of a command in the result of restart_steps_lines. Such a line must not be wrapped. */
+/* restart_steps_lines indents commands with this prefix. A line with this prefix must not be wrapped. */
 #define RESTART_COMMAND_INDENT "   "
 
 /* Adds the steps as lines that are safe to print: "1. TITLE:", followed by the indented commands and notes. */

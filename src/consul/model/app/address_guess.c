@@ -41,7 +41,10 @@ static bool is_host_or_url(const char *text)
 	return end > host && (isalnum((unsigned char)*host) || *host == '[') && (!*end || (separator && *end == '/'));
 }
 
-/* A host name alone looks like any other word, so either the name or the port must show that it is an address. */
+/*
+ * Returns true if the setting seems to hold Consul's address. A bare host name looks like any other word, so either the
+ * setting's name or a port in its value must indicate an address.
+ */
 static bool is_address(const struct app_container *scope, const char *name, bool is_in_spec)
 {
 	static const char *const others[] = { "bind",  "listen",   "advertise", "join",   "grpc",     "dns",
@@ -51,7 +54,7 @@ static bool is_address(const struct app_container *scope, const char *name, bool
 
 	if (!str_has_any_nocase(name, WORDS("consul")) || str_has_any_nocase(name, others))
 		return false;
-	/* Looking up a value reads its Secret, which may be unrelated. */
+	/* Looking up the value would read a Secret that may be unrelated to Consul, so the name is checked first. */
 	if (!is_in_spec && !ends_like_address(name))
 		return false;
 	value = app_value_of(scope, name);
@@ -89,7 +92,10 @@ char *app_guess_address_name(const struct app_container *scope)
 	return NULL;
 }
 
-/* Other programs, such as Vault, also have paths that begin with /v1/. */
+/*
+ * Returns true if the URL is a request to Consul. The prefix /v1/ is not enough, because other programs such as Vault
+ * use it too.
+ */
 static bool is_consul_request(const char *authority, const char *path)
 {
 	if (str_starts_with(path, "/v1/catalog/") || str_starts_with(path, "/v1/agent/service/"))
@@ -134,7 +140,7 @@ void app_take_address_from_log(struct app *app)
 
 		if (take_url(line, settings) || settings->address.state != VALUE_UNSET)
 			continue;
-		/* Consul's libraries connect to the loopback address if they are given none. */
+		/* Consul's client libraries connect to the loopback address if no address is configured. */
 		if (str_has_any(line, WORDS("127.0.0.1:8500", "localhost:8500", "[::1]:8500"))) {
 			settings->host = xstrdup("127.0.0.1");
 			settings->port = PORT_HTTP;

@@ -74,7 +74,7 @@ bool app_may_send_token(const struct app *app, const struct cluster_state *state
 
 	if (app_may_use_other_cluster(app, state))
 		return false;
-	/* At this point, a leader that the agent has named is one of these servers. */
+	/* If the agent reported a leader, the check above has shown that the leader is one of these servers. */
 	if (route_leads_to_member(&app->route, state) || !str_is_empty(cJSON_GetStringValue(app->probe.leader.json)))
 		return true;
 	return app->has_named_servers ||

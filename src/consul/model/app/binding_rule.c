@@ -4,7 +4,7 @@
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyz"
 
-/* If the text continues with the word after optional spaces, moves past the word. */
+/* If *text starts with word after optional spaces, advances *text past the word and returns true. */
 static bool skip(const char **text, const char *word)
 {
 	const char *start = *text + strspn(*text, " ");

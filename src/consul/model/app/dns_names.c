@@ -21,7 +21,7 @@ char *dns_find_consul_name(const char *text, const char *domain)
 	const char *const start = text;
 
 	for (text += strcspn(text, HOST_LETTERS); *text; text += strcspn(text, HOST_LETTERS)) {
-		/* A word that continues a variable or an escape sequence is not the complete name. */
+		/* A word that directly follows a variable or an escape sequence is only part of a name. */
 		const bool is_partial = text > start && strchr("$})%\\", text[-1]);
 		const size_t length = strspn(text, HOST_LETTERS);
 		_cleanup_free_ char *word = xstrndup(text, length - (text[length - 1] == '.'));
@@ -43,7 +43,9 @@ static void split_words(const char *line, struct strv *words)
 	}
 }
 
-/* A zone is written as in "dns://consul.:53". */
+/*
+ * Returns true if a word of a Corefile refers to zone. The word can have a scheme and a port, as in "dns://consul.:53".
+ */
 static bool is_zone(const char *word, const char *zone)
 {
 	const char *start = strstr(word, "://") ? strstr(word, "://") + strlen("://") : word;
@@ -83,7 +85,10 @@ static char *forwarder_in_corefile(const char *text, const char *zone)
 	return NULL;
 }
 
-/* kube-dns has JSON: an object with a list for each stub domain, and a list of the upstream servers. */
+/*
+ * Returns the forwarder in a kube-dns ConfigMap. kube-dns is configured in JSON: stubDomains maps each domain to a list
+ * of addresses, and upstreamNameservers is a single list.
+ */
 static char *forwarder_in_kube_dns(const cJSON *data, const char *zone)
 {
 	const bool is_root = str_equal(zone, ".");

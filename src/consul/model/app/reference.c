@@ -145,7 +145,10 @@ const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *
 	const cJSON *chosen = NULL;
 
 	JSON_FOR_EACH (pod, pods) {
-		/* A controller replaces a pod that has ended, so such a pod would hide why it has no successor. */
+		/*
+		 * Terminated pods of such a workload are skipped. The controller should have replaced them, and
+		 * choosing one would hide the reason why it has not.
+		 */
 		if (reference->kind->can_restart && !app_pod_is_active(pod))
 			continue;
 		if (!chosen || comes_before(pod, chosen))

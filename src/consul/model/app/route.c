@@ -8,7 +8,10 @@
 
 /* ----------------------------------------------------------------------------------------------- names */
 
-/* Splits a name into its labels before ".svc". Returns whether it has that label. */
+/*
+ * Adds the labels of host that precede ".svc" to labels, or all labels if there is no ".svc". Returns whether host
+ * contains ".svc".
+ */
 static bool split_name(const char *host, struct strv *labels)
 {
 	_cleanup_strv_ struct strv all = STRV_INIT;
@@ -55,7 +58,7 @@ static bool is_headless(const cJSON *service)
 	return str_equal(json_string_at(service, "spec.clusterIP"), "None");
 }
 
-/* key is "port" or "nodePort". */
+/* Returns the Service's port entry whose field key ("port" or "nodePort") equals the route's port, or NULL. */
 static const cJSON *port_of(const struct app_route *route, const cJSON *service, const char *key)
 {
 	JSON_FOR_EACH (port, json_at(service, "spec.ports"))
@@ -75,7 +78,10 @@ static void take_service(struct app_route *route, const cJSON *service, const ch
 	replace_string(&route->service_name, xstrdup_null(json_string_at(service, "metadata.name")));
 }
 
-/* pod may be NULL. Returns whether the Service exists. */
+/*
+ * If the Service exists, points the route to it and returns true. pod is the pod's label in the DNS name of a headless
+ * Service, or NULL.
+ */
 static bool try_service(struct app_route *route, const cJSON *services, const char *pod, const char *name,
                         const char *namespace_name)
 {
@@ -91,7 +97,10 @@ static bool try_service(struct app_route *route, const cJSON *services, const ch
 	return false;
 }
 
-/* With its own search domains or host aliases, a pod can resolve names that no Service has. */
+/*
+ * Returns true if the pod has its own search domains or host aliases, with which it can resolve names that no Service
+ * has.
+ */
 static bool has_own_names(const cJSON *from)
 {
 	return json_first(json_at(from, "spec.hostAliases")) || json_first(json_at(from, "spec.dnsConfig.searches"));
@@ -195,7 +204,7 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
 
 /* ------------------------------------------------------------------------------------------------ pods */
 
-/* Returns the container port whose member key equals wanted, or 0. */
+/* Returns the number of the container port whose field key equals wanted, or 0 if there is none. */
 static int64_t container_port(const struct app_route *route, const cJSON *pod, const char *key, const cJSON *wanted)
 {
 	FOR_EACH_CONTAINER (container, json_get(pod, "spec")) {
@@ -216,7 +225,7 @@ static int64_t target_port_in(const struct app_route *route, const cJSON *pod)
 			return route->port;
 		return container_port(route, pod, "hostPort", number);
 	}
-	/* The name of a headless Service resolves to the pods, so no port is translated. */
+	/* The name of a headless Service resolves directly to the pods, so the port is not translated. */
 	if (route->kind != ROUTE_SERVICE || is_headless(route->service))
 		return route->port;
 	if (cJSON_IsString(target))
@@ -237,7 +246,7 @@ static bool selects(const struct app_route *route, const cJSON *pod, const char 
 	return kube_labels_match(json_at(route->service, "spec.selector"), json_at(pod, "metadata.labels"));
 }
 
-/* Only a Service takes readiness into account. */
+/* Returns true if the route can send traffic to the pod. Readiness matters only if the route goes through a Service. */
 static bool receives_traffic(const struct app_route *route, const cJSON *pod)
 {
 	if (route->kind == ROUTE_SERVICE && !json_bool_at(route->service, "spec.publishNotReadyAddresses", false))
@@ -245,7 +254,10 @@ static bool receives_traffic(const struct app_route *route, const cJSON *pod)
 	return json_string_at(pod, "status.podIP");
 }
 
-/* A ready pod is better than one that merely receives traffic, and a server is better than any other pod. */
+/*
+ * Returns a score for choosing among the pods. Readiness counts most, then receiving traffic, and then being a Consul
+ * server.
+ */
 static int merit_of(const struct app_route *route, const cJSON *pod, const struct cluster_state *state)
 {
 	const bool is_server = cluster_state_server_by_name(state, json_string_at(pod, "metadata.name"));

@@ -25,17 +25,21 @@ enum field {
 	FIELDS
 };
 
-/* The names under which one kind of client takes its settings: a list for each field, in the order of precedence. */
+/*
+ * This struct lists the setting names that one kind of Consul client uses. Each field has a list of names, in order of
+ * precedence.
+ */
 struct library {
 	const char *names[FIELDS]; /* separated by spaces */
-	const char *markers;       /* if not NULL, one of these names must be set, because the others are not unique */
-	int default_port;          /* 0: that of the scheme, as in any URL */
+	/* If not NULL, one of these settings must exist, because other clients use the same names. */
+	const char *markers;
+	int default_port; /* 0 means the default port of the URL scheme. */
 	bool uses_grpc;
-	bool uses_go_client; /* it also takes the variables of the Consul CLI */
-	bool is_java;        /* it expands ${NAME}, and takes CAs from a trust store */
+	bool uses_go_client; /* The client also reads the variables of the Consul CLI. */
+	bool is_java;        /* The client expands ${NAME}, and reads CAs from a trust store. */
 };
 
-/* The names come from each program's documentation. The first library that has an address applies. */
+/* The names come from each program's documentation. The first library whose address setting exists is used. */
 /* clang-format off */
 static const struct library libraries[] = {
 	{ /* the injector's init container, the controllers of consul-k8s, and consul-dataplane */
@@ -116,7 +120,7 @@ static const struct library libraries[] = {
 		},
 		.uses_go_client = true,
 	},
-	{ /* the Consul CLI, and the libraries that take its variables */
+	{ /* the Consul CLI, and libraries that read the same variables */
 		.names = {
 			[ADDRESS] = "CONSUL_HTTP_ADDR",
 			[SCHEME] = "CONSUL_HTTP_SSL",
@@ -139,7 +143,7 @@ static const struct library libraries[] = {
 		},
 		.uses_go_client = true,
 	},
-	{ /* names that many applications choose */
+	{ /* names that are common in applications */
 		.names = {
 			[ADDRESS] = "CONSUL_ADDR CONSUL_ADDRESS CONSUL_URL CONSUL_HOST consul.url consul.host",
 			[PORT] = "CONSUL_PORT consul.port",
@@ -204,14 +208,17 @@ static bool has_address(const struct app_container *scope, const struct library 
 
 	if (library->markers && marker.state == VALUE_UNSET)
 		return false;
-	/* Other programs have a flag -http-addr for their own listener. */
+	/* The command must mention consul, because other programs use a flag -http-addr for their own listener. */
 	if (library == &libraries[LIBRARY_CLI_FLAGS] &&
 	    !command_has(scope->container, (const char *const[]){ "consul", NULL }))
 		return false;
 	return address.state != VALUE_UNSET;
 }
 
-/* Sets scope->container to the container that has an address. Init containers come last. */
+/*
+ * Returns the first library whose address is set in a container, and sets scope->container to that container. Init
+ * containers are searched last. If no address is set, returns the entry for the Consul CLI.
+ */
 static const struct library *find_library(struct app_container *scope)
 {
 	static const char *const lists[] = { "spec.containers", "spec.initContainers" };
@@ -230,8 +237,9 @@ static const struct library *find_library(struct app_container *scope)
 }
 
 /*
- * Returns the name of a flag or variable that seems to be the address, and sets scope->container, or returns NULL. It
- * is used if no library has an address, or if a script passes a computed value to the Consul CLI.
+ * Returns the name of a flag or variable that seems to hold the address, and sets scope->container. Returns NULL if
+ * there is none. The guess is made only if no library's address is set, or if a script passes a computed value to the
+ * Consul CLI.
  */
 static char *guess_address(struct app_container *scope, const struct library *library)
 {
@@ -275,7 +283,9 @@ static void read_address(const struct app_container *scope, const struct library
 	text = settings->address.text;
 	if (settings->address.state == VALUE_UNSET && pod_agent_container(scope->pod))
 		text = "127.0.0.1:8500";
-	/* A socket is not an address, and "exec=" runs a program that prints the addresses. */
+	/*
+	 * The host remains unknown for a Unix socket, and for "exec=", which runs a program that prints the addresses.
+	 */
 	if (!text || str_starts_with(text, "unix://") || str_starts_with(text, "exec="))
 		return;
 	separator = strstr(text, "://");
@@ -292,7 +302,7 @@ static void read_address(const struct app_container *scope, const struct library
 	/* An address such as ":8500" means the local host. */
 	if (!*settings->host && settings->port > 0)
 		replace_string(&settings->host, xstrdup("127.0.0.1"));
-	/* Vault's chart replaces this word in the configuration file when the container starts. */
+	/* Vault's Helm chart replaces HOST_IP in the configuration file when the container starts. */
 	if (str_equal(settings->host, "HOST_IP") && !settings->address.is_variable)
 		replace_string(&settings->host, xstrdup_null(json_string_at(scope->pod, "status.hostIP")));
 }

@@ -22,7 +22,10 @@ const struct app_object *app_objects_find(const struct app_objects *objects, con
 	return NULL;
 }
 
-/* The result is valid until the next call. */
+/*
+ * Returns the object with this kind and name, and adds it as unread if it is missing. The result is valid until the
+ * next call.
+ */
 static const struct app_object *want_object(struct app_objects *objects, const char *kind, const char *name)
 {
 	struct app_object *added;
@@ -65,7 +68,10 @@ int64_t app_source_written_at(const struct app_objects *objects, const struct ku
 	return newest;
 }
 
-/* Sets the state and the text from value->source. absent is the state if the object or its key does not exist. */
+/*
+ * Sets the state and the text of value from value->source. If the object or its key does not exist, the state is set to
+ * absent.
+ */
 static void read_source(struct app_objects *objects, enum app_value_state absent, struct app_value *value)
 {
 	const struct app_object *object = want_object(objects, value->source.kind, value->source.name);
@@ -96,7 +102,7 @@ static struct app_value known(const char *text)
 	return (struct app_value){ .state = text ? VALUE_KNOWN : VALUE_UNKNOWN, .text = xstrdup_null(text) };
 }
 
-/* Takes text. NULL makes the value unknown. */
+/* Replaces the text of value, and takes ownership of text. If text is NULL, the value becomes unknown. */
 static void replace_text(struct app_value *value, char *text)
 {
 	free_secret(value->text);
@@ -104,7 +110,10 @@ static void replace_text(struct app_value *value, char *text)
 	value->state = text ? VALUE_KNOWN : VALUE_UNKNOWN;
 }
 
-/* The last item of envFrom that has the variable wins. An unreadable object after it is assumed not to have it. */
+/*
+ * Looks up a variable in the container's envFrom objects. The last object that defines the variable takes precedence.
+ * An unreadable object is assumed not to define it.
+ */
 static struct app_value from_env_from(const struct app_container *scope, const char *name)
 {
 	struct app_value found = { 0 };
@@ -146,7 +155,10 @@ static bool has_unread_env_from(const struct app_container *scope)
 static struct app_value variable_before(const struct app_container *scope, const char *name, const cJSON *end,
                                         int depth);
 
-/* Kubernetes expands $(NAME) if NAME is defined before the item, and otherwise leaves the text as it is. */
+/*
+ * Returns the value of an env entry with its references expanded, or NULL if the result is unknown. Like Kubernetes, it
+ * expands $(NAME) only if NAME is defined before the entry.
+ */
 static char *expand_item(const struct app_container *scope, const cJSON *item, int depth)
 {
 	_cleanup_buf_ struct buf out = { .max = BUF_TEXT_MAX, .secret = true };
@@ -172,7 +184,10 @@ static char *expand_item(const struct app_container *scope, const cJSON *item, i
 	return buf_detach(&out);
 }
 
-/* Considers the items of env before end, which may be NULL. */
+/*
+ * Looks up a variable in the env entries that precede end, and then in envFrom. If end is NULL, all entries are
+ * searched.
+ */
 static struct app_value variable_before(const struct app_container *scope, const char *name, const cJSON *end,
                                         int depth)
 {
@@ -195,7 +210,10 @@ static struct app_value variable_before(const struct app_container *scope, const
 	return value;
 }
 
-/* Appends the value of the reference that follows a "$", and moves text past it. Returns false if it is unknown. */
+/*
+ * Appends the value of the variable reference that follows a "$" to out, and advances *text past the reference. Returns
+ * false if the value is unknown.
+ */
 static bool add_reference(const struct app_container *scope, const char **text, struct buf *out)
 {
 	const char *closer = **text == '{' ? "}" : **text == '(' ? ")" : "";
@@ -234,11 +252,17 @@ void app_value_expand(const struct app_container *scope, struct app_value *value
 			return;
 		}
 	}
-	/* Templates and command substitutions are evaluated in the container. */
+	/*
+	 * The value is unknown if it contains a template or a command substitution, because these are evaluated in the
+	 * container.
+	 */
 	replace_text(value, strpbrk(buf_text(&out), "`{$") ? NULL : buf_detach(&out));
 }
 
-/* Finds NAME=VALUE in an inline shell script, where it overrides the container's variable. */
+/*
+ * Looks for an assignment NAME=VALUE in an inline shell script. Such an assignment overrides the container's
+ * environment variable.
+ */
 static struct app_value assignment_of(const struct app_container *scope, const char *name)
 {
 	static const char *const lists[] = { "command", "args" };
@@ -284,7 +308,10 @@ static struct app_value flag_of(const struct app_container *scope, const char *n
 
 /* --------------------------------------------------------------------------------- configuration files */
 
-/* Returns the value at a path with dots. A key may contain dots itself, and lists are searched item by item. */
+/*
+ * Returns the value at a dot-separated path, or NULL. A key may itself contain dots, and arrays are searched item by
+ * item.
+ */
 static const cJSON *setting_in(const cJSON *json, const char *path)
 {
 	JSON_FOR_EACH (item, json) {
@@ -320,7 +347,10 @@ static cJSON *parse_properties(const char *text)
 	return json;
 }
 
-/* Returns NULL for a file of another format, and for an invalid file. */
+/*
+ * Parses a .properties, HCL, YAML or JSON file. Returns NULL if the file has another format, is invalid, or does not
+ * mention Consul.
+ */
 static cJSON *parse_file(const char *name, const char *text)
 {
 	_cleanup_err_ struct err invalid = ERR_INIT;

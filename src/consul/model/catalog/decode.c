@@ -1,4 +1,4 @@
-/* From Consul's answers to the entries of consul/model/catalog/catalog.h. */
+/* This file decodes Consul's responses into the entries of consul/model/catalog/catalog.h. */
 #include <stdlib.h>
 
 #include "consul/model/catalog/catalog.h"
@@ -8,7 +8,7 @@
 
 #define LOGIN_DESCRIPTION "token created via login: "
 
-/* New string; NULL for an empty one, too. */
+/* Returns a copy of the string at path, or NULL if the string is missing or empty. */
 static char *text_at(const cJSON *json, const char *path)
 {
 	const char *text = json_string_at(json, path);
@@ -37,7 +37,10 @@ static bool can_be_name(const char *text)
 	return !str_is_empty(text) && !text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-.")];
 }
 
-/* A variable that was not expanded, such as $(POD_NAME), must not pass for a pod that is gone. */
+/*
+ * Records the entry's pod if the names are valid. Otherwise an unexpanded variable such as $(POD_NAME) would be
+ * mistaken for a deleted pod.
+ */
 static void set_pod(struct catalog_entry *entry, const char *namespace_name, const char *pod, const char *uid)
 {
 	if (!can_be_name(namespace_name) || !can_be_name(pod))
@@ -49,7 +52,10 @@ static void set_pod(struct catalog_entry *entry, const char *namespace_name, con
 
 /* ------------------------------------------------------------------------------------------- instances */
 
-/* The checks of consul-k8s have other types: they keep their last status for ever. */
+/*
+ * Returns true if an agent actively runs the check. The checks that consul-k8s creates have other types, and keep their
+ * last status forever.
+ */
 static bool is_probe(const cJSON *check)
 {
 	static const char *const probes[] = { "http", "tcp", "udp", "grpc", "h2ping", "script", "docker", NULL };
@@ -68,7 +74,10 @@ static bool is_maintenance(const char *check_id)
 	       (str_starts_with(check_id, "_service_maintenance") || str_equal(check_id, "_node_maintenance"));
 }
 
-/* Among a node's checks, only serfHealth says something about the instances: their agent has failed. */
+/*
+ * Records the signs of a check. The only node check that marks instances as failing is serfHealth, which means that
+ * their agent has failed.
+ */
 static void take_check(struct catalog *catalog, const cJSON *json)
 {
 	const char *id = json_string_at(json, "CheckID"), *service = json_string_at(json, "ServiceID");
@@ -88,7 +97,10 @@ static void take_check(struct catalog *catalog, const cJSON *json)
 			strv_add(&catalog->signs[sign], is_of_service ? service : "");
 }
 
-/* Catalog sync names a pod only in the instances that it creates from endpoints. */
+/*
+ * Reads the pod and the origin of an instance from its metadata. Catalog sync records a pod only for the instances that
+ * it creates from endpoints.
+ */
 static void take_meta(struct catalog_entry *entry, const cJSON *meta)
 {
 	static const char *const outside[] = { "nomad", "aws", "terraform", NULL };
@@ -235,7 +247,8 @@ int catalog_take_token(void *context, const cJSON *json, struct err *err)
 		_cleanup_free_ char *namespace_name = xstrndup(pod, (size_t)(slash - pod));
 
 		set_pod(entry, namespace_name, slash + 1, json_string_at(meta, "pod-uid"));
-		/* Older releases of consul-k8s log in as "NAMESPACE/" if the pod had no name yet when it was injected.
+		/*
+		 * Older releases of consul-k8s log in as "NAMESPACE/" if the pod had no name yet when it was injected.
 		 */
 		if (!slash[1] && can_be_name(namespace_name) &&
 		    clock_parse_rfc3339(json_string_at(json, "CreateTime"), &entry->created_at) == 0 &&

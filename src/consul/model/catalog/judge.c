@@ -9,7 +9,7 @@ struct judge {
 	struct catalog *catalog;
 	const struct pod_index *index;
 	const struct user_word *word;
-	struct strv used; /* of word->names */
+	struct strv used; /* The entries of word->names that have decided something. */
 };
 
 static bool is_in_range(const struct judge *judge, const char *address)
@@ -24,7 +24,10 @@ static const char *kubernetes_address(const struct catalog_node *node)
 
 /* ------------------------------------------------------------------------------------------ by address */
 
-/* A pod can run and register for seconds before its status has its address. */
+/*
+ * Judges an entry by its address alone. The verdict is postponed while any pod is starting, because a pod can run and
+ * register for several seconds before its status shows its address.
+ */
 static enum entry_reason judge_address(const struct judge *judge, const char *address, bool was_pod_here)
 {
 	const struct pod_index *index = judge->index;
@@ -60,7 +63,10 @@ static enum entry_reason judge_without_pod(const struct judge *judge, const stru
 
 /* ---------------------------------------------------------------------------------------------- by pod */
 
-/* Older releases of consul-k8s write no uid. A pod never changes its node. */
+/*
+ * Returns true if pod has the entry's pod name but is a different pod. Older releases of consul-k8s record no UID. In
+ * that case the nodes are compared, because a pod never moves to another node.
+ */
 static bool is_other_pod(const struct catalog_entry *entry, const struct indexed_pod *pod)
 {
 	_cleanup_free_ char *node =
@@ -71,7 +77,10 @@ static bool is_other_pod(const struct catalog_entry *entry, const struct indexed
 	return node && pod->node && !str_equal(node, pod->node);
 }
 
-/* is_of_here: the entry's pod was in this cluster; otherwise a missing pod is only doubt. A uid proves that, too. */
+/*
+ * Judges an entry by the pod to which it refers. is_of_here is true if that pod is known to have been in this
+ * Kubernetes cluster. A matching UID also proves that. Without such proof, a missing pod results in the reason doubt.
+ */
 static enum entry_reason judge_pod(const struct judge *judge, const struct catalog_entry *entry, bool is_of_here,
                                    enum entry_reason doubt)
 {
@@ -92,7 +101,10 @@ static enum entry_reason judge_pod(const struct judge *judge, const struct catal
 	return is_its_pod ? REASON_POD_ENDED : REASON_POD_REPLACED;
 }
 
-/* A pod's annotations can overwrite the meta, but not the id. */
+/*
+ * Returns true if the instance ID confirms the pod name. A pod's annotations can overwrite the instance's metadata, but
+ * not its ID.
+ */
 static bool id_has_pod(const struct catalog_entry *entry)
 {
 	_cleanup_free_ char *id = xasprintf("%s-%s", entry->pod, entry->group);
@@ -115,7 +127,10 @@ static enum entry_reason judge_with_pod(const struct judge *judge, const struct 
 		return reason;
 	if (pod_index_has_pair(&index->addresses, entry->address, entry->pod))
 		return REASON_ADDRESS_IN_USE;
-	/* Another pod that has taken over the address can pass the check, too. */
+	/*
+	 * A passing check proves nothing if another pod has taken over the address, because that pod could pass the
+	 * check too.
+	 */
 	if (entry->is_probed && entry->node->has_live_agent && !is_address_used)
 		return REASON_CHECK_PASSES;
 	if (reason == REASON_POD_UNCONFIRMED && !is_address_used)
@@ -125,7 +140,10 @@ static enum entry_reason judge_with_pod(const struct judge *judge, const struct 
 	return reason;
 }
 
-/* A NodePort instance has the address of the pod's node, so that node must be known or gone. */
+/*
+ * Returns true if the synced pod's node is known to exist or known to be deleted. This matters because an instance of a
+ * NodePort Service has the address of that node.
+ */
 static bool knows_synced_node(const struct pod_index *index, const struct catalog_entry *entry)
 {
 	if (!entry->synced_node)
@@ -134,8 +152,11 @@ static bool knows_synced_node(const struct pod_index *index, const struct catalo
 }
 
 /*
- * Catalog sync also registers the address of a node, a load balancer or an Ingress, and may name one of the pods behind
- * it. Such an instance keeps working when that pod is gone. reason is the result for the pod, and is not an alive one.
+ * Judges an instance that catalog sync registered. reason is the result for its pod, and does not have the verdict
+ * "alive".
+ *
+ * Catalog sync also registers the address of a node, a load balancer or an Ingress, and may record one of the pods
+ * behind that address. Such an instance keeps working after that pod is deleted.
  */
 static enum entry_reason judge_synced(const struct judge *judge, const struct catalog_entry *entry,
                                       enum entry_reason reason)
@@ -154,7 +175,10 @@ static enum entry_reason judge_synced(const struct judge *judge, const struct ca
 	return reason;
 }
 
-/* On a node without an agent, only a monitor such as consul-esm runs probes. Its node meta can be configured. */
+/*
+ * Returns true if the instance runs outside Kubernetes. The node metadata is not enough, because consul-esm can be
+ * configured to use other keys. On a node without an agent, only such an external monitor runs active checks.
+ */
 static bool is_external(const struct catalog_entry *entry)
 {
 	return entry->is_external || (entry->is_probed && !entry->node->has_agent);
@@ -172,9 +196,11 @@ static enum entry_reason judge_instance(const struct judge *judge, const struct 
 }
 
 /*
- * A pod exists before it logs in, so a token that names only a namespace is dead if every pod there is newer. The pods
- * were counted after the tokens were read, so lag_s is at least as large as the lag of Consul's clock behind the API
- * server's.
+ * Judges a token whose login identifies only a namespace. A pod exists before it logs in, so the token is dead if every
+ * pod in that namespace is newer than the token.
+ *
+ * The pods were counted after the tokens were read, so lag_s is an upper bound for how far Consul's clock is behind the
+ * API server's clock.
  */
 static enum entry_reason judge_nameless_token(const struct judge *judge, const struct catalog_entry *entry,
                                               bool is_of_here)
@@ -193,7 +219,10 @@ static enum entry_reason judge_nameless_token(const struct judge *judge, const s
 	return is_of_here ? REASON_NO_OLDER_POD : REASON_OTHER_METHOD;
 }
 
-/* Another datacenter may have an auth method of the same name. */
+/*
+ * Judges a login token. The name of the auth method does not prove the origin of a global token, because another
+ * datacenter may have an auth method with the same name.
+ */
 static enum entry_reason judge_token(const struct judge *judge, const struct catalog_entry *entry)
 {
 	const bool is_our_method =
@@ -208,20 +237,29 @@ static enum entry_reason judge_token(const struct judge *judge, const struct cat
 
 /* --------------------------------------------------------------------------------------------- by name */
 
-/* An instance without an id has its service's name as that. */
+/*
+ * Returns true if name is the entry's own ID. An instance that was registered without an ID gets its service name as
+ * the ID, which does not identify it.
+ */
 static bool has_id(const struct catalog_entry *entry, const char *name)
 {
 	return str_equal(entry->id, name) && !str_equal(entry->id, entry->group);
 }
 
-/* No option removes an entry that shows that it is not a pod. */
+/*
+ * Returns true if the entry is unknown and the user's options may decide it. No option removes an entry that evidently
+ * does not belong to a pod.
+ */
 static bool is_undecided(const struct catalog_entry *entry)
 {
 	return entry_verdict(entry) == ENTRY_UNKNOWN && entry->reason != REASON_EXTERNAL &&
 	       entry->reason != REASON_NOT_POD_ADDRESS;
 }
 
-/* The name of a node or a service does not include an instance whose pod may be hidden from the user. */
+/*
+ * Returns true if name, which was passed to --dead, selects the instance. A node name or service name does not select
+ * an instance whose pod may be hidden from the user.
+ */
 static bool names_instance(const struct catalog_entry *entry, const char *name)
 {
 	const struct catalog_node *node = entry->node;
@@ -256,13 +294,16 @@ static void take_name(struct judge *judge, const char *name)
 
 /* ------------------------------------------------------------------------------------- what follows from it */
 
-/* Returns whether a proxy is undecided by itself, so that it shares the fate of its instance. */
+/* Returns whether a sidecar proxy has no verdict of its own, so that it gets the verdict of its instance. */
 static bool follows_instance(const struct catalog_entry *proxy)
 {
 	return is_undecided(proxy) && proxy->reason != REASON_POD_UNCONFIRMED;
 }
 
-/* An agent removes the sidecar of a service with it. */
+/*
+ * Keeps a dead instance if its sidecar proxy may be alive, because an agent removes the sidecar together with the
+ * service.
+ */
 static void spare_sidecar(const struct judge *judge, struct catalog_entry *entry)
 {
 	_cleanup_free_ char *id = xasprintf("%s-sidecar-proxy", entry->id);
@@ -280,13 +321,15 @@ static void judge_proxy(const struct judge *judge, struct catalog_entry *entry)
 		entry->reason = REASON_SERVICE_DEAD;
 }
 
-/* Only HashiCorp's chart tells that an agent ran in a pod. */
+/*
+ * Judges a failed client agent. Only the agents of HashiCorp's chart have metadata that shows that they ran in a pod.
+ */
 static enum entry_reason judge_agent(const struct judge *judge, const struct catalog_node *node)
 {
 	const bool was_pod = node->pod && node->host_ip;
 	const enum entry_reason reason = judge_address(judge, node->address, was_pod && judge->word->is_only_cluster);
 
-	/* Consul removes an agent by its name, which a new pod may have taken over with another address. */
+	/* Consul removes an agent by name, and a new pod with a different address may now use that name. */
 	if (strv_search(&judge->index->agents, node->name))
 		return REASON_NAME_IN_USE;
 	if (reason == REASON_ONLY_ADDRESS && was_pod)
@@ -294,7 +337,10 @@ static enum entry_reason judge_agent(const struct judge *judge, const struct cat
 	return reason == REASON_ADDRESS_FREE ? REASON_NODE_GONE : reason;
 }
 
-/* Instances that the user has named one by one do not show whose node it is. */
+/*
+ * Judges a virtual node. Instances that the user declared dead individually do not show which Kubernetes cluster the
+ * node belongs to.
+ */
 static enum entry_reason judge_virtual(const struct judge *judge, const struct catalog_node *node)
 {
 	for (size_t i = 0; i < node->count; i++)
@@ -304,8 +350,9 @@ static enum entry_reason judge_virtual(const struct judge *judge, const struct c
 }
 
 /*
- * Consul removes a node with all its instances, also with one that is registered at that moment. So the virtual node of
- * a Kubernetes node that exists stays, even if it is empty.
+ * Judges a virtual node or a failed agent. Consul removes a node together with all its instances, including any
+ * instance that is being registered at that moment. The virtual node of an existing Kubernetes node is therefore kept,
+ * even if it is empty.
  */
 static enum entry_reason judge_node(struct judge *judge, const struct catalog_node *node)
 {
@@ -352,7 +399,7 @@ void catalog_judge(struct catalog *catalog, const struct pod_index *index, const
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		if (entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent && entry_verdict(entry) == ENTRY_DEAD)
 			spare_sidecar(&judge, entry);
-	/* The entry of a node comes after its instances. */
+	/* One pass is enough, because the entry of a node comes after the entries of its instances. */
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
 		if (entry->kind == ENTRY_INSTANCE)
 			judge_proxy(&judge, entry);
@@ -373,7 +420,10 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 	return entry->kind == ENTRY_AGENT || (entry->kind == ENTRY_INSTANCE && (!entry->pod || !id_has_pod(entry)));
 }
 
-/* The instances that showed whose node it is may have been removed since. */
+/*
+ * An empty node with REASON_OTHER_NODE is still dead, because the instances that tied it to this Kubernetes cluster may
+ * have been removed in the meantime.
+ */
 bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now)
 {
 	if (planned->index != now->index)

@@ -8,7 +8,10 @@
 #include "util/clock.h"
 #include "util/json.h"
 
-/* Addresses in further networks are not recognized as pod addresses, which only keeps more entries. */
+/*
+ * Addresses in networks beyond this limit are not recognized as pod addresses. That is safe, because it only causes
+ * more entries to be kept.
+ */
 enum { NETWORKS_MAX = 256 };
 
 static void add_network(struct pod_index *index, const char *ip)
@@ -38,7 +41,10 @@ static void add_node(struct pod_index *index, const char *name, const char *addr
 	strv_take(&index->nodes, ip);
 }
 
-/* A configuration file can set another name than the spec shows, which is usually the name of the pod. */
+/*
+ * Records the possible node names of a client agent. The pod name is added too, because a configuration file can
+ * override the name in the spec, and usually sets it to the pod name.
+ */
 static void add_agent(struct pod_index *index, const cJSON *json, const char *pod_name)
 {
 	char *name;
@@ -120,7 +126,7 @@ static void release_namespaces(struct pod_index *index)
 	index->space_count = 0;
 }
 
-/* The pods are sorted, so the pods of a namespace follow each other. */
+/* Builds the summary of each namespace. The pods are sorted, so the pods of a namespace are adjacent. */
 static void sum_up_namespaces(struct pod_index *index)
 {
 	struct indexed_namespace *space = NULL;

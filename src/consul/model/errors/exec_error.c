@@ -5,9 +5,12 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define SHOWN_BYTES 200 /* how much of a program's output is shown */
+#define SHOWN_BYTES 200 /* The maximum length of a program's output in a message. */
 
-/* The container runtime's message for a missing program. crun writes "executable file `sh` not found". */
+/*
+ * This function matches the container runtime's message for a missing program. crun writes "executable file `sh` not
+ * found".
+ */
 bool exec_error_is_no_shell(const struct err *err)
 {
 	return err->kind == ERR_FAILED && err->message &&
@@ -26,7 +29,10 @@ char *exec_error_last_line(const char *text, size_t length)
 	return str_visible(last ? last : "no output", SHOWN_BYTES);
 }
 
-/* A debug container sees the process and, below /proc/1/root, its files. */
+/*
+ * Reports that the container has no shell. The hint suggests a debug container, which can see the Consul process and
+ * its files below /proc/1/root.
+ */
 static int fail_as_missing(struct command_target target, const struct server *server, const char *what, struct err *err)
 {
 	const struct kube_pod *pod = &server->pod;
@@ -38,7 +44,7 @@ static int fail_as_missing(struct command_target target, const struct server *se
 	                    pod->name, server->container->name, pod->node ? pod->node : "where it runs");
 }
 
-/* Messages of the kubelet and the container runtimes. */
+/* Returns true if the error from the kubelet or the container runtime means that the container is not running. */
 static bool has_no_container(const struct err *err)
 {
 	static const char *const words[] = { "container not found", "CONTAINER_EXITED", "stopped container",

@@ -8,9 +8,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Longer reasons are cut. */
+/* Longer reasons are truncated. */
 #define REASON_SHOWN ((size_t)300)
-/* Older events have another cause. */
+/* Older events are ignored, because they probably describe an earlier problem. */
 #define EVENT_AGE_MAX_S 600
 
 enum not_ready_kind not_ready_kind_of(const char *reason)
@@ -39,7 +39,7 @@ enum not_ready_kind not_ready_kind_of(const char *reason)
 	return reason ? NOT_READY_OTHER : NOT_READY_STARTING;
 }
 
-/* Long messages have the cause at the end: after the last colon but one. */
+/* The cause is the text after the second-to-last colon. */
 const char *not_ready_cause(const char *message)
 {
 	const char *last = message, *before = message;
@@ -51,7 +51,7 @@ const char *not_ready_cause(const char *message)
 	return before;
 }
 
-/* On one line, escaped. */
+/* Returns text as a single escaped line, in a new string. */
 static char *one_line(const char *text)
 {
 	_cleanup_free_ char *line = str_one_line(text, strlen(text));
@@ -68,8 +68,10 @@ static char *with_message(const char *reason, const char *message)
 
 /* ----------------------------------------------------------------------------------- from the state */
 
-/* While the node tries to pull an image, the reason changes, and has a message only sometimes: the events have the
- * cause. */
+/*
+ * Explains the state of a container that is not running. For an image pull, the cause is taken from the events, because
+ * the waiting reason keeps changing and only sometimes has a message.
+ */
 static void explain_container(const struct kube_container *container, struct not_ready *not_ready)
 {
 	const char *reason = container->waiting_reason;
@@ -90,7 +92,10 @@ static void explain_container(const struct kube_container *container, struct not
 	}
 }
 
-/* Consul's container waits for an init container or a sidecar that does not start. False: it does not. */
+/*
+ * If the Consul container is waiting for an init container or sidecar that does not start, sets the reason and returns
+ * true.
+ */
 static bool explain_blocker(const struct kube_pod *pod, struct not_ready *not_ready)
 {
 	const struct kube_container *blocker = kube_pod_blocker(pod);
@@ -134,7 +139,9 @@ static const char *consul_reason(const struct agent_view *view, bool peer, bool 
 	return "running, not in raft yet";
 }
 
-/* Consul's own reason, if its log was read (consul/observe/data_dir.h): Kubernetes only says that the container ended.
+/*
+ * Replaces the reason with Consul's own error message if its log was read (consul/observe/data_dir.h). Kubernetes
+ * reports only that the container exited.
  */
 static void add_exit_message(const struct server *server, struct not_ready *not_ready)
 {
@@ -169,7 +176,7 @@ void not_ready_release(struct not_ready *not_ready)
 
 /* --------------------------------------------------------------------------------------- from events */
 
-/* RFC 3339 times sort as text. */
+/* Returns the time of an event as an RFC 3339 string. Such strings can be compared as text. */
 static const char *event_time(const cJSON *event)
 {
 	const char *last = json_string_at(event, "lastTimestamp");
@@ -186,7 +193,7 @@ static bool is_recent(const cJSON *event, int64_t now_s)
 	return clock_parse_rfc3339(event_time(event), &when_s) == 0 && now_s - when_s <= EVENT_AGE_MAX_S;
 }
 
-/* Events that repeat what the pod's status says, which is newer. */
+/* Events with these reasons are ignored, because the pod status has the same information and is more recent. */
 static const char *const told_by_status[] = { "Unhealthy", "Failed", "BackOff", "FailedScheduling", NULL };
 
 static bool is_about_pull(const char *reason, const char *message)
@@ -201,7 +208,10 @@ static bool says_more(const char *reason, const char *message)
 	return !str_is_one_of(reason, told_by_status);
 }
 
-/* A pod that is being deleted still has the events from its start, which do not explain why it is slow to stop. */
+/*
+ * Returns true for events that explain why a pod is slow to stop. A terminating pod still has the events from its
+ * start, which are irrelevant.
+ */
 static bool is_about_stop(const char *reason, const char *message)
 {
 	static const char *const reasons[] = { "FailedKillPod", "FailedPreStopHook", "ExceededGracePeriod",
@@ -211,11 +221,13 @@ static bool is_about_stop(const char *reason, const char *message)
 	return str_is_one_of(reason, reasons);
 }
 
-/* Containerd and CRI-O pass on these words of the container runtime. */
+/* containerd and CRI-O include this text from the low-level runtime in their errors. */
 #define EXEC_FAILED "exec failed: "
 
-/* A probe whose program is not in the image, such as a shell: the pod never becomes ready. Other files can be missing
- * for a moment, such as those of a cgroup.
+/*
+ * Returns true if the event shows that a probe's program, such as a shell, is missing from the image. The pod then
+ * never becomes ready. Errors about other missing files, such as cgroup files, are ignored because they can be
+ * temporary.
  */
 static bool is_about_probe(const char *reason, const char *message)
 {
@@ -234,7 +246,7 @@ static tells *choose_events(const struct server *server, const struct not_ready 
 	return not_ready->broken ? is_about_pull : says_more;
 }
 
-/* The newest event about the object with this uid that fits. */
+/* Returns the newest recent event about the object with this UID for which fits returns true, or NULL. */
 static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
 {
 	const cJSON *newest = NULL;
@@ -251,7 +263,10 @@ static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fit
 	return newest;
 }
 
-/* "executable file `/bin/sh` not found in $PATH: …" */
+/*
+ * Returns the reason for a probe that cannot run, with a cause such as "executable file `/bin/sh` not found in $PATH:
+ * …".
+ */
 static char *probe_cause(const char *message)
 {
 	const char *cause = message;

@@ -29,7 +29,7 @@ const struct err *permission_error_first(const struct agent_view *view)
 	return NULL;
 }
 
-/* Kubernetes allows neither way. NULL: something else has failed. */
+/* Returns a message if RBAC forbids both port forwarding and exec. Returns NULL for any other failure. */
 static char *forbidden_words(const struct err *err)
 {
 	_cleanup_free_ char *user = permission_error_user(err),
@@ -66,7 +66,7 @@ char *permission_error_user(const struct err *err)
 	return length > 0 ? xstrndup(name + 6, length) : NULL;
 }
 
-/* '… cannot get resource "pods/exec" …' */
+/* The verb is taken from a message such as '… cannot get resource "pods/exec" …'. */
 char *permission_error_right(const struct err *err, const char *resource)
 {
 	static const char cannot[] = " cannot ";

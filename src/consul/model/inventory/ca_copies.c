@@ -27,7 +27,10 @@ void ca_copies_read_change(struct ca_copies *copies, const cJSON *config_map)
 
 /* ---------------------------------------------------------------------------------------------- copies */
 
-/* Returns the certificates in a key as a new string, or NULL. A private key in the same text is not kept. */
+/*
+ * Returns the certificates in one key of a Secret or ConfigMap as a new string, or NULL. Any private key in that value
+ * is dropped.
+ */
 static char *certificates_in(const cJSON *object, bool is_secret, const char *key)
 {
 	const char *value = cJSON_GetStringValue(json_get(json_get(object, "data"), key));
@@ -40,7 +43,10 @@ static char *certificates_in(const cJSON *object, bool is_secret, const char *ke
 	return certificate_bundle(is_secret ? buf_text(&text) : value, NULL, &pem, &invalid) == 0 ? pem : NULL;
 }
 
-/* Kubernetes records when each field manager last changed any of its fields. */
+/*
+ * Returns an upper bound for the time when the key was last written, or 0. Kubernetes records only when each field
+ * manager last changed any of its fields.
+ */
 static int64_t last_write_of(const cJSON *object, const char *key)
 {
 	_cleanup_free_ char *field = xasprintf("f:%s", key);
@@ -88,7 +94,10 @@ static bool may_be_certificate(const char *key)
 	return key && (str_ends_with(key, ".crt") || str_ends_with(key, ".pem") || str_ends_with(key, "cert"));
 }
 
-/* Returns whether a Secret's volume source mounts this key or, if key is NULL, any key that can be a certificate. */
+/*
+ * Returns whether a Secret volume source mounts this key. If key is NULL, returns whether it mounts any key that could
+ * be a certificate.
+ */
 static bool mounts_key(const cJSON *source, const char *key)
 {
 	JSON_FOR_EACH (item, json_get(source, "items"))
@@ -122,7 +131,10 @@ void ca_copies_agent_secrets(const cJSON *pod, struct strv *names)
 	add_mounted_secrets(pod, NULL, names);
 }
 
-/* `consul tls cert create -client` and `client agent` use this name. */
+/*
+ * Returns true if the certificate is for client.DATACENTER.consul, the name that `consul tls cert create -client` and
+ * `client agent` use.
+ */
 static bool has_agent_name(const char *pem)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;

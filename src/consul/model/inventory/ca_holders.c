@@ -11,11 +11,15 @@ struct judge {
 	struct ca_holders *holders;
 	const struct cluster_state *state;
 	const struct ca_copies *copies;
-	int64_t verifies_at; /* the present time, unless the servers' own certificate has expired */
-	int64_t issued_at;   /* of the servers' CA */
-	bool is_recorded;    /* copies->changed_at is about the CA that the holders need */
+	/* The time at which certificates are verified: now, unless the servers' certificate has expired. */
+	int64_t verifies_at;
+	int64_t issued_at; /* When the servers' CA was issued. */
+	bool is_recorded;  /* copies->changed_at refers to the CA that the holders need. */
 
-	/* Thousands of pods share a few texts, and each verification takes a millisecond. */
+	/*
+	 * These lists cache the verification results, because thousands of pods share a few PEM texts and each
+	 * verification takes a millisecond.
+	 */
 	struct strv current_texts, outdated_texts;
 };
 
@@ -32,7 +36,10 @@ static bool verifies(const char *certificate, const char *authorities, int64_t a
 	return certificate_verify(certificate, authorities, at, &reason) == 0;
 }
 
-/* A client may use any of the servers' ports, and each port can have its own certificate. */
+/*
+ * Returns true if pem verifies at least one of the servers' certificates. Each port can have its own certificate, and a
+ * client may use any port.
+ */
 static bool verifies_servers(const struct judge *judge, const char *pem)
 {
 	ARRAY_FOR_EACH (certificate, judge->copies->certificates.items, judge->copies->certificates.count)
@@ -96,7 +103,10 @@ static const struct ca_copy *copy_of(const struct judge *judge, const struct inv
 	return ca_copies_find(judge->copies, workload->namespace_name, &workload->credentials.ca.source);
 }
 
-/* A client that connects to an agent or a proxy can need another CA than the servers' CA. */
+/*
+ * Returns true if the workload connects directly to the servers. A client that connects to an agent or a proxy may need
+ * a different CA.
+ */
 static bool connects_to_servers(const struct judge *judge, const struct inventory_workload *workload)
 {
 	const cJSON *secret = client_secret_of(judge, workload);
@@ -154,7 +164,7 @@ static bool holds_ca(const struct inventory_workload *workload)
 	return !is_optional || workload->credentials.ca.kind != CREDENTIAL_UNKNOWN;
 }
 
-/* The chart's agents get a new certificate whenever they start. */
+/* Returns true for the agents of HashiCorp's chart, which get a new certificate whenever they start. */
 static bool renews_at_start(const struct judge *judge, const struct inventory_workload *workload)
 {
 	return workload->release && judge->state->owner.is_chart;
@@ -202,7 +212,10 @@ static int64_t newest_outdated_pod(struct judge *judge, const struct inventory_w
 	return newest;
 }
 
-/* Judges the certificates that can be read. Returns when the newest mesh pod with an outdated CA was created, or 0. */
+/*
+ * Checks the workload's CA copies and certificates that could be read. Returns when the newest mesh pod with an
+ * outdated CA was created, or 0.
+ */
 static int64_t judge_contents(struct judge *judge, const struct inventory_workload *workload, struct ca_holder *holder)
 {
 	const bool is_future = judge->holders->goal == CA_GOAL_FUTURE;
@@ -231,7 +244,8 @@ static bool started_before(const struct inventory_workload *workload, int64_t ti
 }
 
 /*
- * Returns a time before which the workload's source did not have the CA. Another issuer changes the servers' Secret
+ * Returns a time before which the workload's Secret or ConfigMap did not contain the CA. If another tool issues the
+ * certificates, the CA's issue time may be used instead of the recorded time. Such a tool changes the servers' Secret
  * before the plugin records the change, and rewrites that Secret at each renewal.
  */
 static int64_t available_since(const struct judge *judge, const struct inventory_workload *workload)
@@ -245,7 +259,11 @@ static int64_t available_since(const struct judge *judge, const struct inventory
 	return copy && copy->written_at > 0 && copy->written_at < since ? copy->written_at : since;
 }
 
-/* The plugin makes its own agents reload their files. A pod with the CA in its spec needs no guess. */
+/*
+ * Estimates from start times whether the workload's processes still use an old CA. The plugin's own agents are skipped,
+ * because the plugin makes them reload their files. Pods with the CA in their spec are skipped too, because that CA can
+ * be checked directly.
+ */
 static void judge_process(const struct judge *judge, const struct inventory_workload *workload, int64_t injected_at,
                           struct ca_holder *holder)
 {
@@ -253,7 +271,7 @@ static void judge_process(const struct judge *judge, const struct inventory_work
 
 	if (workload->is_ours || workload->credentials.ca.kind == CREDENTIAL_COPIED || !holds_ca(workload))
 		return;
-	/* An injector that has copied an outdated CA into a pod has that CA itself. */
+	/* If the injector has copied an outdated CA into a pod, the injector itself still uses that CA. */
 	if (holders->goal == CA_GOAL_FUTURE ||
 	    (workload->component == COMPONENT_INJECTOR && started_before(workload, injected_at))) {
 		holder->has_old_process = true;
@@ -286,7 +304,10 @@ static void judge_workloads(struct judge *judge)
 
 /* ------------------------------------------------------------------------------------------------- all */
 
-/* Returns false if the servers' own files are unknown or do not match, because then no copy can be judged. */
+/*
+ * Reads the servers' CA. Returns false if the servers' certificate or CA is unknown, or if they do not match. No copy
+ * can be checked in that case.
+ */
 static bool read_servers_ca(struct judge *judge)
 {
 	const struct ca_copies *copies = judge->copies;
@@ -308,7 +329,10 @@ static bool read_servers_ca(struct judge *judge)
 	return true;
 }
 
-/* The record of an earlier rotation names the CA that is in use. */
+/*
+ * Returns true if the annotation records the new CA of a paused rotation. An annotation from an earlier rotation
+ * contains the CA that is already in use.
+ */
 static bool knows_next_ca(const struct judge *judge)
 {
 	return judge->copies->new_ca && !judge->is_recorded &&

@@ -3,7 +3,7 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "util/format.h"
 
-/* Further agents are counted, and a command lists them. */
+/* At most this many agents are listed by name. For the rest, the output has a count and a command that lists them. */
 #define NAMED_AGENTS_MAX 40
 
 char *ca_steps_agents_command(const struct cluster_state *state)
@@ -30,7 +30,7 @@ static char *read_command(const struct cluster_state *state)
 	                    output);
 }
 
-/* A patch keeps the object's other keys. Nothing is written if the CA cannot be read. */
+/* The command uses a patch in order to keep the object's other keys, and writes nothing if the CA cannot be read. */
 char *ca_steps_copy_command(const struct cluster_state *state, const struct inventory_workload *workload)
 {
 	const struct kube_source *source = &workload->credentials.ca.source;

@@ -4,7 +4,10 @@
 
 #include "util/json.h"
 
-/* As a word of a script, or as the end of a path. "${NAME}-server" does not have "-server". */
+/*
+ * Returns true if script contains word as a separate word or as the last part of a path. For example, "${NAME}-server"
+ * does not contain the word "-server".
+ */
 static bool script_has(const char *script, const char *word)
 {
 	for (const char *at = script; (at = strstr(at, word)); at++)

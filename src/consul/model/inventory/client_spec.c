@@ -74,7 +74,10 @@ void client_server_addresses(const cJSON *spec, struct strv *addresses)
 	}
 }
 
-/* A Service is SERVICE.NAMESPACE, or SERVICE within its namespace. The name of a pod can come before it. */
+/*
+ * Returns true if host refers to one of the Services. The name is SERVICE.NAMESPACE, or just SERVICE within the same
+ * namespace, and may be preceded by a pod name.
+ */
 static bool names_service(const char *host, bool is_at_home, const struct strv *services, const char *home)
 {
 	_cleanup_strv_ struct strv labels = STRV_INIT;

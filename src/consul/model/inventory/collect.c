@@ -60,7 +60,10 @@ void collector_finish(struct collector *collector)
 
 /* ---------------------------------------------------------------------------------- what belongs here */
 
-/* Returns the component label of a pod of HashiCorp's chart, or NULL. nameOverride changes the label "app". */
+/*
+ * Returns the component label of a pod of HashiCorp's chart, or NULL. The chart is recognized by the label "chart",
+ * because the Helm value nameOverride changes the label "app".
+ */
 static const char *chart_component(const cJSON *pod)
 {
 	if (!str_equal(json_string_at(pod, LABEL("chart")), "consul-helm"))
@@ -74,7 +77,7 @@ static bool is_own_agent(const cJSON *pod)
 	       str_equal(json_string_at(pod, LABEL("app.kubernetes.io/component")), "client");
 }
 
-/* Labels identify an agent even if its command is broken. */
+/* An agent is recognized by its labels too, so that it is found even if its command is broken. */
 bool collect_classify(const cJSON *pod, enum component *ret_component)
 {
 	const char *label = chart_component(pod);
@@ -138,7 +141,10 @@ static bool belongs(const struct collector *collector, const cJSON *pod, const c
 
 	if (match == ADDRESS_HERE || component == COMPONENT_APPLICATION)
 		return true;
-	/* Before consul-k8s 1.0, a mesh pod names only the agent on its node. */
+	/*
+	 * Before consul-k8s 1.0, the spec of a mesh pod refers only to the agent on its node, and contains no server
+	 * address.
+	 */
 	if (component == COMPONENT_MESH)
 		return match == ADDRESS_UNKNOWN && inventory_first(&state->inventory, COMPONENT_INJECTOR);
 	if (!is_at_home)
@@ -169,7 +175,7 @@ static cJSON *template_of(const cJSON *pod)
 	                   cJSON_Duplicate(json_get(pod, "spec"), true), NULL);
 }
 
-/* pod is a pod or a pod template. */
+/* Adds a workload to the inventory and returns it. pod is a pod or a pod template. */
 static struct inventory_workload *add_workload(struct collector *collector, const char *namespace_name,
                                                const char *name, enum component component, const cJSON *pod)
 {
@@ -338,7 +344,10 @@ static bool classify_pod(const struct collector *collector, const cJSON *pod, co
 	       (collector->state->inventory.has_holders && uses_known_source(collector, pod, namespace_name));
 }
 
-/* The pods of Jobs end by themselves, and the next ones start with the current credentials. */
+/*
+ * Returns false for terminated pods and for the pods of Jobs. A Job's pod exits by itself, and the next pod starts with
+ * the current credentials.
+ */
 static bool is_long_lived(const struct kube_pod *pod)
 {
 	return !str_equal(pod->owner_kind, "Job") && !str_equal(pod->phase, "Succeeded") &&

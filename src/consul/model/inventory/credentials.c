@@ -6,7 +6,10 @@
 
 #define COPIED_CA_VARIABLE "CONSUL_CACERT_PEM"
 
-/* The ways in which a program is given one kind of credential. Each list ends with NULL. */
+/*
+ * This struct lists the variables and flags through which a program can receive one kind of credential. Each list ends
+ * with NULL.
+ */
 struct credential_names {
 	const char *const *value_variables;
 	const char *const *file_variables;

@@ -16,7 +16,10 @@ int64_t event_time(const cJSON *event)
 	return 0;
 }
 
-/* A long quote loses its middle, where a controller's event has the name of the webhook. */
+/*
+ * Shortening a long message removes its middle, where a controller's event has the webhook's name. Only the part about
+ * the webhook is therefore quoted.
+ */
 char *event_quote(const char *message)
 {
 	_cleanup_rejection_ struct kube_webhook_rejection rejection = kube_webhook_rejection_of(message);
@@ -30,7 +33,7 @@ static bool is_usable(const cJSON *event, int64_t now_s)
 	       json_string_at(event, "involvedObject.name") && now_s - event_time(event) <= EVENT_AGE_MAX_S;
 }
 
-/* Takes object. */
+/* Converts a Kubernetes event to a struct inventory_event. Takes ownership of object. */
 static struct inventory_event event_of(const cJSON *event, char *object)
 {
 	return (struct inventory_event){
@@ -41,7 +44,10 @@ static struct inventory_event event_of(const cJSON *event, char *object)
 	};
 }
 
-/* Returns the name of the controller that an event is about, or NULL. A ReplicaSet stands for its Deployment. */
+/*
+ * Returns the name of the controller that an event is about, or NULL. For a ReplicaSet, returns the name of its
+ * Deployment.
+ */
 static char *controller_of(const cJSON *event, enum kube_workload *ret_kind)
 {
 	const char *kind = json_string_at(event, "involvedObject.kind");

@@ -92,7 +92,10 @@ bool inventory_pod_is_member(const struct inventory_pod *pod, const struct membe
 	        (pod->has_node_address && str_equal(member->address, pod->host_ip)));
 }
 
-/* A configuration file can set another name, which is usually the name of the pod or of its node. */
+/*
+ * The pod name and the node name match too, because a configuration file can override the agent's name and usually sets
+ * it to one of these.
+ */
 bool inventory_pod_has_name(const struct inventory_pod *pod, const struct member *member)
 {
 	return !member->is_server && (str_equal(member->name, pod->member_name) || str_equal(member->name, pod->name) ||

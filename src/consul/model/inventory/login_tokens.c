@@ -7,14 +7,16 @@
 
 #define LOGIN_DESCRIPTION "token created via login"
 
-/* The clocks of Consul's leader and of the API server can differ. */
+/* This is the allowed clock skew between Consul's leader and the API server. */
 #define CLOCK_SKEW_S ((int64_t)120)
-/* A pod without a readiness probe is ready before it has logged in. */
+/*
+ * A ready pod gets this much time to log in, because a pod without a readiness probe is ready before it has logged in.
+ */
 #define LOGIN_S ((int64_t)30)
 
 /* ---------------------------------------------------------------------------------------------- reading */
 
-/* A variable that was not expanded, such as $(POD_NAME), is not a name. */
+/* Returns true if text is a valid Kubernetes name. This rejects an unexpanded variable such as $(POD_NAME). */
 static bool is_name(const char *text, size_t length)
 {
 	return length > 0 && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-.") == length;
@@ -100,7 +102,10 @@ static bool names_pod(const struct login_token *token)
 	return !str_ends_with(token->owner, "/");
 }
 
-/* Returns the index of the first token whose owner is not before this one, or that is after it if is_end is set. */
+/*
+ * Returns the index of the first token whose owner sorts at or after owner. If is_end is set, returns the index of the
+ * first token whose owner sorts strictly after it.
+ */
 static size_t find_bound(const struct login_tokens *tokens, const char *owner, bool is_end)
 {
 	size_t low = 0, high = tokens->count;
@@ -130,7 +135,10 @@ static bool fits_component(const struct login_token *token, const struct invento
 	return true;
 }
 
-/* A sidecar logs in before its pod becomes ready, and logs in again only if its container restarts. */
+/*
+ * Returns true if the token was created too late to belong to this mesh pod. A sidecar logs in before its pod becomes
+ * ready, and logs in again only if its container restarts.
+ */
 static bool is_after_login(const struct login_token *token, const struct inventory_workload *workload,
                            const struct inventory_pod *pod)
 {
@@ -138,7 +146,9 @@ static bool is_after_login(const struct login_token *token, const struct invento
 	       token->created_at > pod->ready_since_at + CLOCK_SKEW_S;
 }
 
-/* The token's owner must already match the pod. */
+/*
+ * Returns true if the token could belong to the pod. The caller has already checked that token->owner matches the pod.
+ */
 static bool may_own(const struct login_token *token, const struct inventory_workload *workload,
                     const struct inventory_pod *pod)
 {
@@ -152,8 +162,8 @@ static bool may_own(const struct login_token *token, const struct inventory_work
 }
 
 /*
- * Returns whether the pod may own a token with this value of is_lost. If owned is not NULL, the function also sets the
- * element of every such token.
+ * Returns whether the pod may own a token whose is_lost field equals is_lost. If owned is not NULL, the function also
+ * sets owned[i] for every such token i.
  */
 static bool find_tokens(const struct login_tokens *tokens, const struct inventory_workload *workload,
                         const struct inventory_pod *pod, bool is_lost, bool *owned)

@@ -47,7 +47,7 @@ static cJSON *time_json(int64_t seconds)
 	return json_string(text);
 }
 
-/* A value that was damaged by an edit still names a machine. */
+/* Decodes one machine. If a manual edit has made the value invalid, the machine is still returned with its name. */
 static struct machine decode(const char *name, const char *text)
 {
 	_cleanup_json_ cJSON *json = json_parse_or_null(text, strlen(text));

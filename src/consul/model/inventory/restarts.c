@@ -6,10 +6,10 @@
 /* This keeps a command well below the 4,096 characters that a terminal accepts in one line. */
 #define WORKLOADS_PER_COMMAND 12
 
-/* Further pods without a controller are counted instead of named. */
+/* If a namespace has more mesh pods without a controller than this, they are counted instead of listed. */
 #define NAMED_PODS_MAX 4
 
-/* The selected workloads of one component in one namespace. */
+/* A group holds the selected workloads of one component in one namespace. */
 struct group {
 	struct command_target target;
 	struct strv restartable, others;
