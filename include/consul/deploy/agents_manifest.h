@@ -1,8 +1,9 @@
 /*
- * consul/deploy/agents_manifest.h - chooses the manifest that `client agent` prints, from the user's options, the agents that
- * already run, and what the namespace admits.
+ * consul/deploy/agents_manifest.h - chooses the manifest that `client agent` prints, based on the user's options, the
+ * agents that are already running, and the pods that the namespace admits.
  *
- * RBAC: get on daemonsets, and the permissions of kube/objects/dry_run_pod.h. All are optional.
+ * The module uses the RBAC permission get on daemonsets, and the permissions listed in kube/objects/dry_run_pod.h. All
+ * of them are optional.
  */
 #ifndef CONSUL_DEPLOY_AGENTS_MANIFEST_H
 #define CONSUL_DEPLOY_AGENTS_MANIFEST_H
@@ -15,13 +16,14 @@
 enum agent_choice { AGENT_CHOICE_AUTO, AGENT_CHOICE_YES, AGENT_CHOICE_NO };
 
 struct agent_choices {
-	enum agent_choice keep_registrations; /* new agents get the volume by default, if such a pod is admitted */
-	enum agent_choice host_port;          /* new agents have no host port by default */
+	enum agent_choice keep_registrations; /* By default, new agents get the hostPath volume if the namespace admits it. */
+	enum agent_choice host_port;          /* New agents have no host port by default. */
 };
 
 /*
- * Returns the YAML for the agents of the servers in set, and tells progress what applying it means for applications. Fails with
- * ERR_REFUSED if the namespace does not admit a feature that the user has requested. Blocks, and changes nothing.
+ * Returns the YAML manifest of the client agents for the servers in set, and reports through progress how applying it
+ * affects applications. Fails with ERR_REFUSED if the namespace does not admit a feature that the user has requested.
+ * The function blocks, and changes nothing.
  */
 int agents_manifest_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
 			 struct agent_choices choices, const struct progress *progress, char **ret_text, struct err *err)

@@ -1,5 +1,6 @@
 /*
- * consul/deploy/clients.h - `client agent|dataplane|helm`: what these clients of a running cluster need, as text.
+ * consul/deploy/clients.h - generates the manifests and Helm values that `client agent|dataplane|helm` prints for the
+ * clients of a running cluster.
  */
 #ifndef CONSUL_DEPLOY_CLIENTS_H
 #define CONSUL_DEPLOY_CLIENTS_H
@@ -17,18 +18,24 @@
 enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
 
 /*
- * The YAML of this kind for the cluster of request (consul/manifest/clients.h), without secrets. Creates the Secret that it
- * refers to (consul/security/client_credentials.h), and changes no server. Of request these count: namespace_name, name,
- * authority (where the user keeps the key), now_s. ERR_NOT_FOUND: there is no such cluster. ERR_REFUSED: deploy did not
- * make it, the mesh is off, or the authority's key is missing. A dry run (progress->would_write) only says whether a Secret
- * is needed. Client agents that run load a renewed certificate (consul/security/client_agents.h). Blocks.
+ * Returns the YAML for this kind of client (consul/manifest/clients.h). The text contains no secrets. The function
+ * creates the Secret that the text refers to (consul/security/client_credentials.h), and makes running client agents
+ * load a renewed certificate (consul/security/client_agents.h). It blocks, and changes no server. In a dry run, it only
+ * sets *progress->would_write to indicate whether a Secret is needed.
+ *
+ * From request, the function uses namespace_name, name, now_s, and authority if the user holds the CA's key. Fails with
+ * ERR_NOT_FOUND if the cluster does not exist. Fails with ERR_REFUSED if deploy did not create the cluster, or if the
+ * client needs the service mesh or the CA's key and the cluster does not have it.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
 		 struct agent_choices choices, const struct cluster_state *state, struct access *access,
 		 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Gives the client agents a new certificate if theirs is due or from a former CA, and lets them load it. Blocks. */
+/*
+ * Issues a new certificate for the client agents if their certificate is due for renewal or was signed by a former CA,
+ * and makes the agents load it. This function blocks.
+ */
 int clients_renew_agents(struct kube_client *client, const struct deploy_request *request, const struct cluster_state *state,
 			 const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

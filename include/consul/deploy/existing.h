@@ -5,11 +5,11 @@
 #include "consul/deploy/request.h"
 #include "kube/apply/apply.h"
 
-/* Where the objects are read: the API server, or the simulated cluster of the tests. */
+/* A source provides the objects. It is either the API server or the simulated cluster of the tests. */
 struct deploy_source {
 	/* Sends the GET requests at the same time. Each call gets its own result. Fails only when interrupted. */
 	int (*get)(const struct deploy_source *source, struct kube_call *calls, size_t count, struct err *err);
-	struct kube_client *client; /* also used to look up API versions; may be NULL */
+	struct kube_client *client; /* Also used to look up API versions; may be NULL. */
 	int64_t deadline_ms;
 	void *context;
 };
@@ -17,69 +17,72 @@ struct deploy_source {
 struct deploy_source deploy_source_kube(struct kube_client *client, int64_t deadline_ms);
 
 struct deploy_secret {
-	bool known; /* the user may read the Secret */
+	bool known; /* The user has permission to read the Secret. */
 	bool there;
 };
 
 enum deploy_state {
-	DEPLOY_NEW,      /* nothing describes an earlier cluster */
-	DEPLOY_LIVE,     /* the StatefulSet exists */
-	DEPLOY_STOPPED,  /* the StatefulSet was deleted, and its data still exists */
-	DEPLOY_ORPHANED, /* the StatefulSet was deleted, and its pods still exist */
+	DEPLOY_NEW,      /* No description of an earlier cluster exists. */
+	DEPLOY_LIVE,     /* The StatefulSet exists. */
+	DEPLOY_STOPPED,  /* The StatefulSet was deleted, and its data still exists. */
+	DEPLOY_ORPHANED, /* The StatefulSet was deleted, and its pods still exist. */
 };
 
-/* The PVCs of servers that have no StatefulSet. */
+/* This struct describes the PVCs of servers whose StatefulSet no longer exists. */
 struct deploy_data {
-	cJSON *claims;   /* all PVCs of the namespace; NULL if the user may not list them */
-	bool known;      /* the user may list PVCs */
-	int64_t servers; /* the highest ordinal with data, plus one */
-	bool labelled;   /* a StatefulSet of deploy has created that PVC */
+	cJSON *claims;   /* All PVCs in the namespace, or NULL if the user cannot list them. */
+	bool known;      /* The user has permission to list PVCs. */
+	int64_t servers; /* The highest ordinal with data, plus one. */
+	bool labelled;   /* The PVC with the highest ordinal has this cluster's instance label. */
 	char *size, *class;
 };
 
-/* Owns its members. A pointer is NULL if the object or value does not exist. Starts as zeros. */
+/*
+ * This struct describes the existing cluster, and owns its members. A pointer is NULL if the object or value does not
+ * exist. The struct must be zero-initialized.
+ */
 struct deploy_existing {
 	enum deploy_state state;
-	bool is_blind;    /* the cluster is assumed to be new: see deploy_assume_new */
-	bool assigns_ids; /* the namespace has a range of user IDs from OpenShift */
-	cJSON *set;       /* the live StatefulSet, or else the former one */
-	cJSON *config;    /* from the newest pod template, or from the ConfigMap if the template has no annotations */
-	bool annotated;   /* the pod template contains its configuration */
+	bool is_blind;    /* The cluster is assumed to be new: see deploy_assume_new. */
+	bool assigns_ids; /* The namespace has a range of user IDs from OpenShift. */
+	cJSON *set;       /* The live StatefulSet, or else a reconstruction of the deleted one. */
+	cJSON *config;    /* Consul's configuration, from the pod template or else from the ConfigMap. */
+	bool annotated;   /* The pod template contains the configuration in its annotations. */
 	cJSON *extra;
-	cJSON *shared; /* the configuration in the ConfigMap */
+	cJSON *shared; /* The configuration in the ConfigMap. */
 	cJSON *values;
-	cJSON *former_ports; /* consul/manifest/host_ports.h */
-	cJSON *pods;         /* the list of the cluster's pods; read only if host ports are involved */
-	cJSON *record;      /* consul/deploy/record_configmap.h */
-	bool record_known;  /* the user may read the record */
-	struct apply_list objects; /* all objects that a stage may apply or delete, located and with their live versions */
+	cJSON *former_ports; /* Ports that pods still use after a change (consul/manifest/host_ports.h). */
+	cJSON *pods;         /* The list of the cluster's pods; read only if host ports are involved. */
+	cJSON *record;      /* The record ConfigMap (consul/deploy/record_configmap.h). */
+	bool record_known;  /* The user has permission to read the record ConfigMap. */
+	struct apply_list objects; /* All objects that a stage may apply or delete, with their paths and live versions. */
 
 	struct deploy_secret gossip, authority, tls, acl, bootstrap;
 	bool has_token_file;      /* NAME-acl contains MANIFEST_AGENT_FILE_1_11 */
-	bool gets_token_file;     /* a stage adds that file before any server restarts */
+	bool gets_token_file;     /* A stage adds that file before any server restarts. */
 	bool serves_recovery;     /* NAME-acl contains a recovery token */
 	bool stores_recovery;     /* NAME-acl-bootstrap contains a recovery token */
-	struct key_pair authority_pair;   /* from NAME-ca */
-	char *bundle, *certificate, *key; /* from the TLS Secret that the request leads to */
-	cJSON *tls_object;                /* the metadata of that Secret */
-	const char *renewer;              /* static: tls_secret_renewer of that Secret */
+	struct key_pair authority_pair;   /* From NAME-ca. */
+	char *bundle, *certificate, *key; /* From the TLS Secret that the servers will use. */
+	cJSON *tls_object;                /* The metadata of that Secret. */
+	const char *renewer;              /* The result of tls_secret_renewer for that Secret (static). */
 	struct {
 		char *name, *bundle, *certificate;
-	} mounted;                /* the Secret that the servers use, if that is another one */
-	char *agents_certificate; /* from NAME-agent */
-	const char *unpublished;  /* static: why deploy does not write the ConfigMap NAME-ca */
+	} mounted;                /* The TLS Secret that the servers use now, if it is a different one. */
+	char *agents_certificate; /* From the Secret NAME-agent. */
+	const char *unpublished;  /* Why deploy does not write the ConfigMap NAME-ca (static). */
 	struct strv certified_names;
-	char *certified_datacenter, *certified_domain; /* according to those names */
-	char *cluster_domain; /* from the request, else from the certificate, else from an earlier request */
+	char *certified_datacenter, *certified_domain; /* Derived from certified_names. */
+	char *cluster_domain; /* From the request, else from the certificate, else from an earlier request. */
 
-	/* Only without a live StatefulSet. */
+	/* The following members are set only if there is no live StatefulSet. */
 	struct deploy_data data;
-	cJSON *former_claim; /* the PVC template before the request changed it */
-	int64_t stopped_s;   /* DEPLOY_STOPPED: record_stopped_s */
-	bool has_old_pods;   /* the remaining pods may have another template than set */
-	bool known_by_pod;   /* set has only the image and the configuration of the former StatefulSet */
+	cJSON *former_claim; /* The PVC template before the request changed it. */
+	int64_t stopped_s;   /* For DEPLOY_STOPPED, the result of record_stopped_s. */
+	bool has_old_pods;   /* The remaining pods may have a different template than set. */
+	bool known_by_pod;   /* Only the image and configuration in set are known, from a remaining pod. */
 
-	/* Only for a rollback: the ControllerRevision to restore. */
+	/* For a rollback, this is the ControllerRevision to restore. */
 	struct {
 		char *name;
 		cJSON *template, *annotations;
@@ -87,8 +90,9 @@ struct deploy_existing {
 };
 
 /*
- * Reads everything that a deploy depends on. Without a StatefulSet, set is the former one, with the volumes of the request.
- * Fails with ERR_NOT_FOUND if the namespace does not exist, or if there is nothing to roll back to.
+ * Reads everything that a deploy depends on. If the StatefulSet was deleted, ret->set is a reconstruction of it, with
+ * the volume settings from the request. Fails with ERR_NOT_FOUND if the namespace does not exist, or if there is
+ * nothing to roll back to.
  */
 int deploy_read_cluster(const struct deploy_source *source, const struct deploy_request *request,
 			struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
@@ -97,7 +101,10 @@ int deploy_read_cluster(const struct deploy_source *source, const struct deploy_
 int deploy_read_existing(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 			 struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 
-/* Describes a new cluster, whatever exists, for objects that are only printed or checked. client may be NULL. */
+/*
+ * Fills ret as if the cluster were new, regardless of what exists. This is used for objects that are only printed or
+ * checked. client may be NULL.
+ */
 int deploy_assume_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 		      struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 
@@ -109,10 +116,10 @@ static inline bool deploy_has_servers(const struct deploy_existing *existing)
 	return existing->state == DEPLOY_LIVE || existing->state == DEPLOY_ORPHANED;
 }
 
-/* Returns whether servers with TLS are to get their certificate from another Secret. */
+/* Returns whether the servers use TLS and the request moves their certificate to a different Secret. */
 bool deploy_moves_certificate(const struct deploy_existing *existing);
 
-/* Returns the first PVC template of a StatefulSet. Borrowed. */
+/* Returns the first PVC template of a StatefulSet. The result is borrowed from set. */
 const cJSON *deploy_live_claim(const cJSON *set);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * consul/deploy/exposure.h - judges how a cluster is reachable from outside Kubernetes: through the Service NAME-client, or
- * through the Service and the Ingress NAME-ui. Pure.
+ * consul/deploy/exposure.h - determines how a cluster is reachable from outside Kubernetes, either through the Service
+ * NAME-client or through the Service and the Ingress NAME-ui. The functions send no requests.
  */
 #ifndef CONSUL_DEPLOY_EXPOSURE_H
 #define CONSUL_DEPLOY_EXPOSURE_H
@@ -14,16 +14,16 @@ void exposure_warn(const struct manifest_settings *settings, const struct deploy
 /* Returns whether the value "ui" adds a node port or an Ingress to servers that accept requests without a token. */
 bool exposure_opens_access(const struct manifest_settings *settings, const struct deploy_existing *existing);
 
-/* The live objects after a deploy. All members are borrowed, and each can be NULL. */
+/* This struct holds the live objects after a deploy. All pointers are borrowed, and each can be NULL. */
 struct exposure_observed {
 	const cJSON *client_service, *ui_service, *ingress;
-	bool lacks_ingress_secret;   /* the Secret with the certificate for the Ingress does not exist */
-	const struct server *server; /* a ready server; its node's address stands for all nodes */
+	bool lacks_ingress_secret;   /* The Secret with the certificate for the Ingress does not exist. */
+	const struct server *server; /* A ready server, whose node address is used as the example for all nodes. */
 };
 
 /*
- * Adds a line for each address, such as "https://10.0.0.4:30501 (service/consul-ui, on any node)". Adds a sentence to notes for
- * each observed obstacle, and for what was not checked.
+ * Adds a line to addresses for each address, such as "https://10.0.0.4:30501 (service/consul-ui, on any node)". Adds a
+ * sentence to notes for each problem found, and for the checks that were not made.
  */
 void exposure_describe(const struct manifest_settings *settings, const struct exposure_observed *observed,
 		       struct strv *addresses, struct strv *notes);

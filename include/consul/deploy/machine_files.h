@@ -1,10 +1,12 @@
 /*
- * consul/deploy/machine_files.h - the content of the directory that `client machine` writes for a cluster of `deploy`.
+ * consul/deploy/machine_files.h - generates the files that `client machine` writes for a cluster created by `deploy`.
  *
- * Consul cannot read a certificate from its configuration, and resolves relative paths against its working directory. The
- * paths are relative, so that the directory works wherever it is copied, if the agent is started in it.
+ * Consul cannot read a certificate from its configuration, and resolves relative paths against its working directory.
+ * The paths are relative, so the directory works wherever it is copied, as long as the agent is started in that
+ * directory.
  *
- * RBAC: get on statefulsets, configmaps and secrets; optionally list on nodes.
+ * The module needs the RBAC permission get on statefulsets, configmaps and secrets. The permission list on nodes is
+ * optional.
  */
 #ifndef CONSUL_DEPLOY_MACHINE_FILES_H
 #define CONSUL_DEPLOY_MACHINE_FILES_H
@@ -14,26 +16,27 @@
 #include "kube/rest/client.h"
 
 /*
- * In the order in which they are replaced, so that the directory is usable after each step. For the same reason, the
- * certificate and its private key share a file.
+ * The files are listed in the order in which they are replaced, so that the directory is usable after each step. For
+ * the same reason, the certificate and its private key share a file.
  */
 enum machine_file { MACHINE_FILE_CA, MACHINE_FILE_CERTIFICATE, MACHINE_FILE_SECRETS, MACHINE_FILE_CONFIG, MACHINE_FILES };
 
 const char *machine_file_name(enum machine_file file);
 
 struct machine_files {
-	char *texts[MACHINE_FILES]; /* secret; NULL for a file that the machine does not need */
-	struct machine machine;     /* for the record */
+	char *texts[MACHINE_FILES]; /* The secret contents, or NULL for a file that the machine does not need. */
+	struct machine machine;     /* The entry for the ConfigMap that records the machines. */
 	struct strv join_addresses;
-	bool joins_nodes;        /* the servers advertise their nodes' addresses; otherwise their pods' addresses */
-	bool has_network_policy; /* the cluster's values restrict the traffic of the servers */
-	bool uses_next_ca;       /* a CA rotation is in progress, and the new CA has signed the certificate */
+	bool joins_nodes;        /* The servers advertise their nodes' addresses instead of their pod IPs. */
+	bool has_network_policy; /* The cluster's values restrict the traffic of the servers. */
+	bool uses_next_ca;       /* A CA rotation is in progress, and the new CA has signed the certificate. */
 };
 
 /*
- * Reads the cluster, and fills a struct machine_files of zeros. Changes nothing in the cluster, and blocks. Of request, it
- * uses connection, namespace_name, name, authority and now_s. token is NULL without ACLs. Fails with ERR_REFUSED if deploy
- * did not create the cluster, if the CA's key is missing, or during a rotation of the gossip key.
+ * Reads the cluster, and fills ret_files, which must be zero-initialized. The function blocks, and changes nothing in
+ * the cluster. From request, it uses connection, namespace_name, name, authority and now_s. token is NULL if ACLs are
+ * disabled. Fails with ERR_REFUSED if deploy did not create the cluster, if the CA's key is missing, or during a
+ * rotation of the gossip key.
  */
 int machine_files_make(struct kube_client *client, const struct deploy_request *request, const struct cluster_state *state,
 		       const char *name, const char *token, int64_t deadline_ms, struct machine_files *ret_files,

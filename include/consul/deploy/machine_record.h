@@ -1,8 +1,9 @@
 /*
  * consul/deploy/machine_record.h - writes the ConfigMap that records the machines (consul/model/inventory/machines.h).
  *
- * Each request changes one key, so runs for different machines can overlap. The functions block. They fail with ERR_REFUSED if
- * another tool has created a ConfigMap of that name. RBAC: get, create, patch and delete on configmaps.
+ * Each request changes one key, so runs for different machines can overlap. The functions block. They fail with
+ * ERR_REFUSED if another tool has created a ConfigMap of that name. They need the RBAC permissions get, create, patch
+ * and delete on configmaps.
  */
 #ifndef CONSUL_DEPLOY_MACHINE_RECORD_H
 #define CONSUL_DEPLOY_MACHINE_RECORD_H
@@ -10,11 +11,11 @@
 #include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 
-/* Borrowed. */
+/* All pointers in this struct are borrowed. */
 struct machine_record {
 	struct kube_client *client;
 	const struct cluster_state *state;
-	bool dry_run; /* the API server only checks the change */
+	bool dry_run; /* The API server only checks the change. */
 	int64_t deadline_ms;
 };
 

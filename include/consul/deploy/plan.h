@@ -1,8 +1,9 @@
 /*
- * consul/deploy/plan.h - from the wanted and the observed cluster to the ordered list of stages. Pure.
+ * consul/deploy/plan.h - computes the ordered list of stages from the wanted cluster and the observed cluster. The
+ * functions send no requests.
  *
- * `diff`, --dry-run, the preflight checks, the confirmation and the run itself (consul/deploy/execute.h) all use this list. A
- * stage that has had its effect is absent from the next plan, so an interrupted run continues where it stopped.
+ * `diff`, --dry-run, the preflight checks, the confirmation and the run itself (consul/deploy/execute.h) all use this
+ * list. A stage that has taken effect is absent from the next plan, so an interrupted run continues where it stopped.
  */
 #ifndef CONSUL_DEPLOY_PLAN_H
 #define CONSUL_DEPLOY_PLAN_H
@@ -11,101 +12,120 @@
 #include "consul/deploy/wanted.h"
 #include "consul/plan/volumes.h"
 
-/* The stages in their order, each with the reason for its place. */
+/* The stages run in this order. Each comment gives the reason for the position of its stage. */
 enum deploy_stage_kind {
-	/* Only the issued certificate shows whether the servers can use it, and no pod starts without it. */
+	/*
+	 * The certificate is requested first, because no pod starts without it, and it can be checked only after it has
+	 * been issued.
+	 */
 	STAGE_ISSUER,
-	/* All other stages need a StatefulSet. A deleted one gets its former pod template, so that no pod restarts. */
+	/*
+	 * All later stages need a StatefulSet. A deleted StatefulSet is recreated with its former pod template, so that
+	 * no pod restarts.
+	 */
 	STAGE_RECREATE,
-	/* The snapshot needs running servers, and precedes every change to them. */
+	/* The snapshot needs running servers, and must be saved before any server is changed. */
 	STAGE_SNAPSHOT,
-	/* A full volume can stop all writes, and most later stages need writes. An expansion stops no server. */
+	/*
+	 * Volumes are expanded early, because a full volume can stop all writes, and most later stages need writes. An
+	 * expansion does not stop any server.
+	 */
 	STAGE_EXPAND,
 	/* Kubernetes cannot change a PVC template. The StatefulSet is deleted without its pods, and STAGE_RECREATE follows. */
 	STAGE_DELETE_SET,
 	/* Volumes are replaced while all servers still have the same settings. The new PVC template exists by now. */
 	STAGE_VOLUMES,
-	/* Only the stored values show which names to remove, and the next apply replaces those values. */
+	/*
+	 * Certificate names change before the apply, because only the stored values show which names to remove, and the
+	 * apply overwrites those values.
+	 */
 	STAGE_CERTIFICATE,
-	/* A new pod template may mount a file that Secrets of earlier releases do not contain. */
+	/* A new pod template may mount a token file that is missing from Secrets created by earlier releases. */
 	STAGE_TOKEN_FILE,
 	/* The servers need their tokens before the rollout that sets the default ACL policy to deny. */
 	STAGE_TOKENS,
 	/*
-	 * Applies the objects, and replaces the servers one at a time if their template changes. Servers can work together only
-	 * if their TLS modes, ACL modes and versions are neighbors, so this stage repeats. Each repetition advances all three
-	 * by one step, which needs fewer restarts than a separate rollout for each. The first one applies all other settings.
-	 * If it changes the servers' ports, a later one removes the former ports from the objects, if necessary without a restart.
+	 * This stage applies the objects, and replaces the servers one at a time if their template changes. Servers can
+	 * work together only if their TLS modes, ACL modes and versions are at most one step apart, so this stage
+	 * repeats. Each repetition advances all three by one step, which needs fewer restarts than a separate rollout
+	 * for each. The first repetition also applies all other settings. If it changes the servers' ports, a later
+	 * repetition removes the former ports from the objects, if necessary without a restart.
 	 */
 	STAGE_OBJECTS,
-	/* New servers start with the final settings, and never restart. */
+	/* Scaling follows the rollouts, so that new servers start with the final settings and do not need a restart. */
 	STAGE_SCALE,
-	/* Waits until all servers vote. ACLs can be set up only when there is a leader. */
+	/* This stage waits until all servers are voters. It also sets up ACLs, which requires a leader. */
 	STAGE_WAIT,
 	/* Snapshot jobs use the servers' final image, address and ACLs. */
 	STAGE_SCHEDULE,
-	/* A renewal needs all servers, and an earlier stage may have repaired one. */
+	/*
+	 * Certificates are renewed last, because a renewal needs all servers, and an earlier stage may have repaired a
+	 * broken server.
+	 */
 	STAGE_RENEWAL,
 };
 
 struct deploy_stage {
 	enum deploy_stage_kind kind;
 	char *title;            /* "restart the servers to require TLS (step 3 of 3)" */
-	bool is_routine;        /* every deploy has this stage, and it is not expected to change anything */
-	bool is_final;          /* no plan is needed after this stage, because the final objects are applied by then */
-	struct strv writes;     /* the objects that it creates, changes or deletes: "statefulset.apps/consul" */
-	struct strv restarts;   /* the servers that it restarts */
-	bool is_order_known;    /* restarts is in the expected order; an earlier restart may elect another leader */
-	struct strv losses;     /* what applications lose, as sentences */
-	unsigned needs;         /* the permissions beyond applying objects: a set of enum preflight_need */
-	const char *needs_wait; /* static: why it cannot run with --wait=false; NULL: it can */
+	bool is_routine;        /* Every deploy has this stage, and it is not expected to change anything. */
+	bool is_final;          /* The final objects are applied by this stage or earlier, so no new plan follows. */
+	struct strv writes;     /* The objects that it creates, changes or deletes: "statefulset.apps/consul" */
+	struct strv restarts;   /* The servers that it restarts. */
+	bool is_order_known;    /* restarts is in the expected order. An earlier restart can change the order. */
+	struct strv losses;     /* Sentences that describe the effects on applications. */
+	unsigned needs;         /* Additional permissions, as a bit mask of enum preflight_need. */
+	const char *needs_wait; /* Why the stage cannot run with --wait=false (static), or NULL if it can. */
 
-	/* STAGE_RECREATE and STAGE_OBJECTS; STAGE_WAIT has only the step. */
+	/* The following members are set for STAGE_RECREATE and STAGE_OBJECTS. STAGE_WAIT uses only step. */
 	struct deploy_step step;
 	struct deploy_objects objects;
 	bool replaces_pods;
 };
 
-/* What a refusal depends on. */
+/* This enum describes the cause of a refusal. */
 enum deploy_obstacle {
-	OBSTACLE_REQUEST,   /* the request cannot be fulfilled as it is */
-	OBSTACLE_SERVERS,   /* a safety rule, with the servers' current state */
-	OBSTACLE_TRANSIENT, /* the same, but the cause may be an election or a restart */
+	OBSTACLE_REQUEST,   /* The request cannot be fulfilled as it is. */
+	OBSTACLE_SERVERS,   /* A safety rule forbids the stage in the servers' current state. */
+	OBSTACLE_TRANSIENT, /* Like OBSTACLE_SERVERS, but the cause may be an election or a restart. */
 };
 
-/* Starts as zeros. */
+/* A plan is the ordered list of stages, with its warnings and its refusal. The struct must be zero-initialized. */
 struct deploy_plan {
 	struct deploy_stage *stages;
 	size_t count;
-	bool differs;           /* a stage changes more than the record */
-	struct strv questions;  /* what the user must confirm, as keys that are equal in later plans */
+	bool differs;           /* Some stage changes more than the record ConfigMap. */
+	struct strv questions;  /* The changes that need confirmation, as keys that are stable across plans. */
 	struct strv warnings;
-	struct strv doubts;     /* what may keep new pods from starting, or was not checked */
-	struct strv old_claims; /* the UIDs of the PVCs that STAGE_VOLUMES deletes */
-	struct upgrade upgrade; /* empty if the image stays. Its refusal also forbids the plan */
-	struct err refusal;     /* the first precondition of any stage that is not met */
+	struct strv doubts;     /* Possible reasons why new pods might not start, and skipped checks. */
+	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */
+	struct upgrade upgrade; /* Empty if the image is unchanged. A refused upgrade also refuses the plan. */
+	struct err refusal;     /* The first precondition of any stage that is not met. */
 	enum deploy_obstacle obstacle;
 	enum deploy_stage_kind refused;
 };
 
-/* Starts as zeros. */
+/* This struct holds everything that was observed for one plan. It must be zero-initialized. */
 struct deploy_observed {
 	struct deploy_existing existing;
-	bool has_servers;             /* servers was observed, which happens only if a stage may need it */
-	bool is_inspected;            /* servers also has its start blockers and registrations */
-	struct cluster_state servers; /* without a live StatefulSet, it has only the PVCs */
-	struct volume_spec volume;    /* as wanted; borrowed */
+	bool has_servers;             /* The servers were observed, which happens only if a stage may need them. */
+	bool is_inspected;            /* The servers member also contains the start blockers and registrations. */
+	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
+	struct volume_spec volume;    /* The wanted size and class (borrowed). */
 	struct volumes_plan volumes;
-	struct start_blockers new_volumes; /* what was not checked for the PVCs that are replaced */
-	struct err new_volumes_err;        /* why those PVCs would get no new volume */
+	struct start_blockers new_volumes; /* The checks that were skipped for the PVCs that are replaced. */
+	struct err new_volumes_err;        /* Why those PVCs would get no new volume. */
 };
 
-/* What the run has started so far. Stages whose effect cannot be observed run only once. Starts as zeros. */
+/*
+ * The history records the stages that the run has started, so that stages whose effect cannot be observed run only
+ * once. The struct must be zero-initialized.
+ */
 struct deploy_history {
-	unsigned kinds;    /* a bit for each enum deploy_stage_kind */
-	struct strv steps; /* the titles of its STAGE_OBJECTS stages */
-	bool has_upgraded; /* one of them had another image */
-	bool has_new_tokens; /* the Secrets for ACLs did not exist when the run began */
+	unsigned kinds;    /* A bit for each enum deploy_stage_kind. */
+	struct strv steps; /* The titles of the started STAGE_OBJECTS stages. */
+	bool has_upgraded; /* One of those stages changed the image. */
+	bool has_new_tokens; /* The Secrets for ACLs did not exist when the run began. */
 };
 
 static inline bool deploy_has_started(const struct deploy_history *history, enum deploy_stage_kind kind)
@@ -113,15 +133,19 @@ static inline bool deploy_has_started(const struct deploy_history *history, enum
 	return history->kinds & 1u << kind;
 }
 
-/* Returns whether the run has changed the cluster. A requested certificate and a snapshot do not count. */
+/*
+ * Returns whether the run has changed the cluster. Requesting a certificate, saving a snapshot and adding the token
+ * file are not considered changes.
+ */
 static inline bool deploy_has_changed(const struct deploy_history *history)
 {
 	return history->kinds & ~(1u << STAGE_ISSUER | 1u << STAGE_SNAPSHOT | 1u << STAGE_TOKEN_FILE);
 }
 
 /*
- * Computes the stages. Fails if no list of stages can be given, and otherwise stores a refusal in the plan. Afterwards,
- * observed->servers is the predicted state. The plan borrows from both clusters. The caller releases ret in either case.
+ * Computes the stages. Fails only if no list of stages can be computed. If a stage is not allowed, the function
+ * succeeds and stores the refusal in the plan. Afterwards, observed->servers holds the predicted state. The plan
+ * borrows from wanted and observed. The caller releases ret even after a failure.
  */
 int deploy_plan(const struct deploy_wanted *wanted, struct deploy_observed *observed, const struct deploy_history *history,
 		struct deploy_plan *ret, struct err *err) __attribute__((warn_unused_result));
@@ -137,16 +161,18 @@ struct deploy_stage *deploy_find_stage(const struct deploy_plan *plan, enum depl
 int64_t deploy_new_size(const struct deploy_wanted *wanted, const struct deploy_existing *existing);
 
 /*
- * Judges another image for servers with this state, with --force and --via-versions applied. Without a state, it judges the data
- * that servers of former_image have left. Afterwards, ret->images has the images to deploy, unless ret has a refusal.
+ * Checks whether the servers in state can change to image, taking --force and --via-versions into account. If state is
+ * NULL, checks instead whether image can use the data left by servers that ran former_image. Afterwards, ret->images
+ * lists the images to deploy, unless ret has a refusal.
  */
 int deploy_judge_image(const struct deploy_request *request, const struct cluster_state *state, const char *former_image,
 		       const char *image, const struct deploy_history *history, struct upgrade *ret, struct strv *warnings,
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Sets *ret_can if the plugin replaces the servers one at a time, because they have or had a leader. Otherwise there is no quorum
- * to keep, and Kubernetes replaces them. ERR_REFUSED: servers run but do not respond, or Kubernetes would erase their data.
+ * Sets *ret_can to true if the servers have or have had a leader, in which case the plugin replaces them one at a time.
+ * Otherwise, there is no quorum to protect, and Kubernetes replaces them. In that case, fails with ERR_REFUSED if
+ * servers are running but do not respond, or if Kubernetes would erase their data.
  */
 int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err) __attribute__((warn_unused_result));
 

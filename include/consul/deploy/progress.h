@@ -1,28 +1,28 @@
-/* consul/deploy/progress.h - judges how far the servers of a deploy have come. */
+/* consul/deploy/progress.h - computes the rollout progress of the servers during a deploy. */
 #ifndef CONSUL_DEPLOY_PROGRESS_H
 #define CONSUL_DEPLOY_PROGRESS_H
 
 #include "consul/health/assess.h"
 #include "kube/rest/client.h"
 
-/* One server that is not ready and voting yet. */
+/* This struct describes a server that is not ready yet, or is not a voter yet. */
 struct deploy_waiting {
 	char *server;
-	char *reason;        /* one line: "cannot pull image …", "starting", "joined, not a voter yet" */
-	bool broken;         /* its container cannot run without a change */
-	bool old;            /* its pod is of an older revision */
-	bool stuck;          /* broken, and waiting will not help: see deploy_progress */
+	char *reason;        /* One line: "cannot pull image …", "starting", "joined, not a voter yet" */
+	bool broken;         /* Its container cannot run without a change. */
+	bool old;            /* Its pod has an older revision. */
+	bool stuck;          /* It is broken, and waiting will not help; see deploy_progress. */
 	bool needs_events; /* Kubernetes' events may explain more (deploy_explain) */
 };
 
 struct deploy_progress {
-	bool done;  /* rolled out, all servers ready and voting, with a leader */
-	bool stuck; /* at least one server is */
+	bool done;  /* The rollout is complete, all servers are ready voters, and there is a leader. */
+	bool stuck; /* At least one server is stuck. */
 	int64_t wanted;
-	int64_t voters;  /* ready and voting */
-	int64_t updated; /* of these: with the newest revision */
-	bool updates;    /* at least one pod is of an older revision */
-	bool moving;     /* pods are being replaced: some are new, missing, or being deleted */
+	int64_t voters;  /* The number of servers that are ready voters. */
+	int64_t updated; /* The number of ready voters that have the newest revision. */
+	bool updates;    /* At least one pod has an older revision. */
+	bool moving;     /* Pods are being replaced, so some are new, missing, or being deleted. */
 	struct deploy_waiting *waiting;
 	size_t waiting_count;
 	char *summary; /* "2/3 servers are ready, 0/3 are updated; consul-2: starting" */
@@ -31,14 +31,15 @@ struct deploy_progress {
 #define DEPLOY_PROGRESS_INIT { 0 }
 
 /*
- * Computes the progress from one observation. Pure. While old pods are being replaced (moving), only pods with the newest
- * revision count as stuck.
+ * Computes the progress from one observation, without sending requests. While outdated pods are being replaced (moving
+ * is true), only pods with the newest revision can be considered stuck.
  */
 void deploy_progress(const struct cluster_state *state, const struct assessment *assessment,
 		     struct deploy_progress *ret_progress);
 
 /*
- * Adds Kubernetes' events to reasons that need them. Events that may not be read are no failure; an interrupt is.
+ * Adds details from Kubernetes events to the reasons that have needs_events set. If the events cannot be read, the
+ * function still succeeds. It fails when interrupted.
  */
 int deploy_explain(struct kube_client *client, const struct cluster_state *state, struct deploy_progress *progress,
 		   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

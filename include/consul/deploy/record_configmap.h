@@ -1,12 +1,13 @@
 /*
- * consul/deploy/record_configmap.h - what a cluster is, in a place that outlives its StatefulSet: the ConfigMap NAME-record.
+ * consul/deploy/record_configmap.h - stores the definition of a cluster in the ConfigMap NAME-record, which outlives
+ * the StatefulSet.
  *
- * It has a copy of the StatefulSet as JSON under RECORD_KEY, so it knows all that deploy and other tools have set there. No
- * pod reads it. deploy, scale and uninstall write it; it is deleted with the data.
- * Its content is read only if the StatefulSet is gone.
- * When uninstall has ended the servers, it adds that time under RECORD_STOPPED; the next record_save removes it.
+ * The record contains a JSON copy of the StatefulSet under RECORD_KEY, including everything that deploy and other tools
+ * have set. No pod reads the record. deploy, scale and uninstall write it, and it is deleted together with the data.
+ * Its content is used only if the StatefulSet has been deleted. When uninstall has stopped the servers, it stores the
+ * time under RECORD_STOPPED. The next record_save removes that time.
  *
- * RBAC: get, create and patch on configmaps, which deploy needs anyway.
+ * The module needs the RBAC permissions get, create and patch on configmaps, which deploy needs anyway.
  */
 #ifndef CONSUL_DEPLOY_RECORD_CONFIGMAP_H
 #define CONSUL_DEPLOY_RECORD_CONFIGMAP_H
@@ -24,29 +25,39 @@
 #define RECORD_STOPPED "stopped"
 
 /*
- * The StatefulSet in a record, owned by the caller: without status and update strategy, and with kubectl-consul as the
- * manager of all fields that any manager had set. NULL: config_map is NULL, not a record, or damaged. Pure.
+ * Returns the StatefulSet stored in a record, or NULL if config_map is NULL, is not a record, or is damaged. The caller
+ * owns the result. The StatefulSet has no status and no update strategy, and lists kubectl-consul as the manager of all
+ * fields that any manager had set.
  */
 cJSON *record_read(const cJSON *config_map) __attribute__((warn_unused_result));
 
-/* When the servers stopped, in seconds since 1970. 0: the record (may be NULL) does not say. Pure. */
+/*
+ * Returns the time at which the servers stopped, in seconds since 1970. Returns 0 if config_map is NULL or contains no
+ * such time.
+ */
 int64_t record_stopped_s(const cJSON *config_map);
 
-/* Returns the record of this live StatefulSet, owned by the caller. stopped may be NULL. Pure. */
+/*
+ * Returns the record ConfigMap for this live StatefulSet. The caller owns the result. stopped is the time at which the
+ * servers stopped, or NULL.
+ */
 cJSON *record_render(const cJSON *set, const char *stopped) __attribute__((warn_unused_result));
 
-/* Whether config_map (may be NULL) is the record of this live StatefulSet as it is now. Pure. */
+/* Returns whether config_map is an up-to-date record of this live StatefulSet. config_map may be NULL. */
 bool record_is_current(const cJSON *config_map, const cJSON *set);
 
 /*
- * Makes the record that of the StatefulSet as it is now. Does nothing if there is no such StatefulSet, or deploy did not
- * create it. ERR_REFUSED: a ConfigMap of that name belongs to another tool. ret_change may be NULL, and is set only
- * after a write. Blocks.
+ * Updates the record to match the current StatefulSet. Does nothing if the StatefulSet does not exist, or if deploy did
+ * not create it. Fails with ERR_REFUSED if a ConfigMap of that name belongs to another tool. ret_change may be NULL,
+ * and is set only after a write. This function blocks.
  */
 int record_save(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
                 enum apply_change *ret_change, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds to the current record of set, which is deleted, that its servers have stopped now. Blocks. */
+/*
+ * Writes the record for set, a StatefulSet that has been deleted, with the current time as the time at which its
+ * servers stopped. This function blocks.
+ */
 int record_save_stopped(struct kube_client *client, const char *namespace_name, const char *name, const cJSON *set,
                         int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

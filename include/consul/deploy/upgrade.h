@@ -1,12 +1,14 @@
 /*
- * consul/deploy/upgrade.h - judges whether running servers can be upgraded to another image. Pure.
+ * consul/deploy/upgrade.h - determines whether running servers can be upgraded to another image. The functions send no
+ * requests.
  *
- * The servers report their version; the new one is in the tag of the image (consul/deploy/upgrade_path.h). The tag does not
- * count if the servers' version differs from the tag of their image, and the new image is from the same repository:
- * "company/consul:7.2" has other numbers than Consul.
+ * The servers report their current version, and the new version is taken from the image tag
+ * (consul/deploy/upgrade_path.h). The tag is ignored if the new image is from the same repository as the current image,
+ * and the current tag differs from the version that the servers report. For example, "company/consul:7.2" does not use
+ * Consul's version numbers.
  *
- * An image without a version (only a digest, "latest", a private tag) is allowed, with a warning that names the supported
- * versions. Users who pin digests could not upgrade otherwise.
+ * An image without a version (only a digest, "latest", or a private tag) is allowed, with a warning that lists the
+ * supported versions. Otherwise, users who pin digests could not upgrade.
  */
 #ifndef CONSUL_UPGRADE_H
 #define CONSUL_UPGRADE_H
@@ -16,35 +18,44 @@
 #include "consul/health/assess.h"
 #include "util/str.h"
 
-/* Owned, but for advice and risk. */
+/* This struct holds the result of checking an upgrade. It owns all members except advice and risk. */
 struct upgrade {
-	char *image;          /* NULL: nothing was judged */
-	char *refusal;        /* why one step to the image is not supported, a sentence; NULL: it is */
-	const char *advice;   /* with a refusal without known steps: what to do instead. Static */
-	const char *risk;     /* with a refusal: what may happen with --force; NULL: nothing more to say. Static */
-	char *warning;        /* another risk, a sentence; NULL: none */
-	struct strv before;   /* what the user must have done before the next step, which cannot be checked; sentences */
-	struct strv notes;    /* what the whole way costs applications, and what of that was not checked; the same */
-	struct strv images;   /* of all steps, the given image last; empty: no steps are known */
-	struct strv versions; /* of the same steps */
-	char *from;           /* the oldest version that the servers report; NULL: none */
-	bool mixed;           /* the servers are of several minor versions: an upgrade was interrupted */
-	bool of_data;         /* there is no StatefulSet to upgrade: the image is for the data that it has left */
+	char *image;          /* The checked image, or NULL if no image was checked. */
+	char *refusal;        /* Why a direct upgrade to the image is not supported, or NULL if it is. */
+	const char *advice;   /* What to do instead, for a refusal without an upgrade path (static). */
+	const char *risk;     /* What may happen if --force overrides the refusal (static), or NULL. */
+	char *warning;        /* A sentence about another risk, or NULL. */
+	struct strv before;   /* Sentences about prerequisites of the next step that cannot be checked. */
+	struct strv notes;    /* Sentences about the effects of the whole upgrade on applications. */
+	struct strv images;   /* The image of each step, ending with the target. Empty if no path is known. */
+	struct strv versions; /* The Consul version of each step. */
+	char *from;           /* The oldest version that the servers report, or NULL. */
+	bool mixed;           /* The servers run several minor versions, after an interrupted upgrade. */
+	bool of_data;         /* The StatefulSet was deleted, so the image was checked against its data. */
 };
 
 #define UPGRADE_INIT { .images = STRV_INIT, .versions = STRV_INIT }
 
-/* Judges image for the servers of a state with OBSERVE_PROXIES. The caller releases ret_upgrade. */
+/*
+ * Checks whether the servers can be upgraded to image. The state must have been observed with OBSERVE_PROXIES. The
+ * caller releases ret_upgrade.
+ */
 void upgrade_judge(const struct cluster_state *state, const char *image, struct upgrade *ret_upgrade);
 
-/* The same for the data that servers of former_image have left, by the tags of both images. */
+/*
+ * Works like upgrade_judge, but for the data left by servers that ran former_image. The versions are taken from the
+ * tags of both images.
+ */
 void upgrade_judge_data(const char *former_image, const char *image, struct upgrade *ret_upgrade);
 void upgrade_release(struct upgrade *upgrade);
 
-/* "Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11"; NULL: no steps are known. New string. */
+/*
+ * Returns the upgrade path as a new string, for example "Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11". Returns
+ * NULL if no path is known.
+ */
 char *upgrade_way(const struct upgrade *upgrade) __attribute__((warn_unused_result));
 
-/* Adds its warning, and the sentences of before and notes. */
+/* Adds upgrade->warning, and the sentences in upgrade->before and upgrade->notes, to warnings. */
 void upgrade_warnings(const struct upgrade *upgrade, struct strv *warnings);
 
 #endif

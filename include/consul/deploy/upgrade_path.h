@@ -1,24 +1,27 @@
 /*
- * consul/deploy/upgrade_path.h - which version of Consul may follow which, and the steps to one that may not follow at
- * once. Pure.
+ * consul/deploy/upgrade_path.h - determines which Consul upgrades are supported directly, and computes the intermediate
+ * versions for the others. The functions send no requests.
  *
- * A line is what its first two numbers say: 1.14, 2.0. What holds (Consul's documentation, pages in brackets):
- *  - An upgrade passes over one line at most: 1.12 to 1.14. From 1.8 and 1.9 the described one is to 1.10.12. [Upgrade
- *    instructions]
- *  - From 1.21 to 2.1 by way of 2.0; no page lets 1.22 pass over 2.0 either. [Upgrade Consul to v2.1.x]
- *  - Enterprise: from one long-term support release to the next (1.15, 1.18, 1.21); to 2.0 from 1.21.7 or later only.
- *    [Upgrade instructions; Upgrade Consul to v2.0.x]
- *  - A server supports the proxies of the line before it, and may refuse older ones. [Envoy proxy configuration]
- *  - Within a line every fix release may follow any other. No version promises a way back to an earlier line, and none
- * from Enterprise to Community: a server that meets an entry it does not know does not start. (Consul's fsm/fsm.go)
+ * A release line consists of all versions with the same first two numbers, such as 1.14 or 2.0. The following rules
+ * come from Consul's documentation, with the pages in brackets:
+ *  - An upgrade skips at most one line, for example from 1.12 to 1.14. From 1.8 and 1.9, the documented upgrade is to
+ *    1.10.12. [Upgrade instructions]
+ *  - An upgrade from 1.21 to 2.1 goes through 2.0. No page allows skipping 2.0 from 1.22 either. [Upgrade Consul to
+ *    v2.1.x]
+ *  - Enterprise can upgrade from one long-term support release to the next (1.15, 1.18, 1.21). It can upgrade to 2.0
+ *    only from 1.21.7 or later. [Upgrade instructions; Upgrade Consul to v2.0.x]
+ *  - A server supports the proxies of the previous line, and may reject older proxies. [Envoy proxy configuration]
+ *  - Within a line, any patch release may follow any other. No version supports a downgrade to an earlier line, or from
+ *    Enterprise to Community Edition, because a server does not start if it finds an unknown log entry. (Consul's
+ *    fsm/fsm.go)
  *
- * A line that is newer than this table may follow the table's newest line, with a warning.
+ * An upgrade from the newest line in the table to an even newer line is allowed, with a warning.
  *
- * Where the fix releases in the table come from: 1.8 to 1.20 are the newest tags of Community Edition in the release
- * data of endoflife.date; 1.21.5, 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul in use in public files; of
- * Enterprise 1.18.12, 1.19.10 and 1.20.8 are in the list of releases.hashicorp.com, 1.21.7 in the documentation. Looked
- * up in December 2026. For the other lines Enterprise is taken to have the same number, since both were released
- * together.
+ * The patch releases in the table were looked up in December 2026. For 1.8 to 1.20, they are the newest Community
+ * Edition tags in the release data of endoflife.date. 1.21.5, 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul that
+ * are used in public files. For Enterprise, 1.18.12, 1.19.10 and 1.20.8 are listed on releases.hashicorp.com, and
+ * 1.21.7 is in the documentation. For the other lines, Enterprise is assumed to have the same number, because both
+ * editions were released together.
  */
 #ifndef CONSUL_DEPLOY_UPGRADE_PATH_H
 #define CONSUL_DEPLOY_UPGRADE_PATH_H
@@ -30,55 +33,72 @@
 struct upgrade_version {
 	int64_t major;
 	int64_t minor;
-	int64_t fix; /* -1: not told, as in a tag "2.1" */
+	int64_t fix; /* The patch number, or -1 if it is omitted, as in the tag "2.1". */
 	bool enterprise;
 };
 
-/* More than the way from the oldest known line to the newest has. */
+/* This limit exceeds the number of steps from the oldest known line to the newest. */
 #define UPGRADE_STEPS_MAX 24
 
 enum upgrade_verdict {
-	UPGRADE_ALLOWED,      /* in one step */
-	UPGRADE_TOO_FAR,      /* in several */
-	UPGRADE_TOO_OLD,      /* no way is known from so old a version */
-	UPGRADE_BACK,         /* to an earlier line */
-	UPGRADE_TO_COMMUNITY, /* from Enterprise */
+	UPGRADE_ALLOWED,      /* The upgrade is possible in one step. */
+	UPGRADE_TOO_FAR,      /* The upgrade needs several steps. */
+	UPGRADE_TOO_OLD,      /* No upgrade path is known from such an old version. */
+	UPGRADE_BACK,         /* The target is in an earlier release line. */
+	UPGRADE_TO_COMMUNITY, /* The change is from Enterprise to Community Edition. */
 };
 
 struct upgrade_path {
 	enum upgrade_verdict verdict;
-	/* The versions on the way, the target last. None but for UPGRADE_ALLOWED and UPGRADE_TOO_FAR. */
+	/*
+	 * These are the versions to deploy, ending with the target. The list is empty unless the verdict is
+	 * UPGRADE_ALLOWED or UPGRADE_TOO_FAR.
+	 */
 	struct upgrade_version steps[UPGRADE_STEPS_MAX];
 	size_t count;
 };
 
 /*
- * From servers that run versions from oldest to newest (the same, unless an upgrade was stopped half way) to target. A
- * half-finished upgrade is finished first. every_line: no step passes over a line.
+ * Computes the upgrade path to target for servers that run versions from oldest to newest. The two versions are equal
+ * unless an upgrade was interrupted, and such an upgrade is finished first. If every_line is true, no step skips a
+ * release line.
  */
 void upgrade_path_find(const struct upgrade_version *oldest, const struct upgrade_version *newest,
                        const struct upgrade_version *target, bool every_line, struct upgrade_path *ret_path);
 
-/* What speaks against a version that may follow from: a clause; NULL: nothing. Static. */
+/*
+ * Returns a static clause that describes a known problem with changing from the version from to target, or NULL if
+ * there is none.
+ */
 const char *upgrade_warning(const struct upgrade_version *from, const struct upgrade_version *target);
 
-/* Which lines may follow at once where oldest and newest run: "1.14 to 1.16", "2.1 or newer". New string. */
+/*
+ * Returns the release lines to which servers with versions from oldest to newest can upgrade directly, as a new string.
+ * Examples are "1.14 to 1.16" and "2.1 or newer".
+ */
 char *upgrade_followers(const struct upgrade_version *oldest, const struct upgrade_version *newest)
     __attribute__((warn_unused_result));
 
-/* -1, 0, 1: by line, then fix release (one that is not told is the newest). Editions are not compared. */
+/*
+ * Compares two versions by release line and then by patch number, and returns -1, 0 or 1. An omitted patch number is
+ * treated as the newest. Editions are not compared.
+ */
 int upgrade_version_compare(const struct upgrade_version *a, const struct upgrade_version *b);
 bool upgrade_version_same_line(const struct upgrade_version *a, const struct upgrade_version *b);
 
-/* Reads "1.8.7", "v1.18.0+ent", "2.1", "1.21.7-ent". False, and nothing is set: it is no version. */
+/*
+ * Parses a version such as "1.8.7", "v1.18.0+ent", "2.1" or "1.21.7-ent". Returns false and leaves *ret_version
+ * unchanged if text is not a version.
+ */
 bool upgrade_version_read(const char *text, struct upgrade_version *ret_version);
 
-/* "1.21.7+ent", "2.1"; a new string. */
+/* Returns the version as a new string, for example "1.21.7+ent" or "2.1". */
 char *upgrade_version_text(const struct upgrade_version *version) __attribute__((warn_unused_result));
 
 /*
- * The version that the name of an image tells, by its tag. False: it tells none ("latest", a digest alone, a private
- * tag). A repository with "enterprise" in its name has that edition, whatever the tag says.
+ * Reads the version from the tag of an image. Returns false if there is no version, as with "latest", a digest without
+ * a tag, or a private tag. A repository with "enterprise" in its name is treated as Consul Enterprise, regardless of
+ * the tag.
  */
 bool upgrade_image_version(const char *image, struct upgrade_version *ret_version);
 
@@ -90,8 +110,9 @@ bool upgrade_image_version(const char *image, struct upgrade_version *ret_versio
 char *upgrade_image_at(const char *image, const struct upgrade_version *version) __attribute__((warn_unused_result));
 
 /*
- * The image that the user means: a version alone ("1.21", "v1.21.7-ent") is that version of the image like; anything
- * else is the name of an image. New string; NULL for NULL.
+ * Returns the image that the user's argument refers to, as a new string, or NULL if given is NULL. If given is only a
+ * version ("1.21", "v1.21.7-ent"), the result is that version from the repository of the image in like. Any other value
+ * is used as the image name.
  */
 char *upgrade_image_for(const char *given, const char *like) __attribute__((warn_unused_result));
 

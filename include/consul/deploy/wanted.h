@@ -1,9 +1,9 @@
 /*
- * consul/deploy/wanted.h - the wanted cluster: its objects after the last stage, computed from a request and the existing
- * objects. Pure, except that it creates random keys.
+ * consul/deploy/wanted.h - computes the wanted cluster, which is the set of objects after the last stage, from a
+ * request and the existing objects. The functions are pure, except that they generate random keys.
  *
- * Applying the objects never changes the number of servers, existing Secrets, bootstrap_expect, the datacenter or the PVC
- * template. consul/deploy/plan.h has separate stages for the number of servers and for the volumes.
+ * Applying the objects never changes the number of servers, existing Secrets, bootstrap_expect, the datacenter or the
+ * PVC template. consul/deploy/plan.h has separate stages for the number of servers and for the volumes.
  */
 #ifndef CONSUL_DEPLOY_WANTED_H
 #define CONSUL_DEPLOY_WANTED_H
@@ -12,79 +12,89 @@
 #include "consul/manifest/manifest.h"
 #include "consul/model/tls/early_expiry.h"
 
-/* What the user must do when the agents' certificate expires together with the CA of another issuer. */
+/* This hint is shown when the agents' certificate expires together with the CA of an external issuer. */
 #define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA, and run deploy with its files in --tls-ca-cert and --tls-ca-key"
 
-/* New certificates, because the values have other names or because of their age. */
+/*
+ * This struct describes the certificates that must be reissued, because their names change or because they expire soon.
+ */
 struct deploy_renewal {
 	struct strv added, dropped;
-	bool is_due; /* the names change before the apply, so that an interrupted run still finds the change */
-	bool is_old, agents_are_old; /* the servers' or the client agents' certificate is in its last third, or has a former CA */
-	bool authority_ends;         /* the CA expires soon */
-	bool has_failed;             /* set by the run */
-	int64_t ends_s;              /* the first expiry of a certificate that deploy renews; 0: there is none */
-	int64_t window_s;            /* how long before ends_s deploy renews it */
-	int64_t stored_ends_s;       /* the expiry of the certificate in the servers' Secret, whichever tool renews it */
-	const char *renewer;         /* static: that tool; NULL: deploy */
-	struct early_expiry early_expiry; /* empty without such a tool */
+	bool is_due; /* The names change before the apply, so that a resumed run still detects the change. */
+	bool is_old, agents_are_old; /* The certificate is due for renewal, or (for agents) is from a former CA. */
+	bool authority_ends;         /* The CA expires soon. */
+	bool has_failed;             /* The renewal failed. The run sets this member. */
+	int64_t ends_s;              /* The earliest expiry of a certificate that deploy renews, or 0. */
+	int64_t window_s;            /* How long before ends_s deploy renews it. */
+	int64_t stored_ends_s;       /* The expiry of the certificate in the servers' Secret, whichever tool renews it. */
+	const char *renewer;         /* The name of that tool (static), or NULL if deploy renews the certificate. */
+	struct early_expiry early_expiry; /* Empty if renewer is NULL. */
 };
 
-/* The content of Secrets that do not exist yet. Wiped on release. */
+/*
+ * This struct holds the contents of Secrets that do not exist yet. The contents are wiped when the struct is released.
+ */
 struct deploy_secrets {
 	char *gossip_key;
-	struct key_pair authority; /* without its key if the CA is the user's own */
+	struct key_pair authority; /* Without its key if the CA is the user's own. */
 	struct key_pair server;
 	struct manifest_tokens tokens;
-	char *license_secret; /* its name */
+	char *license_secret; /* The name of the license Secret. */
 	bool any;
 };
 
-/* Objects that are applied together. */
+/* This struct holds objects that are applied together. */
 struct deploy_objects {
-	struct apply_list applied; /* in order, with their live versions */
-	struct apply_list removed; /* created by earlier values, and deleted before the apply */
-	bool takes_over;           /* some fields belong to other field managers, so the apply is forced */
+	struct apply_list applied; /* In order, with their live versions. */
+	struct apply_list removed; /* Created by earlier values, and deleted before the apply. */
+	bool takes_over;           /* Some fields belong to other field managers, so the apply is forced. */
 };
 
 void deploy_objects_release(struct deploy_objects *objects);
 
-/* The settings that running servers can change only in small steps. */
+/* A step holds the settings that running servers can change only gradually. */
 struct deploy_step {
 	enum manifest_tls tls;
 	enum manifest_acls acls;
-	const char *image; /* borrowed */
+	const char *image; /* Borrowed. */
 };
 
-/* A change of the values nodeAddresses and hostPorts. The former ports are described in consul/manifest/host_ports.h. */
+/*
+ * This struct describes a change of the values nodeAddresses and hostPorts. consul/manifest/host_ports.h explains the
+ * former ports.
+ */
 struct deploy_changeover {
-	cJSON *ports_during;     /* the former ports while the servers are replaced; NULL: none */
-	cJSON *ports_after;      /* the former ports in the final objects; NULL: none */
-	bool needs_cleanup;      /* the two differ, so the objects are applied again after the rollout */
-	bool agents_must_follow; /* client agents have a manifest for other values */
+	cJSON *ports_during;     /* The former ports while the servers are replaced, or NULL. */
+	cJSON *ports_after;      /* The former ports in the final objects, or NULL. */
+	bool needs_cleanup;      /* The two differ, so the objects are applied again after the rollout. */
+	bool agents_must_follow; /* The client agents still use a manifest for different values. */
 };
 
-/* Starts as zeros. Borrows from the request, from the existing objects and from itself, so it must not be moved. */
+/*
+ * This struct describes the wanted cluster, and must be zero-initialized. It borrows from the request, from the
+ * existing objects and from itself, so it must not be moved.
+ */
 struct deploy_wanted {
-	struct deploy_request request;      /* completed by what an earlier cluster has left */
-	struct cluster_settings definition; /* every setting that has an option */
+	struct deploy_request request;      /* The request, completed from the remains of an earlier cluster. */
+	struct cluster_settings definition; /* Every setting that has an option. */
 	struct manifest_settings settings;
 	struct deploy_objects objects;
 	struct deploy_renewal renewal;
 	struct deploy_changeover changeover;
-	char *tls_secret;   /* contains the servers' certificate */
-	bool awaits_issuer; /* cert-manager has yet to write that Secret */
-	bool publishes;     /* with TLS, deploy writes the ConfigMap NAME-ca */
+	char *tls_secret;   /* The name of the Secret with the server certificate. */
+	bool awaits_issuer; /* cert-manager has not written that Secret yet. */
+	bool publishes;     /* With TLS, deploy writes the ConfigMap NAME-ca. */
 	bool sets_up_acls;  /* ACLs must be set up when there is a leader */
 
-	/* Sentences for the user. */
+	/* The following lists contain text for the user. */
 	struct strv warnings;
-	struct strv losses;  /* what others have set, and the deploy removes or overwrites */
-	struct strv kept;    /* what differs from the request or the defaults, and is kept */
-	struct strv unsaid;  /* settings that the cluster keeps although its file omits them: "mesh: true" */
-	struct strv changes; /* by the keys of a values file: "replicas: 3 -> 5" */
-	bool affects_jobs;   /* the image, TLS or ACLs change, which snapshot jobs must follow */
+	struct strv losses;  /* Settings made by others that the deploy removes or overwrites. */
+	struct strv kept;    /* Settings that differ from the request or the defaults, and are kept. */
+	struct strv unsaid;  /* Settings that the cluster keeps although its file omits them: "mesh: true" */
+	struct strv changes; /* The changes, using the keys of a values file: "replicas: 3 -> 5". */
+	bool affects_jobs;   /* The image, TLS or ACLs change, so the snapshot jobs must be updated. */
 
-	/* The snapshot schedule of a values file, which the caller adds. */
+	/* The caller fills in these members from the snapshot schedule in the values file. */
 	struct apply_list schedule;
 	bool removes_schedule;
 
@@ -94,14 +104,18 @@ struct deploy_wanted {
 };
 
 /*
- * Fails with ERR_REFUSED if an object belongs to another tool, or if the request changes something that a deploy never changes.
- * The request has passed deploy_check. The caller releases ret in either case.
+ * Computes the wanted cluster. The request must have passed deploy_check. Fails with ERR_REFUSED if an object belongs
+ * to another tool, or if the request changes something that a deploy never changes. The caller releases ret even after
+ * a failure.
  */
 int deploy_want(const struct deploy_request *request, const struct deploy_existing *existing, struct deploy_wanted *ret,
 		struct err *err) __attribute__((warn_unused_result));
 void deploy_wanted_release(struct deploy_wanted *wanted);
 
-/* Renders the wanted objects with the settings of an earlier step. The first step also gets all former ports. */
+/*
+ * Renders the wanted objects with the settings of an intermediate step. The objects of the first step also include all
+ * former ports.
+ */
 void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
 			const struct deploy_step *step, bool is_first, struct deploy_objects *ret);
 
@@ -111,7 +125,10 @@ bool deploy_object_changes(const struct apply_object *object);
 /* Returns whether applying the objects requires replacing servers, for a new template or to continue an interrupted rollout. */
 bool deploy_would_restart(const struct deploy_objects *objects, const struct deploy_existing *existing);
 
-/* Returns every setting that has an option: as given, else as the cluster has it, else its default. Borrows from both. */
+/*
+ * Returns every setting that has an option. Each value comes from the request, or else from the existing cluster, or
+ * else from the defaults. The result borrows from both arguments.
+ */
 struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing);
 
 /* Updates ends_s and window_s of renewal from the certificates in existing. */
@@ -124,7 +141,10 @@ void deploy_find_first_expiry(const struct deploy_existing *existing, struct dep
 int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Updates an existing secret/NAME-license with the request's license, and reports whether that was a change. Blocks. */
+/*
+ * Updates an existing secret/NAME-license with the request's license, and sets *ret_changed if the license was
+ * different. This function blocks.
+ */
 int deploy_update_license(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 			  bool *ret_changed, struct err *err) __attribute__((warn_unused_result));
 

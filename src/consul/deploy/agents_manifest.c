@@ -27,7 +27,7 @@ static char *documents(const cJSON *objects)
 	return buf_detach(&out);
 }
 
-/* Pod Security lists each rule that a pod breaks. */
+/* The refusal is truncated because Pod Security lists every rule that a pod violates. */
 enum { REFUSAL_SHOWN_BYTES = 100 };
 
 static int try_pod(struct kube_batch *batch, const cJSON *daemon_set, struct kube_pod_test *ret_test, struct err *err)
@@ -41,7 +41,10 @@ static int try_pod(struct kube_batch *batch, const cJSON *daemon_set, struct kub
 	                        err);
 }
 
-/* Adds the volumes to daemon_set. *ret_reason: why the agents cannot have them, a new string; else it stays NULL. */
+/*
+ * Adds the volumes that preserve registrations to daemon_set. If the agents cannot use these volumes, sets *ret_reason
+ * to a new string that explains why. Otherwise, *ret_reason is unchanged.
+ */
 static int try_to_keep(struct kube_batch *batch, const struct manifest_settings *settings, enum agent_choice keep,
                        cJSON *daemon_set, char **ret_reason, struct err *err)
 {
@@ -54,7 +57,7 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	}
 	if (try_pod(batch, daemon_set, &test, err) < 0)
 		return -1;
-	/* A quota is asked last, and does not count volumes. */
+	/* A quota error is ignored, because quotas are checked last and do not limit these volumes. */
 	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
 		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
 	if (refusal)
@@ -66,7 +69,10 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	return 0;
 }
 
-/* The agents that exist decide, since a change of their volumes would itself erase the registrations. */
+/*
+ * Decides whether the agents get the volumes that preserve registrations. By default, existing agents keep their
+ * current volumes, because changing the volumes would itself erase the registrations.
+ */
 static int choose_volumes(struct kube_batch *batch, const struct manifest_settings *settings, enum agent_choice keep,
                           const struct kube_call *live, cJSON *daemon_set, char **ret_reason, struct err *err)
 {
@@ -94,7 +100,10 @@ static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *
 
 /* ------------------------------------------------------------------------------------------- host port */
 
-/* A pod that is also refused without the port has another problem, which the caller reports. */
+/*
+ * Fails with ERR_REFUSED if the namespace rejects the pod because of its host port. If the pod is rejected for the same
+ * reason without the port, the caller reports that problem.
+ */
 static int check_host_port(struct kube_batch *batch, const cJSON *without, const cJSON *with,
                            const struct progress *progress, struct err *err)
 {
@@ -162,7 +171,10 @@ static void tell_host_port(const struct manifest_settings *settings, const cJSON
 
 /* --------------------------------------------------------------------------------------------- rollout */
 
-/* The API server adds defaults to an object, and omits most empty values. */
+/*
+ * Returns whether live contains everything in printed. An exact comparison would fail, because the API server adds
+ * defaults to an object and omits most empty values.
+ */
 static bool is_part_of(const cJSON *printed, const cJSON *live)
 {
 	const cJSON *live_item = json_first(live);
@@ -181,8 +193,9 @@ static bool is_part_of(const cJSON *printed, const cJSON *live)
 }
 
 /*
- * The manifest has no updateStrategy. The default, RollingUpdate, is the only strategy that `kubectl rollout` supports,
- * and a user who has chosen OnDelete keeps it when the manifest is applied.
+ * Explains how the agents are restarted if the manifest changes their pod template. The manifest has no updateStrategy.
+ * The default, RollingUpdate, is the only strategy that `kubectl rollout` supports, and a user who has chosen OnDelete
+ * keeps it when the manifest is applied.
  */
 static void tell_rollout(struct command_target target, const cJSON *live, const cJSON *daemon_set,
                          const struct progress *progress)

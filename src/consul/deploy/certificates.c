@@ -1,4 +1,7 @@
-/* Plans the renewal of the certificates that deploy has issued, and checks those of another issuer. */
+/*
+ * This file plans the renewal of the certificates that deploy has issued, and checks certificates from an external
+ * issuer.
+ */
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/tls/client_copy.h"
@@ -30,7 +33,10 @@ static void plan_names(const struct deploy_existing *existing, const struct mani
 		const bool is_missing =
 		    existing->tls.known && !strv_contains(&existing->certified_names, names.items[i]);
 
-		/* After an interrupt the Secret may have a name that not all servers present. */
+		/*
+		 * After an interrupted run, the certificate in the Secret may contain a name that some servers do not
+		 * present yet.
+		 */
 		if (is_missing || (has_servers && !strv_contains(&before, names.items[i])))
 			strv_add(&renewal->added, names.items[i]);
 	}
@@ -42,7 +48,7 @@ static void plan_names(const struct deploy_existing *existing, const struct mani
 	renewal->is_due = has_servers;
 }
 
-/* 0: there is none that can be read. */
+/* Returns the expiry time of the certificate, or 0 if pem is NULL or cannot be parsed. */
 static int64_t end_of(const char *pem)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
@@ -61,8 +67,8 @@ static bool ends_soon(const char *pem, int64_t now_s)
 }
 
 /*
- * Returns how long before its expiry the agents' certificate is due. The certificate expires with its CA at the latest,
- * and another issuer renews a short-lived CA only in the last third of the CA's lifetime.
+ * Returns how many seconds before its expiry the agents' certificate is due for renewal. The certificate cannot outlive
+ * its CA, and an external issuer renews a short-lived CA only in the last third of the CA's lifetime.
  */
 static int64_t agents_window_s(const struct deploy_existing *existing)
 {
@@ -87,7 +93,8 @@ void deploy_find_first_expiry(const struct deploy_existing *existing, struct dep
 }
 
 /*
- * Returns the CA that would sign a renewal, or NULL if it is unknown. With another issuer, NAME-ca may be a leftover.
+ * Returns the certificate of the CA that would sign a renewal, or NULL if that CA is unknown. With an external issuer,
+ * the Secret NAME-ca may be left over from an earlier setup.
  */
 static const char *signer_of(const struct deploy_request *request, const struct deploy_existing *existing)
 {
@@ -102,7 +109,11 @@ static const char *signer_of(const struct deploy_request *request, const struct 
 	return keys.authority->certificate;
 }
 
-/* Returns whether it is due. No certificate lasts longer than its CA. */
+/*
+ * Returns whether the certificate that expires at ends_s should be renewed now, and lists the change in wanted. A
+ * certificate cannot outlive its CA, so if the CA expires no later than the certificate, the function adds a warning
+ * and returns false.
+ */
 static bool plan_age(const struct deploy_request *request, const struct deploy_existing *existing, const char *signer,
                      const char *suffix, int64_t ends_s, struct deploy_wanted *wanted)
 {
@@ -179,7 +190,10 @@ static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *
 {
 	const char *kind = json_string_at(issuer, "kind");
 
-	/* External issuers follow the same naming, for example AWSPCAClusterIssuer. */
+	/*
+	 * The suffix is compared because third-party issuers follow the same naming convention, for example
+	 * AWSPCAClusterIssuer.
+	 */
 	if (kind && str_ends_with(kind, "ClusterIssuer"))
 		strv_add(&wanted->warnings,
 		         "a ClusterIssuer signs for every namespace, and anyone who obtains a certificate with the "
@@ -208,7 +222,10 @@ static void warn_of_new_ca(const struct deploy_existing *existing, struct deploy
 	        "the issuer has a new CA, which all clients need; to list them: kubectl consul health --deep {set}"));
 }
 
-/* A running cluster gets the setting only by its values, since all servers restart for it. */
+/*
+ * Plans the settings for an external issuer, and adds the related warnings. An existing cluster gets automatic
+ * certificate reloading only if its values name a Secret or an issuer, because enabling it restarts all servers.
+ */
 static void plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
                         struct deploy_wanted *wanted)
 {
@@ -265,7 +282,10 @@ int deploy_check_agents_authority(const struct deploy_request *request, const st
 	return existing->bundle ? deploy_find_agents_authority(request, existing, &keys, err) : 0;
 }
 
-/* A cluster that has used the Secret before may keep it, so that the cluster can still be started and changed. */
+/*
+ * Refuses a self-signed server certificate. A cluster that already uses the Secret is exempt, so that it can still be
+ * started and changed.
+ */
 static int check_own_ca(const struct deploy_request *request, const struct deploy_existing *existing,
                         const struct manifest_settings *settings, const char *name, struct err *err)
 {

@@ -1,9 +1,9 @@
 /*
- * The change between pod addresses and node addresses, or between port numbers.
+ * This file handles a change between pod addresses and node addresses, or between port numbers.
  *
  * The servers are replaced one at a time, so servers with both kinds of address must work together for a while. Client
  * agents change even later, when the user applies their manifest. The objects therefore keep the former ports usable
- * for as long as a pod has them (consul/manifest/host_ports.h).
+ * for as long as any pod uses them (consul/manifest/host_ports.h).
  */
 #include <inttypes.h>
 

@@ -12,7 +12,7 @@
 #include "util/mem.h"
 #include "util/yaml.h"
 
-/* The cluster as it runs, whatever an interrupted deploy wanted. */
+/* Returns the settings that the servers currently run with, ignoring the target of an interrupted deploy. */
 static struct manifest_settings live_settings(const struct deploy_request *request,
                                               const struct deploy_existing *existing)
 {
@@ -102,7 +102,10 @@ static char *dataplane_text(const struct manifest_settings *settings)
 	return yaml_text(json);
 }
 
-/* The namespace is not excluded if it has mesh pods, because their successors would get no sidecar. */
+/*
+ * Decides whether the Helm values exclude the servers' namespace from sidecar injection. A namespace with mesh pods is
+ * not excluded, because their replacement pods would get no sidecar.
+ */
 static int choose_exclusion(struct kube_batch *batch, const struct deploy_request *request,
                             const struct progress *progress, bool *ret_excludes, struct err *err)
 {
@@ -164,7 +167,7 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	keys.acls = settings.acls != MANIFEST_ACLS_OFF;
 	if (kind != CLIENTS_AGENT && !settings.mesh)
 		return refuse_without_mesh(request, err);
-	/* The chart creates its tokens itself. */
+	/* No credentials are needed for Helm, because HashiCorp's chart creates its own tokens. */
 	if (kind == CLIENTS_HELM)
 		return helm_text(&batch, request, &settings, existing.set, progress, ret_text, err);
 	if (kind != CLIENTS_AGENT)

@@ -1,4 +1,7 @@
-/* The settings that have an option: as the cluster has them, and as the request changes them. */
+/*
+ * This file determines the settings that have a command-line option, both their current values and their values after
+ * the request.
+ */
 #include "consul/manifest/values.h"
 #include "consul/model/user.h"
 #include "parts.h"
@@ -15,13 +18,19 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 	present.replicas = json_int_at(set, "spec.replicas", 1);
 	present.image = json_string_at(manifest_consul_container(set), "image");
 	present.datacenter = json_string_at(config, "datacenter");
-	/* An interrupted change continues to its goal. After a rollback, a mode between off and on counts as on. */
+	/*
+	 * An interrupted TLS change continues toward the mode in the annotation. After a rollback, an intermediate TLS
+	 * mode is treated as enabled.
+	 */
 	present.tls = tristate_of(manifest_tls_named(goal, manifest_tls_of(config)) != MANIFEST_TLS_OFF);
 	present.acls = tristate_of(acls != MANIFEST_ACLS_OFF);
 	if (acls != MANIFEST_ACLS_OFF)
 		present.acl_policy = acls == MANIFEST_ACLS_DENY ? ACL_POLICY_DENY : ACL_POLICY_ALLOW;
 	present.mesh = tristate_of(manifest_mesh_of(config));
-	/* In the ConfigMap of an earlier release, telemetry is the user's own setting. */
+	/*
+	 * If the configuration comes from the ConfigMap of an earlier release, the user added the telemetry setting, so
+	 * it does not imply --metrics.
+	 */
 	present.metrics = tristate_of(existing->annotated && json_at(config, "telemetry.prometheus_retention_time"));
 	present.storage_size = json_string_at(claim, "spec.resources.requests.storage");
 	present.storage_class = json_string_at(claim, "spec.storageClassName");
@@ -31,7 +40,10 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 	return present;
 }
 
-/* Only running servers get a certificate without some of its names, and only the former values show which names. */
+/*
+ * Names can be removed from a certificate only while the servers are running, and only the former values show which
+ * names to remove.
+ */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {
 	const cJSON *names = json_get(existing->values, VALUES_NAMES);
@@ -92,11 +104,14 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.bundle = existing->unpublished ? NULL : existing->bundle,
 		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
 		.replicas = replicas,
-		/* Without servers, the ConfigMap is only a leftover. */
+		/*
+		 * If there are no servers, the ConfigMap is left over from an earlier cluster, and its bootstrap_expect
+		 * is ignored.
+		 */
 		.bootstrap_expect = deploy_has_servers(existing)
 		                        ? json_int_at(existing->shared, "bootstrap_expect", replicas)
 		                        : replicas,
-		/* Servers that were granted Consul's own user keep it. */
+		/* Servers that are already allowed to run with Consul's own user ID keep that ID. */
 		.platform_ids =
 		    existing->assigns_ids && json_int_at(pod, "securityContext.runAsUser", 0) != CONSUL_USER,
 		.reloads = existing->annotated && json_bool_at(existing->config, "auto_reload_config", false),
@@ -133,13 +148,19 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 		_cleanup_free_ char *usual = text_of(setting, &of_new);
 		const char *key = setting->field.name;
 
-		/* An absent key keeps the cluster's value, so reverting a commit that added the key changes nothing. */
+		/*
+		 * If the file omits a key, the cluster keeps its value. The user is told, because reverting a commit
+		 * that added the key changes nothing.
+		 */
 		if (request->values && !str_equal(after, usual) && str_equal(before, after))
 			strv_addf(&wanted->unsaid, "%s: %s", key, after);
 		if (str_equal(before, after))
 			continue;
 		strv_addf(&wanted->changes, "%s: %s -> %s", key, before, after);
-		/* An option states what the user wants now, but such a line in a file is easily overlooked. */
+		/*
+		 * A weaker setting needs confirmation only if it comes from the values file. An option is deliberate,
+		 * but a line in a file is easily overlooked.
+		 */
 		if (json_get(request->keys, key) && str_equal(before, setting->strong_text))
 			strv_addf(&wanted->losses, "%s: %s -> %s: %s", key, before, after, setting->weakening);
 	}

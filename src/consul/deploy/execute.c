@@ -4,7 +4,7 @@
 #include "consul/run/poller.h"
 #include "parts.h"
 
-/* How long to wait for a leader before Kubernetes may replace the servers. */
+/* The plugin waits this long for a leader before it lets Kubernetes replace the servers. */
 #define LEADER_GRACE_MS ((int64_t)10 * 1000)
 #define INTERVAL_MS     ((int64_t)1000)
 
@@ -72,7 +72,10 @@ static int wait_for_growth(const struct deploy_ops *ops, const struct strv *clai
 	return -1;
 }
 
-/* Uses the logs as they are now, because a server may have run out of space since the plan was made. */
+/*
+ * Restarts the servers whose write-ahead log stopped accepting writes after their volume was full. The function reads
+ * the logs again, because a server may have run out of space since the plan was computed.
+ */
 static int restart_sealed(const struct deploy_ops *ops, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -96,7 +99,10 @@ static int restart_sealed(const struct deploy_ops *ops, struct err *err)
 	return has_sealed ? ops->pursue(ops->context, &goal, err) : 0;
 }
 
-/* The stage is not repeated. If a webhook changes each new PVC, the volumes would otherwise be replaced forever. */
+/*
+ * Fails if a PVC still has the wrong size or class. The stage is not repeated, because a webhook that modifies every
+ * new PVC would otherwise cause the volumes to be replaced forever.
+ */
 static int check_claims(const struct deploy_ops *ops, const struct volume_spec *wanted, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -127,7 +133,10 @@ static int finish_volumes(const struct deploy_ops *ops, const struct deploy_roun
 
 /* ------------------------------------------------------------------------------------------------ objects */
 
-/* One bad moment must not leave running servers to Kubernetes, so a negative result is checked for a while. */
+/*
+ * Sets *ret_rolls to true if the plugin can replace the servers one at a time. A negative result is retried for a
+ * while, so that a brief outage does not leave the replacement of running servers to Kubernetes.
+ */
 static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, struct err *err)
 {
 	struct poller poller = poller_for(ops, INTERVAL_MS, LEADER_GRACE_MS);
@@ -147,8 +156,8 @@ static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, s
 }
 
 /*
- * With the update strategy OnDelete, only the plugin replaces pods. After a failure, the next run continues from
- * there.
+ * Applies the objects and replaces the servers one at a time. During the rollout, the update strategy is OnDelete, so
+ * only the plugin replaces pods. After a failure, the next run resumes the rollout.
  */
 static int roll(const struct deploy_ops *ops, const struct deploy_round *round, struct deploy_stage *stage,
                 struct err *err)
@@ -187,7 +196,10 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 
 /* ------------------------------------------------------------------------------------------------- stages */
 
-/* Fails if the stage has run before, because the run would otherwise never end. */
+/*
+ * Records in the history that the stage has started. Fails if a stage that must not repeat has already run, because the
+ * run would otherwise never finish.
+ */
 static int note_start(struct executor *executor, const struct deploy_stage *stage, struct err *err)
 {
 	struct deploy_history *history = executor->history;
@@ -227,15 +239,15 @@ static int run_stage(struct executor *executor, struct deploy_stage *stage, stru
 		return ops->pursue(ops->context, &scale, err) < 0 ? -1 : ops->record(ops->context, false, err);
 	if (stage->kind == STAGE_WAIT)
 		return ops->wait(ops->context, round, stage, err);
-	/* Without its record, the next plan would not know what the StatefulSet was. */
+	/* The record ConfigMap is required here, because the next plan recreates the deleted StatefulSet from it. */
 	if (stage->kind == STAGE_DELETE_SET && ops->record(ops->context, true, err) < 0)
 		return -1;
 	return ops->perform(ops->context, round, stage, err);
 }
 
 /*
- * Sets *ret_is_current unless the cluster may have changed since it was observed, during a question or a wait for the
- * Lease.
+ * Checks the plan, asks for confirmation, and takes the Lease. Sets *ret_is_current to false if the cluster must be
+ * observed again, for example because it may have changed during the prompt or while waiting for the Lease.
  */
 static int approve(struct executor *executor, bool *ret_is_current, struct err *err)
 {
@@ -243,7 +255,8 @@ static int approve(struct executor *executor, bool *ret_is_current, struct err *
 	struct deploy_round *round = executor->round;
 	struct deploy_plan *plan = &round->plan;
 	/*
-	 * The servers may look unhealthy because another run is changing them, so this is judged with the Lease held.
+	 * The servers may appear unhealthy because another run is changing them, so a refusal based on their state is
+	 * postponed until the Lease is held.
 	 */
 	const bool is_postponed = plan->obstacle != OBSTACLE_REQUEST && !executor->is_locked;
 	bool has_asked = false, has_locked = false;
@@ -251,7 +264,10 @@ static int approve(struct executor *executor, bool *ret_is_current, struct err *
 	if (!deploy_has_changed(executor->history) &&
 	    (ops->review(ops->context, round, err) < 0 || (!is_postponed && deploy_refuse(plan, err) < 0)))
 		return -1;
-	/* Servers that an earlier stage has started or repaired may report their version only now. */
+	/*
+	 * The upgrade is checked in every round, because servers that an earlier stage has started or repaired may not
+	 * have reported their version before.
+	 */
 	if (plan->upgrade.refusal && plan->stages[0].kind != STAGE_RECREATE)
 		return deploy_refuse(plan, err);
 	if (!is_postponed && ops->confirm(ops->context, round, &has_asked, err) < 0)

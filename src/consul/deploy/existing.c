@@ -1,4 +1,4 @@
-/* What exists of a cluster before it is deployed. */
+/* This file reads the existing objects of a cluster before a deploy. */
 #include <stdlib.h>
 
 #include "consul/deploy/record_configmap.h"
@@ -35,7 +35,7 @@ enum {
 
 static const struct {
 	enum kube_resource resource;
-	const char *suffix; /* of the name */
+	const char *suffix; /* Appended to the cluster's name. */
 } named[READS] = {
 	[READ_SET] = { KUBE_STATEFULSETS, "" },
 	[READ_CONFIG] = { KUBE_CONFIGMAPS, "-server" },
@@ -129,7 +129,10 @@ void deploy_reads_release(struct deploy_reads *reads)
 	strv_release(&reads->paths);
 }
 
-/* True: it is there. False: it is not, or err is set. */
+/*
+ * Returns true if the object exists. Returns false if it does not exist, or if the request failed, in which case err is
+ * set.
+ */
 static bool was_found(struct kube_call *call, struct err *err)
 {
 	if (call->err.kind == ERR_NOT_FOUND)
@@ -158,7 +161,9 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 	if (manifest_configuration(json_at(existing->set, "spec.template"), &existing->config, &existing->extra, err) <
 	    0)
 		return err_wrap(err, "statefulset.apps/%s", request->name);
-	/* The newest template has the configuration; for templates of earlier versions it is in the ConfigMap. */
+	/*
+	 * Current pod templates contain the configuration. For templates from earlier releases, it is in the ConfigMap.
+	 */
 	existing->annotated = existing->config != NULL;
 	if (!existing->annotated && existing->set)
 		existing->config = cJSON_Duplicate(existing->shared, true);
@@ -172,7 +177,10 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 
 /* ----------------------------------------------------------------------------------------- Secrets */
 
-/* What a Secret holds under key; NULL: nothing that can be decoded. free_secret. */
+/*
+ * Returns the decoded value of key in the Secret, or NULL if it is missing or cannot be decoded. The caller frees the
+ * result with free_secret.
+ */
 static char *secret_value(const cJSON *secret, const char *key)
 {
 	_cleanup_buf_ struct buf bytes = SECRET_BUF;
@@ -181,7 +189,10 @@ static char *secret_value(const cJSON *secret, const char *key)
 	return secret_bytes(secret, key, &bytes, &unreadable) == 0 ? buf_detach(&bytes) : NULL;
 }
 
-/* Deploy can create a Secret without reading it: a missing permission is no failure here. */
+/*
+ * Records whether the Secret exists. A missing read permission is not an error here, because deploy can create a Secret
+ * without reading it.
+ */
 static int take_secret(struct kube_call *call, struct deploy_secret *ret, struct err *err)
 {
 	if (call->err.kind == ERR_FORBIDDEN)
@@ -228,7 +239,9 @@ static int take_secrets(struct kube_call *calls, const char *name, struct deploy
 	return check_gossip(&calls[READ_GOSSIP], name, &existing->gossip, err);
 }
 
-/* A certificate that cannot be read has no names. */
+/*
+ * Copies the contents of the TLS Secret to existing. A certificate that cannot be parsed is treated as having no names.
+ */
 static void take_tls(const cJSON *secret, const struct deploy_request *request, struct deploy_existing *existing)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
@@ -255,7 +268,7 @@ static void take_tls(const cJSON *secret, const struct deploy_request *request, 
 	strv_add_all(&existing->certified_names, &certificate.names);
 }
 
-/* Reads the TLS Secrets that the cluster's values or the request name instead of NAME-tls. */
+/* Reads the TLS Secrets that the stored or requested values specify in place of NAME-tls. */
 static int read_named_tls(const struct deploy_source *source, const struct deploy_request *request,
                           struct deploy_existing *existing, struct err *err)
 {
@@ -298,7 +311,10 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 {
 	if (calls[READ_NAMESPACE].err.kind == ERR_NOT_FOUND)
 		return no_namespace(request, err);
-	/* Users often may not read namespaces: then a later request shows whether it exists. */
+	/*
+	 * Users often lack permission to read namespaces. In that case, a later request reveals whether the namespace
+	 * exists.
+	 */
 	if (calls[READ_NAMESPACE].err.kind != ERR_FORBIDDEN && err_move(err, &calls[READ_NAMESPACE].err) < 0)
 		return -1;
 	existing->assigns_ids = pod_ids_are_assigned(calls[READ_NAMESPACE].json);
@@ -311,7 +327,10 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 		return err_wrap(err, "configmap/%s-server", request->name);
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;
-	/* Users of earlier releases have made such a ConfigMap themselves, or have a Role without it. */
+	/*
+	 * Users of earlier releases may have created this ConfigMap themselves, or may have a Role that does not grant
+	 * access to it.
+	 */
 	if (calls[READ_PUBLISHED].err.kind == ERR_FORBIDDEN)
 		existing->unpublished = "you may not get it";
 	else if (calls[READ_PUBLISHED].json && !manifest_is_ours(calls[READ_PUBLISHED].json))
@@ -371,7 +390,7 @@ static cJSON *render_candidates(const struct deploy_request *request, const stru
 	return manifest_render(&settings);
 }
 
-/* Moves the rendered objects that are not among the known ones to list. */
+/* Moves each rendered object that is not already in known to list. Takes ownership of rendered. */
 static void add_unknown(cJSON *rendered, const struct apply_list *known, struct apply_list *list)
 {
 	_cleanup_json_ cJSON *array = rendered;
@@ -384,7 +403,10 @@ static void add_unknown(cJSON *rendered, const struct apply_list *known, struct 
 	}
 }
 
-/* The objects that only the earlier values have are located without a request, because cert-manager may be gone. */
+/*
+ * Fills existing->objects, and determines their API paths. Objects that belong only to the previous values are located
+ * without API discovery, because cert-manager may have been uninstalled.
+ */
 static int locate_objects(const struct deploy_source *source, const struct deploy_request *request,
                           struct deploy_existing *existing, struct err *err)
 {
@@ -407,7 +429,8 @@ static int locate_objects(const struct deploy_source *source, const struct deplo
 }
 
 /*
- * A Secret that the user may not read counts as missing. So does any such object if the cluster is assumed to be new.
+ * Reads the live version of each object. A Secret that the user lacks permission to read is treated as missing. If the
+ * cluster is assumed to be new, any unreadable object is treated as missing.
  */
 static int read_objects(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
 {
@@ -441,7 +464,7 @@ int deploy_read_cluster(const struct deploy_source *source, const struct deploy_
 	if ((!ret->set && deploy_read_former(source, request, ret, err) < 0) ||
 	    read_named_tls(source, request, ret, err) < 0)
 		return -1;
-	/* deploy_want refuses the StatefulSet of another tool. */
+	/* Nothing more is read for a StatefulSet of another tool, because deploy_want refuses it. */
 	if (ret->set && !manifest_is_ours(ret->set))
 		return 0;
 	if ((request->rollback && deploy_read_earlier(source, ret, err) < 0) ||

@@ -42,7 +42,10 @@ static bool includes_api_port(const struct manifest_settings *settings, const cJ
 	return !json_first(ports);
 }
 
-/* A selector matches only pods, so a source outside Kubernetes needs an address range. */
+/*
+ * Returns whether any of the NetworkPolicy peers could match the source. A selector matches only pods, so a source
+ * outside Kubernetes needs an ipBlock.
+ */
 static bool can_match(const cJSON *peers, bool is_pod)
 {
 	JSON_FOR_EACH (peer, peers)
@@ -51,7 +54,10 @@ static bool can_match(const cJSON *peers, bool is_pod)
 	return false;
 }
 
-/* Returns whether the cluster's own NetworkPolicy has no rule that could allow such a source to reach the HTTP API. */
+/*
+ * Returns whether the cluster's own NetworkPolicy has no rule that could allow access to the HTTP API. The source is a
+ * pod if is_pod is true, and otherwise a host outside Kubernetes.
+ */
 static bool is_blocked(const struct manifest_settings *settings, bool is_pod)
 {
 	const cJSON *policy = json_get(settings->values, VALUES_NETWORK_POLICY);
@@ -82,7 +88,10 @@ static void warn_of_policies(const struct manifest_settings *settings, struct st
 
 /* ---------------------------------------------------------------------------------------------------- ACLs */
 
-/* The objects are applied before running servers restart with the policy deny. */
+/*
+ * Returns whether the servers accept requests without a token at any time after the apply. The objects are applied
+ * before running servers restart with the default policy "deny".
+ */
 static bool accepts_anonymous(const struct manifest_settings *settings, const struct deploy_existing *existing)
 {
 	return settings->acls != MANIFEST_ACLS_DENY ||
@@ -139,7 +148,10 @@ struct description {
 	struct strv unchecked;
 };
 
-/* Returns the address that a controller has published for a Service or an Ingress, or NULL. Borrowed. */
+/*
+ * Returns the address that a controller has published for a Service or an Ingress, or NULL. The result is borrowed from
+ * object.
+ */
 static const char *published_address(const cJSON *object)
 {
 	const cJSON *first = json_first(json_at(object, "status.loadBalancer.ingress"));

@@ -1,4 +1,4 @@
-/* Objects from files, for `deploy -f`. */
+/* This file reads objects from files for `deploy -f`. */
 
 #include "consul/deploy/files.h"
 
@@ -12,10 +12,13 @@
 #include "util/mem.h"
 #include "util/yaml.h"
 
-/* Directories inside each other. */
+/* This is the maximum nesting depth of directories. */
 #define DEPTH_MAX ((size_t)50)
 
-/* "consul.yaml, document 2" or "…, document 2, item 3"; 0: not numbered. A new string. */
+/*
+ * Returns a location such as "consul.yaml, document 2" or "consul.yaml, document 2, item 3", as a new string. item is 0
+ * if the document is not a List.
+ */
 static char *source_name(const char *path, size_t document, size_t item)
 {
 	_cleanup_free_ char *shown = str_visible(str_equal(path, "-") ? "standard input" : path, 512);
@@ -26,7 +29,8 @@ static char *source_name(const char *path, size_t document, size_t item)
 }
 
 /*
- * What Kubernetes and kubectl have added to an exported object. An apply with it is refused, or is for another object.
+ * Removes the fields that Kubernetes and kubectl have added to an exported object. With these fields, an apply would be
+ * rejected or would refer to a different object.
  */
 static void drop_added(cJSON *json)
 {
@@ -48,7 +52,7 @@ static void drop_added(cJSON *json)
 		json_set(metadata, "namespace", NULL);
 }
 
-/* null is the same as no number. A text would be read as 0. */
+/* Checks spec.replicas. null is treated as an omitted field. A string is rejected, because it would be read as 0. */
 static int check_replicas(cJSON *json, struct err *err)
 {
 	cJSON *spec = json_member(json, "spec");
@@ -64,7 +68,7 @@ static int check_replicas(cJSON *json, struct err *err)
 	               "spec.replicas must be a number, but \"%s\" is a text: write it without quotes", shown);
 }
 
-/* One object, taken over. */
+/* Adds one object to list, and validates it. Takes ownership of json and source. */
 static int add_object(cJSON *json, char *source, const char *namespace_name, struct apply_list *list, struct err *err)
 {
 	struct apply_object *object = apply_list_add(list, json);
@@ -89,7 +93,7 @@ static bool is_list(const cJSON *json)
 	return kind && str_ends_with(kind, "List") && cJSON_IsArray(json_get(json, "items"));
 }
 
-/* A document: an object, or a List of them. Taken over. */
+/* Adds the objects of one document, which is a single object or a List. Takes ownership of json. */
 static int add_document(cJSON *json, const char *path, size_t number, const char *namespace_name,
                         struct apply_list *list, struct err *err)
 {
@@ -115,7 +119,10 @@ static int read_one(const char *path, const char *namespace_name, struct apply_l
 
 	if (file_read_text(str_equal(path, "-") ? "/dev/stdin" : path, &text, err) < 0)
 		return -1;
-	/* kubectl reads line by line, and ends each: a block of text in the last line gets its newline. */
+	/*
+	 * kubectl terminates every line that it reads, so a block scalar on the last line must end with a newline here
+	 * as well.
+	 */
 	if (!str_ends_with(buf_text(&text), "\n") && buf_add(&text, "\n", 1) < 0)
 		return err_set(err, ERR_TOO_LARGE, "read %s: more than %zu bytes", path, text.max);
 	if (yaml_parse(buf_text(&text), text.len, &documents, err) < 0) {
@@ -187,7 +194,9 @@ static int check_path(const char *path, struct err *err)
 	return str_equal(path, "-") ? 0 : file_stat(path, err);
 }
 
-/* "a.yaml,b.yaml" is two files, unless there is a file of that name. */
+/*
+ * Splits each argument at commas, so that "a.yaml,b.yaml" means two files, unless a file with exactly that name exists.
+ */
 static void split_paths(const struct strv *given, struct strv *paths)
 {
 	for (size_t i = 0; i < given->count; i++)
@@ -276,7 +285,10 @@ void deploy_files_release(struct deploy_files *files)
 
 /* ---------------------------------------------------------------------------- values in the user's files */
 
-/* An entry that also owns the labels has created the object, and has not necessarily changed the key. */
+/*
+ * Returns whether the plugin has updated this key since the object was created. A managedFields entry that also owns
+ * the labels is from the creation of the object, and does not prove that the key was changed.
+ */
 static bool was_replaced(const cJSON *live, const char *key)
 {
 	_cleanup_free_ char *field = xasprintf("f:%s", key);
@@ -290,7 +302,10 @@ static bool was_replaced(const cJSON *live, const char *key)
 	return false;
 }
 
-/* Returns the text of a key of a Secret or ConfigMap, to be freed by free_secret, or NULL if it cannot be read. */
+/*
+ * Returns the value of a key in a Secret or ConfigMap, or NULL if it cannot be read. The caller frees the result with
+ * free_secret.
+ */
 static char *live_text(const cJSON *live, bool is_secret, const char *key)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
@@ -314,7 +329,7 @@ static void keep_replaced(struct apply_object *object, struct strv *warnings)
 
 		if (!in_file || !text || str_equal(in_file, text) || !was_replaced(object->live, item->string))
 			continue;
-		/* The unchanged value in "data" conflicts with no field manager. */
+		/* Applying the live value unchanged in "data" does not conflict with any field manager. */
 		json_set(values, item->string, NULL);
 		if (!json_member(object->json, "data"))
 			json_set(object->json, "data", cJSON_CreateObject());

@@ -1,4 +1,4 @@
-/* What a deploy refuses to change. */
+/* This file contains the checks for changes that a deploy refuses to make. */
 #include <inttypes.h>
 
 #include "consul/manifest/user_config.h"
@@ -28,7 +28,10 @@ static int refuse_other_cluster(const char *resource, const char *cluster, struc
 	return err_hint(err, "choose another name with --name, or another namespace with -n");
 }
 
-/* Servers keep their first key in their data: new servers could not join with another one. */
+/*
+ * Refuses to generate a new gossip key. The existing servers keep the original key in their data directory, so new
+ * servers with a different key could not join.
+ */
 static int refuse_new_key(const struct deploy_request *request, struct err *err)
 {
 	const char *name = request->name;
@@ -43,7 +46,10 @@ static int refuse_new_key(const struct deploy_request *request, struct err *err)
 	                    name, MANIFEST_GOSSIP_FILE);
 }
 
-/* The servers' certificates are lost: they do not trust a new authority. */
+/*
+ * Refuses to generate a new CA after the servers' TLS Secrets were lost, because the running servers would not trust
+ * it.
+ */
 static int refuse_new_authority(const struct deploy_request *request, struct err *err)
 {
 	const char *name = request->name;
@@ -92,7 +98,10 @@ static int refuse_reset(const struct deploy_request *request, struct err *err)
 	return err_hint(err, "omit --reset-acls; for a new token of other ACLs see: kubectl consul explain acl-denied");
 }
 
-/* The servers' configuration is unknown: a new one might turn off TLS, or change the datacenter. */
+/*
+ * Refuses the deploy if the servers' configuration is unknown, because a new configuration might disable TLS or change
+ * the datacenter.
+ */
 static int refuse_unknown_config(const struct deploy_request *request, struct err *err)
 {
 	err_set(err, ERR_REFUSED,
@@ -119,7 +128,10 @@ static int hint_to_rotate(const struct deploy_request *request, struct err *err)
 	                            "rotate ca --tls-ca-cert FILE --tls-ca-key FILE");
 }
 
-/* NAME-ca does not exist or may not be read: check the servers' certificate instead. */
+/*
+ * Checks that the user's CA signed the server certificate. This check is used if the Secret NAME-ca does not exist or
+ * cannot be read.
+ */
 static int check_signer(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
@@ -153,7 +165,10 @@ static int check_authority(const struct deploy_request *request, const struct de
 	return hint_to_rotate(request, err);
 }
 
-/* Deploy never changes a certificate that exists. */
+/*
+ * Refuses a --cluster-domain that differs from the domain in the existing certificate, because deploy does not change
+ * that domain.
+ */
 static int check_domain(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	_cleanup_free_ char *word = NULL, *words = NULL;
@@ -172,7 +187,7 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 	return printed_hint_command(err, deploy_target(request), "to change the names without a restart", words);
 }
 
-/* Without TLS nothing would be signed, and the CA would be forgotten. */
+/* Refuses --tls-ca-cert for a cluster without TLS, because the CA would sign nothing and would not be stored. */
 static int check_signs(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	if (!request->authority || deploy_definition(request, existing).tls == TRISTATE_YES)
@@ -184,7 +199,10 @@ static int check_signs(const struct deploy_request *request, const struct deploy
 
 /* ----------------------------------------------------------------------------------------- licence */
 
-/* The license may also come from `kubectl set env`, or from the user's own image. */
+/*
+ * Returns whether the servers have a license. The license may also come from `kubectl set env`, or from a file in the
+ * user's own image.
+ */
 static bool has_license(const struct deploy_existing *existing, const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *path = user_config_at(settings->extra, "license_path");
@@ -207,13 +225,16 @@ int deploy_check_license(const struct deploy_existing *existing, const struct ma
 
 /* -------------------------------------------------------------------------------------------- all */
 
-/* The cluster that an object belongs to; NULL: unknown. */
+/* Returns the name of the cluster that the object belongs to, or NULL if it is unknown. */
 static const char *instance_of(const cJSON *object)
 {
 	return json_string_at(object, "metadata.labels|app.kubernetes.io/instance");
 }
 
-/* Another tool may have created the ServiceAccount. (deploy_check_existing checks the Secrets.) */
+/*
+ * Refuses objects that belong to another tool or cluster. The ServiceAccount is exempt, because another tool may have
+ * created it. deploy_check_existing checks the Secrets.
+ */
 static int check_owners(const struct apply_list *list, struct err *err)
 {
 	ARRAY_FOR_EACH (object, list->items, list->count) {
@@ -223,14 +244,19 @@ static int check_owners(const struct apply_list *list, struct err *err)
 			continue;
 		if (!manifest_is_ours(object->live))
 			return deploy_refuse_foreign(object->resource, object->live, err);
-		/* "x" and "x-client" both have a Service of the second name. */
+		/*
+		 * Names can collide. For example, the clusters "x" and "x-client" both have a Service named "x-client".
+		 */
 		if (instance && !str_equal(instance, instance_of(object->json)))
 			return refuse_other_cluster(object->resource, instance, err);
 	}
 	return 0;
 }
 
-/* Kubernetes would refuse the Service, when other objects are changed already. */
+/*
+ * Refuses a change to the clusterIP of a Service. Kubernetes would reject the Service only after other objects have
+ * already been changed.
+ */
 static int check_address(const struct deploy_request *request, const struct apply_list *list, struct err *err)
 {
 	ARRAY_FOR_EACH (object, list->items, list->count) {

@@ -14,7 +14,10 @@
 #include "parts.h"
 #include "util/json.h"
 
-/* Consul tries the join addresses one after the other, and an address that does not respond takes ten seconds. */
+/*
+ * The number of nodes is limited because Consul tries the join addresses in sequence, and each address that does not
+ * respond takes ten seconds.
+ */
 #define NODES_QUERY "limit=16"
 
 struct making {
@@ -24,7 +27,7 @@ struct making {
 	int64_t deadline_ms;
 	struct deploy_existing existing;
 	struct manifest_settings settings;
-	struct key_pair next_ca; /* of a CA rotation in which the servers trust both CAs; otherwise empty */
+	struct key_pair next_ca; /* The new CA during a rotation, once the servers trust both CAs. Otherwise empty. */
 	struct machine_files *files;
 };
 
@@ -63,7 +66,10 @@ static void add_address(struct machine_files *files, const char *host, int64_t p
 	strv_add_once(&files->join_addresses, address);
 }
 
-/* A server's pod can move to another node, so the other nodes are added if the user may list them. */
+/*
+ * Adds the addresses of other nodes, if the user has permission to list nodes, because a server's pod can move to
+ * another node.
+ */
 static int add_other_nodes(const struct making *making, int64_t port, struct err *err)
 {
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(making->client, making->deadline_ms);
@@ -128,7 +134,10 @@ static int read_next_ca(struct making *making, struct err *err)
 	return 0;
 }
 
-/* A certificate from the old CA would stop working when the rotation finishes. */
+/*
+ * Selects the new CA as the signer during a CA rotation. A certificate from the old CA would stop working when the
+ * rotation finishes.
+ */
 static int choose_next_ca(const struct making *making, struct client_credentials_request *keys, struct err *err)
 {
 	const struct key_pair *given = making->request->authority;
@@ -147,7 +156,10 @@ static int choose_next_ca(const struct making *making, struct client_credentials
 	return 0;
 }
 
-/* With the service mesh, the servers can issue the agent's certificate if the plugin cannot. */
+/*
+ * Returns whether the agent gets its certificate from the servers through auto_encrypt. This requires the service mesh,
+ * and is used only if the plugin cannot issue the certificate.
+ */
 static bool uses_auto_encrypt(const struct making *making)
 {
 	const struct key_pair *stored =

@@ -12,7 +12,7 @@ static char *path_of(const struct cluster_state *state)
 	return kube_object_path(KUBE_CONFIGMAPS, state->namespace_name, name);
 }
 
-/* *ret_live stays NULL if the ConfigMap does not exist. */
+/* Reads the ConfigMap into *ret_live. Leaves *ret_live NULL if the ConfigMap does not exist. */
 static int read_live(const struct machine_record *record, cJSON **ret_live, struct err *err)
 {
 	_cleanup_free_ char *path = path_of(record->state);
@@ -29,7 +29,7 @@ static int read_live(const struct machine_record *record, cJSON **ret_live, stru
 	return err_hint(err, "rename or delete that ConfigMap, and run this command again");
 }
 
-/* Takes value. */
+/* Sets the key name in the ConfigMap, or removes it if value is JSON null. Takes ownership of value. */
 static int patch_key(const struct machine_record *record, const char *name, cJSON *value, struct err *err)
 {
 	_cleanup_free_ char *path = path_of(record->state);
@@ -69,7 +69,7 @@ static int save(const struct machine_record *record, const struct machine *machi
 	if (!live) {
 		if (create(record, machine->name, value, err) == 0)
 			return 0;
-		/* After a conflict, a run for another machine has just created the ConfigMap. */
+		/* A conflict means that a run for another machine has just created the ConfigMap. */
 		if (err->kind != ERR_CONFLICT)
 			return -1;
 		err_release(err);

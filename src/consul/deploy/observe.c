@@ -1,4 +1,4 @@
-/* Collects what deploy_plan needs. The servers are observed only if a stage may depend on them. */
+/* This file collects the input for deploy_plan. The servers are observed only if a stage may depend on them. */
 #include "consul/deploy/execute.h"
 
 #include "consul/run/poller.h"
@@ -21,7 +21,10 @@ void deploy_round_release(struct deploy_round *round)
 	*round = (struct deploy_round){ 0 };
 }
 
-/* Gives a former cluster the state that an observation would have, as far as the PVCs are concerned. */
+/*
+ * Fills observed->servers with the PVCs of a cluster whose StatefulSet was deleted, as an observation of a live cluster
+ * would.
+ */
 static int take_former_claims(const struct deploy_request *request, struct deploy_observed *observed, struct err *err)
 {
 	const struct deploy_existing *existing = &observed->existing;
@@ -64,9 +67,12 @@ static int observe_volumes(const struct deploy_ops *ops, const struct deploy_req
 	if ((!is_live && take_former_claims(request, observed, err) < 0) ||
 	    volumes_plan(&observed->servers, &template, &observed->volume, volumes, err) < 0)
 		return -1;
-	/* A former StatefulSet is created with the new template. */
+	/* A deleted StatefulSet is recreated with the new PVC template, so no separate stage is needed. */
 	volumes->template_changes &= is_live;
-	/* A script that repeats its deploy is not stopped by a question about these leftovers. health reports them. */
+	/*
+	 * The cleanup after an interrupted volume replacement needs confirmation. It is skipped if the user cannot
+	 * confirm, so that a script can repeat its deploy. `health` reports these leftovers.
+	 */
 	volumes->has_former_id &= request->can_confirm;
 	volumes->has_registrations &= request->can_confirm;
 	for (size_t i = 0; i < volumes->expanded.count;) {
@@ -82,7 +88,7 @@ static int observe_volumes(const struct deploy_ops *ops, const struct deploy_req
 	return 0;
 }
 
-/* Returns a set of enum observe_wants, which is empty if no stage depends on the servers. */
+/* Returns what must be observed, as a bit mask of enum observe_wants. Returns 0 if no stage depends on the servers. */
 static unsigned wants_of(const struct deploy_round *round, bool changes_volumes)
 {
 	const struct deploy_existing *existing = &round->observed.existing;
@@ -124,7 +130,7 @@ static int observe_servers(const struct deploy_ops *ops, const struct deploy_his
 	}
 	if (changes_volumes && observe_volumes(ops, request, observed, err) < 0)
 		return -1;
-	/* Later in the run, each stage checks its own steps. */
+	/* Once the run has changed the cluster, the inspection is skipped, because each stage checks its own steps. */
 	if (request->only_renders || deploy_has_changed(history))
 		return 0;
 	return ops->inspect(ops->context, round, err);

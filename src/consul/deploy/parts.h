@@ -1,4 +1,7 @@
-/* The parts of deploy_read_cluster and deploy_want. Functions that return int fail with ERR_REFUSED and a hint. */
+/*
+ * This header declares the internal parts of deploy_read_cluster and deploy_want. When a function refuses the request,
+ * it fails with ERR_REFUSED and a hint.
+ */
 #ifndef CONSUL_DEPLOY_PARTS_H
 #define CONSUL_DEPLOY_PARTS_H
 
@@ -7,15 +10,18 @@
 #include "consul/security/client_credentials.h"
 #include "util/json.h"
 
-/* The StatefulSet's annotation with --cluster-domain, for a certificate that is created later. Absent for the default. */
+/*
+ * This StatefulSet annotation stores --cluster-domain, for a certificate that is created later. It is absent for the
+ * default domain.
+ */
 #define DEPLOY_ANNOTATION_DOMAIN MANIFEST_ANNOTATION_PREFIX "cluster-domain"
 
 /* ------------------------------------------------------------------------------------------- existing.c */
 
-/* GET requests that are sent together. Starts as zeros. */
+/* This struct holds GET requests that are sent together. It must be zero-initialized. */
 struct deploy_reads {
 	struct strv paths;
-	struct kube_call *calls; /* one for each path */
+	struct kube_call *calls; /* One for each path. */
 };
 
 int deploy_reads_send(struct deploy_reads *reads, const struct deploy_source *source, struct err *err)
@@ -28,11 +34,17 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 
 /* ------------------------------------------------------------------------------ recreate.c, rollback.c */
 
-/* If a deleted StatefulSet has left data or pods, sets existing->set from its record, its newest revision or a pod. */
+/*
+ * If a deleted StatefulSet has left data or pods behind, reconstructs existing->set from the record ConfigMap, the
+ * newest ControllerRevision, or a pod.
+ */
 int deploy_read_former(const struct deploy_source *source, const struct deploy_request *request,
 		       struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
-/* For data without a record: completes wanted->request from the Secrets and PVCs, and lists what may be forgotten. */
+/*
+ * Handles existing data that has no record ConfigMap. Completes wanted->request from the Secrets and PVCs, and adds the
+ * settings that may be lost to wanted->losses.
+ */
 int deploy_complete_request(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -43,26 +55,38 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 
 /* ----------------------------------------------------------------------------- definition.c, wanted.c */
 
-/* Returns the settings of the objects after the last stage. Borrows from both arguments. */
+/* Returns the settings for the objects after the last stage. The result borrows from both arguments. */
 struct manifest_settings deploy_resolve(const struct deploy_request *request, const struct deploy_existing *existing);
 
-/* Returns whether a former cluster must start with its earlier settings before the request can change it. */
+/*
+ * Returns whether a cluster whose StatefulSet was deleted must start with its earlier settings before the request can
+ * change it.
+ */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing);
 
-/* Sets wanted->definition, and lists its changes. A values file that weakens a setting is a loss. */
+/*
+ * Sets wanted->definition, and lists the changed settings in wanted->changes. If the values file weakens a setting, the
+ * change is also added to wanted->losses.
+ */
 void deploy_define(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
-/* Like deploy_want, for the cluster as it was. */
+/* Works like deploy_want, but keeps the settings that the cluster had before its StatefulSet was deleted. */
 int deploy_want_unchanged(const struct deploy_request *request, const struct deploy_existing *existing,
 			  struct deploy_wanted *ret, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds the objects of these settings, in the order and with the live versions of existing->objects. */
+/*
+ * Renders the objects for these settings and adds them to list. Their order and their live versions come from
+ * existing->objects.
+ */
 void deploy_add_objects(const struct manifest_settings *settings, const struct deploy_existing *existing,
 			struct apply_list *list);
 
 /* --------------------------------------------------------------------------------------- user_changes.c */
 
-/* Sets the values and Consul settings of wanted->settings. What the values file no longer has is a loss. */
+/*
+ * Sets the values and the Consul settings in wanted->settings. Values that were removed from the values file are added
+ * to wanted->losses.
+ */
 void deploy_take_values(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
 /* Returns the objects that a deploy without options would render, without Secrets. The caller frees the array. */
@@ -70,27 +94,28 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 	__attribute__((warn_unused_result));
 
 /*
- * Renders the objects, and keeps what users and other tools have set in them (consul/manifest/merge.h). Adds what is overwritten
- * to losses, and what differs but stays to kept. Servers keep their names of Consul settings until their template changes anyway.
+ * Renders the objects, and preserves the fields that users and other tools have set in them (consul/manifest/merge.h).
+ * Adds the overwritten fields to losses, and the differing fields that are preserved to kept. The servers keep older
+ * names of Consul settings until their pod template changes for another reason.
  */
 void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
 		   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses, struct strv *kept);
 
 /* ----------------------------------------------------------------------------------------- changeover.c */
 
-/* Sets existing->pods if the cluster has host ports, gets them, or still has former ports. */
+/* Sets existing->pods if the cluster has host ports, is about to get them, or still has ports from before a change. */
 int deploy_read_members(const struct deploy_source *source, const struct deploy_request *request,
 			struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
 /* Sets wanted->changeover, and the former ports in wanted->settings. The values must be set already. */
 void deploy_want_addresses(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
-/* Returns whether the servers get another kind of address, or other ports. */
+/* Returns whether the servers switch between pod and node addresses, or get different ports. */
 bool deploy_changes_addresses(const struct deploy_existing *existing, const struct deploy_wanted *wanted);
 
 /* ------------------------------------------------------------------------------------------ immutable.c */
 
-/* Checks that the request changes nothing that a deploy never changes. */
+/* Checks that the request does not change a setting that deploy cannot change, such as the datacenter. */
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -108,7 +133,7 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 /* ------------------------------------------------------------------------------ secrets.c, certificates.c */
 
 /*
- * Creates the keys that settings need and existing does not have, and points settings->secrets to them. Fails with
+ * Generates the keys that settings requires and that do not exist yet, and points settings->secrets to them. Fails with
  * ERR_FORBIDDEN if a Secret for TLS or ACLs may exist but cannot be read.
  */
 int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -116,26 +141,29 @@ int deploy_make_secrets(const struct deploy_request *request, const struct deplo
 	__attribute__((warn_unused_result));
 void deploy_secrets_release(struct deploy_secrets *secrets);
 
-/* Sets wanted->renewal, and everything that depends on another issuer. */
+/* Sets wanted->renewal, and the settings and warnings that depend on an external issuer. */
 void deploy_want_certificates(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
 /* Checks that servers can use a TLS Secret that they have not used before. */
 int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
 			     const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
 
-/* Checks that servers with that Secret and the running servers trust each other. */
+/* Checks that servers with the new TLS Secret and the running servers trust each other's CA. */
 int deploy_check_trust(const struct deploy_existing *existing, const struct manifest_settings *settings, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Reads a running cluster of deploy, and returns its settings as they are in effect. The settings borrow from ret_existing.
- * Fails with ERR_REFUSED if another tool has created the cluster.
+ * Reads a running cluster that deploy created, and returns the settings that are currently in effect. The settings
+ * borrow from ret_existing. Fails with ERR_REFUSED if another tool has created the cluster.
  */
 int deploy_read_for_clients(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 			    struct deploy_existing *ret_existing, struct manifest_settings *ret_settings, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Sets the CA that signs the client agents' certificate in keys, all borrowed: the user's CA, or else NAME-ca. */
+/*
+ * Stores the CA that signs the client agents' certificate in keys. This is the user's CA if one was specified, and
+ * otherwise the CA in the Secret NAME-ca. keys borrows from request and existing.
+ */
 int deploy_find_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,
 				 struct client_credentials_request *keys, struct err *err) __attribute__((warn_unused_result));
 

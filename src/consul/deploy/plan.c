@@ -1,4 +1,4 @@
-/* The list of stages. deploy_plan, at the end of this file, adds them in their order. */
+/* This file builds the list of stages. deploy_plan, at the end of the file, adds the stages in order. */
 #include "consul/deploy/plan.h"
 
 #include <inttypes.h>
@@ -82,7 +82,7 @@ void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stag
 {
 	struct deploy_plan *plan = planner->plan;
 
-	/* An obstacle that waiting cannot remove is the more useful one to report. */
+	/* A refusal that waiting cannot resolve replaces an earlier refusal, because it is more useful to report. */
 	if (!err_is_set(&plan->refusal) || obstacle < plan->obstacle) {
 		err_release(&plan->refusal);
 		err_move(&plan->refusal, reason);
@@ -146,7 +146,10 @@ static void refuse_size(struct stage_planner *planner, const struct deploy_stage
 	stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
 }
 
-/* Only the PVCs of running servers change. A second change in the same run would need a second confirmation. */
+/*
+ * Adds a note for each PVC that a new server reuses with its old size or class. Only the PVCs of running servers are
+ * changed, and a second change in the same run would need a second confirmation.
+ */
 static void note_kept_claims(const struct deploy_observed *observed, const struct strv *added,
                              struct deploy_stage *stage)
 {
@@ -282,7 +285,10 @@ static int judge_version(struct stage_planner *planner, struct err *err)
 	                          planner->history, &planner->plan->upgrade, &planner->plan->warnings, err);
 }
 
-/* With --wait=false, the run ends when the objects are applied. */
+/*
+ * Refuses --wait=false if a stage needs to wait, because with that option the run ends as soon as the objects are
+ * applied.
+ */
 static void check_waiting(struct stage_planner *planner)
 {
 	struct deploy_plan *plan = planner->plan;
@@ -298,7 +304,10 @@ static void check_waiting(struct stage_planner *planner)
 	}
 }
 
-/* The record only copies the StatefulSet, and a snapshot changes nothing. */
+/*
+ * Returns whether the stage changes the cluster. Saving a snapshot is not a change, and neither is updating the record
+ * ConfigMap, which only copies the StatefulSet.
+ */
 static bool differs(const struct deploy_stage *stage)
 {
 	if (stage->is_routine || stage->kind == STAGE_SNAPSHOT)

@@ -1,4 +1,7 @@
-/* The stages that apply the objects, and lead running servers to their new TLS mode, ACL mode and version. */
+/*
+ * This file plans the stages that apply the objects and move running servers to their new TLS mode, ACL mode and
+ * version.
+ */
 #include <inttypes.h>
 
 #include "consul/deploy/record_configmap.h"
@@ -12,7 +15,7 @@
 #include "parts.h"
 #include "planner.h"
 
-/* Servers with and without ACLs work together from Consul 1.14 on (tried on 1.14.11). */
+/* Servers with and without ACLs can work together in Consul 1.14 and later (tested with 1.14.11). */
 enum { ACLS_FIRST_MINOR = 14 };
 
 /* ------------------------------------------------------------------------------------------------- writes */
@@ -45,7 +48,10 @@ static bool was_written(const struct deploy_plan *plan, const char *resource)
 	return false;
 }
 
-/* The record follows the StatefulSet, except for its update strategy. */
+/*
+ * Returns whether the stage updates the record ConfigMap. The record reflects every change to the StatefulSet, except
+ * for its update strategy.
+ */
 static bool writes_record(const struct stage_planner *planner, const struct apply_object *set)
 {
 	const bool is_renewed = deploy_find_stage(planner->plan, STAGE_RECREATE) && set->live;
@@ -60,7 +66,7 @@ static bool writes_record(const struct stage_planner *planner, const struct appl
 	return !record_is_current(renewed ? renewed : planner->existing->record, result);
 }
 
-/* Lists what the stage's objects change, compared with the objects of the previous stage. */
+/* Lists the objects that the stage changes, compared with the objects of the previous stage. */
 static void list_writes(struct stage_planner *planner, struct deploy_stage *stage)
 {
 	const struct deploy_wanted *wanted = planner->wanted;
@@ -99,7 +105,7 @@ static struct deploy_step final_step(const struct deploy_wanted *wanted)
 
 /* ------------------------------------------------------------------------------------- a former cluster */
 
-/* Stopped servers all start at once, so they can start with the final objects. */
+/* Stopped servers all start at the same time, so they can usually start directly with the final objects. */
 int plan_recreation(struct stage_planner *planner, struct err *err)
 {
 	const struct deploy_existing *existing = planner->existing;
@@ -119,7 +125,10 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 	                  existing->state == DEPLOY_ORPHANED ? "its pods keep running"
 	                                                     : "the servers start with their data");
 	copy_final_objects(is_unchanged ? &former : planner->wanted, &stage->objects);
-	/* Kubernetes would replace the adopted pods that have another template. */
+	/*
+	 * Rolling updates are disabled, because Kubernetes would otherwise replace the adopted pods that have a
+	 * different template.
+	 */
 	if (existing->has_old_pods)
 		manifest_set_rolling(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json, false);
 	list_writes(planner, stage);
@@ -136,7 +145,8 @@ static enum manifest_acls next_acls(enum manifest_acls live, enum manifest_acls 
 }
 
 /*
- * Returns whether the servers may have different templates. The StatefulSet's status lags behind the run's own apply.
+ * Returns whether the servers may be running different pod templates. After this run has applied the StatefulSet, the
+ * function checks only the update strategy, because the status lags behind.
  */
 static bool is_unsettled(const struct stage_planner *planner)
 {
@@ -149,7 +159,7 @@ static bool is_unsettled(const struct stage_planner *planner)
 	return manifest_is_rolling(existing->set);
 }
 
-/* Returns the oldest version of a server that is too old for enabling ACLs, as a new string, or NULL. */
+/* Returns the oldest server version as a new string if it is too old for enabling ACLs. Otherwise, returns NULL. */
 static char *too_old_for_acls(const struct stage_planner *planner)
 {
 	const struct cluster_state *state = &planner->observed->servers;
@@ -185,7 +195,10 @@ static int check_acl_version(const struct stage_planner *planner, struct err *er
 	                            "upgrade");
 }
 
-/* The first rollout changes the addresses, together with all other settings. */
+/*
+ * Returns whether the next rollout changes the servers' addresses. The first rollout does so, together with all other
+ * settings.
+ */
 static bool changes_addresses(const struct stage_planner *planner)
 {
 	return !deploy_find_stage(planner->plan, STAGE_OBJECTS) &&
@@ -212,7 +225,7 @@ static void add_address_losses(const struct stage_planner *planner, struct deplo
 		         "the client agents keep their addresses until you apply the output of `client agent` again");
 }
 
-/* Returns what a rollout from one step to the next is for, as a new string. */
+/* Returns the purpose of a rollout from one step to the next, for the title of the stage, as a new string. */
 static char *purpose_of(const struct stage_planner *planner, const struct deploy_step *from,
                         const struct deploy_step *to)
 {
@@ -239,7 +252,10 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 	return strv_join(&purposes, ", to ", ", and to ");
 }
 
-/* Predicts the first rollout. Later ones start from a cluster in which all servers have just restarted. */
+/*
+ * Predicts the steps of the first rollout. Later rollouts are not predicted, because they start after all servers have
+ * just restarted.
+ */
 static void predict_rollout(struct stage_planner *planner, struct deploy_stage *stage)
 {
 	struct cluster_state *state = &planner->observed->servers;
@@ -329,7 +345,7 @@ static void plan_token_file(struct stage_planner *planner)
 		stage_writes(planner, stage, "secret", "-acl");
 }
 
-/* Adds the rollouts that lead running servers from their current step to the final one. */
+/* Adds the rollouts that move running servers from their current TLS mode, ACL mode and version to the final ones. */
 static int plan_rollouts(struct stage_planner *planner, struct err *err)
 {
 	const struct deploy_step last = final_step(planner->wanted);
@@ -342,7 +358,10 @@ static int plan_rollouts(struct stage_planner *planner, struct err *err)
 		struct deploy_step next = planner->step;
 		bool is_final;
 
-		/* All servers must have one mode before any server gets the next one. */
+		/*
+		 * An interrupted rollout is finished first, because all servers must be in the same mode before any
+		 * server moves to the next mode.
+		 */
 		if (!keeps_modes) {
 			next.tls = manifest_next_tls(next.tls, last.tls);
 			next.acls = next_acls(next.acls, last.acls);

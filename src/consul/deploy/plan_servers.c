@@ -1,4 +1,7 @@
-/* What the observed servers mean for the stages: the safety rules, the order of restarts, and the versions. */
+/*
+ * This file applies the observed state of the servers to the stages. It checks the safety rules and the versions, and
+ * predicts the order of restarts.
+ */
 #include "consul/health/assess.h"
 #include "consul/plan/applications.h"
 #include "consul/plan/data_guard.h"
@@ -26,7 +29,7 @@ static bool refuses_in_advance(const struct stage_planner *planner, const struct
 {
 	if (last->rule == RULE_DATA || last->rule == RULE_COMES_BACK)
 		return true;
-	/* With --skip-preflight, the objects are applied although the servers cannot follow yet. */
+	/* With --skip-preflight, the objects are applied even if the servers cannot be replaced yet. */
 	if (is_lenient || (planner->request->unchecked && !goal->old_claims))
 		return false;
 	return !last->is_transient || !planner->has_restarted;
@@ -89,7 +92,10 @@ int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err
 
 	assess(state, &assessment);
 	*ret_can = assessment.leader_name != NULL;
-	/* After a restart, nothing is committed before there is a leader, so the log also counts. */
+	/*
+	 * After a restart, the commit index is 0 until there is a leader, so entries in the Raft log also show that
+	 * there has been a leader.
+	 */
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		*ret_can |= server->view.self_known &&
 		            (server->view.self.commit_index > 0 || server->view.self.last_log_index > 0);
@@ -119,7 +125,10 @@ static int check_path(const struct upgrade *upgrade, const struct deploy_history
 	return 0;
 }
 
-/* The former image may never have run, and the new one may be the repair. So this is not a refusal. */
+/*
+ * Adds a warning if the image tags indicate an unsupported upgrade. This is not a refusal, because the former image may
+ * never have run, and the new image may be the fix.
+ */
 static void warn_of_tags(const char *former_image, const char *image, struct strv *warnings)
 {
 	_cleanup_(upgrade_release) struct upgrade by_tags = UPGRADE_INIT;

@@ -1,4 +1,4 @@
-/* The stages that give the servers' volumes another size or StorageClass. */
+/* This file plans the stages that change the size or StorageClass of the servers' volumes. */
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/conditions.h"
 #include "consul/preflight/preflight.h"
@@ -105,7 +105,10 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	struct err reason = ERR_INIT;
 
 	volumes_plan_uids(&observed->volumes, &observed->servers, uids);
-	/* A later plan must not erase a PVC that the user has not agreed to. */
+	/*
+	 * The UIDs are part of the confirmation, so that a later plan cannot erase a PVC that the user has not
+	 * confirmed.
+	 */
 	strv_add_all(&planner->plan->questions, uids);
 	write_claims(stage, claims);
 	strv_add(&stage->losses, "a PVC is replaced if it cannot be expanded, or has another class");

@@ -1,4 +1,4 @@
-/* The progress of the servers of a deploy. */
+/* This file computes the rollout progress of the servers during a deploy. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -9,7 +9,10 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* If the servers do not answer, a ready pod that deploy created is a voter: its probe checks that. */
+/*
+ * Returns whether the server is a voter. If the servers do not respond, a ready pod that deploy created is treated as a
+ * voter, because its readiness probe checks that.
+ */
 static bool votes(const struct cluster_state *state, const struct assessment *assessment,
                   const struct server_status *status)
 {
@@ -18,7 +21,7 @@ static bool votes(const struct cluster_state *state, const struct assessment *as
 	return str_equal(state->set.managed_by, MANIFEST_MANAGED_BY) && status->server->pod.ready;
 }
 
-/* Gives why away. */
+/* Moves the reason from why to waiting, which takes ownership of it. */
 static void take_reason(struct deploy_waiting *waiting, struct not_ready *why)
 {
 	waiting->reason = TAKE(why->reason);
@@ -62,7 +65,10 @@ static bool is_listed_before(const struct deploy_progress *progress, size_t inde
 	return false;
 }
 
-/* "; consul-1 and consul-2: starting": all that wait for the same reason as the one at index. */
+/*
+ * Appends the reason at index, with all servers that wait for the same reason, for example "; consul-1 and consul-2:
+ * starting".
+ */
 static void add_reason(struct buf *out, const struct deploy_progress *progress, size_t index)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;

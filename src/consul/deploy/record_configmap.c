@@ -13,7 +13,10 @@ static cJSON *copy_at(const cJSON *object, const char *path)
 	return cJSON_Duplicate(json_at(object, path), true);
 }
 
-/* They tell what was set from Kubernetes' defaults (consul/manifest/merge.h). */
+/*
+ * Returns the managedFields for the record. They distinguish explicitly set fields from Kubernetes' defaults
+ * (consul/manifest/merge.h).
+ */
 static cJSON *managers_of(const cJSON *set)
 {
 	cJSON *managers = cJSON_CreateArray();
@@ -68,7 +71,7 @@ bool record_is_current(const cJSON *config_map, const cJSON *set)
 	return str_equal(json_string_at(config_map, "data|" RECORD_KEY), text) && record_stopped_s(config_map) == 0;
 }
 
-/* With the labels of the StatefulSet, because a policy may require them on every object. */
+/* The record gets the labels of the StatefulSet, because an admission policy may require them on every object. */
 cJSON *record_render(const cJSON *set, const char *stopped)
 {
 	_cleanup_free_ char *text = record_text(set);

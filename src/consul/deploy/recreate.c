@@ -1,4 +1,4 @@
-/* A cluster whose StatefulSet is gone, from what is left of it. */
+/* This file reconstructs a cluster whose StatefulSet was deleted from the objects that remain. */
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
@@ -8,18 +8,21 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* Followed by the cluster's name. */
+/* The cluster's name must be appended to this selector. */
 #define SERVER_SELECTOR                                                                                                \
 	"app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY                                                            \
 	",app.kubernetes.io/component=server,app.kubernetes.io/instance="
 
-/* Borrowed from the answers; NULL: there is none. */
+/*
+ * This struct holds the remaining objects of the cluster. The pointers are borrowed from the API responses, and are
+ * NULL if there is no such object.
+ */
 struct left {
 	const cJSON *record;
-	const cJSON *revision; /* the newest ControllerRevision */
-	const cJSON *pod;      /* of the highest ordinal, which a rolling update replaces first */
+	const cJSON *revision; /* The newest ControllerRevision. */
+	const cJSON *pod;      /* The pod with the highest ordinal, which a rolling update replaces first. */
 	int64_t pod_ordinal;
-	const cJSON *pods; /* the list */
+	const cJSON *pods; /* The list of all server pods. */
 };
 
 /* ------------------------------------------------------------------------------------ what is left */
@@ -31,14 +34,19 @@ static int64_t ordinal_of(const char *base, const cJSON *object)
 	return name && !json_at(object, "metadata.deletionTimestamp") ? kube_ordinal(base, name) : -1;
 }
 
-/* A claim that is made from a volume snapshot may be pending until a pod uses it. */
+/*
+ * Returns whether the PVC may contain data. A PVC that is created from a volume snapshot may be Pending until a pod
+ * uses it.
+ */
 static bool has_data(const cJSON *claim)
 {
 	return !str_equal(json_string_at(claim, "status.phase"), "Pending") || json_at(claim, "spec.volumeName") ||
 	       json_at(claim, "spec.dataSource") || json_at(claim, "spec.dataSourceRef");
 }
 
-/* By name: claims that users have made again, with a copy of the data, may have no labels. */
+/*
+ * Finds the servers' PVCs by name, because PVCs that users have recreated from a copy of the data may have no labels.
+ */
 static void take_claims(const cJSON *claims, const char *name, struct deploy_data *data)
 {
 	_cleanup_free_ char *base = xasprintf("data-%s", name);
@@ -55,7 +63,10 @@ static void take_claims(const cJSON *claims, const char *name, struct deploy_dat
 	}
 }
 
-/* Kubernetes is about to delete a pod that still names its owner. */
+/*
+ * Returns the ordinal of an orphaned pod, or -1. A pod that still has an owner reference is not an orphan, because
+ * Kubernetes is about to delete it.
+ */
 static int64_t orphan_ordinal(const char *name, const cJSON *pod)
 {
 	return json_at(pod, "metadata.ownerReferences") ? -1 : ordinal_of(name, pod);
@@ -77,7 +88,7 @@ static struct left find_left(const cJSON *record, const cJSON *pods, const cJSON
 	return left;
 }
 
-/* Whether Kubernetes may want to replace one of the pods. */
+/* Returns whether any remaining pod may have an outdated revision, in which case Kubernetes would replace it. */
 static bool has_old_pods(const struct left *left, const char *name)
 {
 	const char *newest = json_string_at(left->revision, "metadata.name");
@@ -91,7 +102,10 @@ static bool has_old_pods(const struct left *left, const char *name)
 
 /* --------------------------------------------------------------------------- the former StatefulSet */
 
-/* Without a record: all but the pod template. */
+/*
+ * Returns a default StatefulSet for a cluster that has no record. The caller then fills in the pod template from a
+ * revision or a pod.
+ */
 static cJSON *plain_set(const struct deploy_request *request, const struct deploy_data *data)
 {
 	const struct manifest_settings settings = {
@@ -108,7 +122,10 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 	return set;
 }
 
-/* A revision has the annotations of its StatefulSet, but not the labels: those of the values would count as removed. */
+/*
+ * Restores the StatefulSet's metadata from a ControllerRevision, which has the annotations but not the labels. The
+ * labels are taken from the stored values, because they would otherwise appear to have been removed.
+ */
 static void take_metadata(cJSON *metadata, const cJSON *revision)
 {
 	const cJSON *annotations = json_at(revision, "metadata.annotations");
@@ -121,7 +138,10 @@ static void take_metadata(cJSON *metadata, const cJSON *revision)
 			json_set(json_member(metadata, "labels"), label->string, cJSON_Duplicate(label, true));
 }
 
-/* Other tools may have changed the template after the record was written. */
+/*
+ * Copies the pod template from the revision, because other tools may have changed the template after the record was
+ * written.
+ */
 static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 {
 	cJSON *template = cJSON_Duplicate(json_at(revision, "data.spec.template"), true);
@@ -130,7 +150,10 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 	json_set(template, "$patch", NULL);
 	if (!is_recorded)
 		take_metadata(metadata, revision);
-	/* Who has set which field is not known: all of them stay. */
+	/*
+	 * If the templates differ, it is unknown who set which field, so all fields are marked as explicitly set and
+	 * are kept.
+	 */
 	if (!cJSON_Compare(template, json_at(set, "spec.template"), true))
 		json_set(metadata, "managedFields",
 		         cJSON_Parse("[{\"manager\":\"" MANIFEST_MANAGED_BY "\",\"operation\":\"Apply\",\"fieldsV1\":"
@@ -138,7 +161,10 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 	json_set(json_member(set, "spec"), "template", template);
 }
 
-/* Only the image and Consul's configuration: the rest of a pod is mixed with what Kubernetes and injectors add. */
+/*
+ * Copies the image and Consul's configuration from a pod. The rest of a pod cannot be told apart from the fields that
+ * Kubernetes and injectors add.
+ */
 static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 {
 	static const char *const keys[] = { MANIFEST_ANNOTATION_SERVER, MANIFEST_ANNOTATION_SETTINGS };
@@ -151,12 +177,15 @@ static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 		         cJSON_Duplicate(json_get(json_at(pod, "metadata.annotations"), keys[i]), true));
 	if (image)
 		manifest_set_image(set, image);
-	/* They name the Secret of the license. */
+	/* The volumes are copied because they contain the name of the license Secret. */
 	if (!is_recorded)
 		json_set(json_member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
 }
 
-/* Never fewer than there are pods, which Kubernetes would delete. */
+/*
+ * Returns the number of replicas for the recreated StatefulSet. The number is never lower than the number of remaining
+ * pods, because Kubernetes would delete the extra pods.
+ */
 static int64_t former_replicas(const cJSON *set, const struct left *left, const struct deploy_existing *existing)
 {
 	int64_t start = json_int_at(set, "spec.ordinals.start", 0), recorded = json_int_at(set, "spec.replicas", 0);
@@ -166,11 +195,14 @@ static int64_t former_replicas(const cJSON *set, const struct left *left, const 
 		return recorded > pods ? recorded : pods;
 	if (pods <= 0)
 		return claims > 0 ? claims : MANIFEST_REPLICAS;
-	/* The last pod of an odd number may be deleted just now, to get another volume. */
+	/* An even number of pods may mean that the last pod has just been deleted to get a new volume. */
 	return pods + (pods % 2 == 0 && (claims > pods || json_int_at(existing->shared, "bootstrap_expect", 0) > pods));
 }
 
-/* This is the moment at which a claim template can change. */
+/*
+ * Applies the requested size and class to the PVC template, which can be changed only when the StatefulSet is
+ * recreated.
+ */
 static void take_volumes(cJSON *set, const struct deploy_request *request)
 {
 	cJSON *spec =
@@ -188,7 +220,7 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 	cJSON *set;
 	bool is_recorded;
 
-	/* The user has deleted the data: this is a new cluster. */
+	/* If no pods remain and the user has deleted the data, this is a new cluster. */
 	if (!left->pod && existing->data.known && existing->data.servers == 0)
 		return;
 	set = record_read(left->record);
@@ -216,7 +248,10 @@ static bool names_acls(const struct deploy_request *request)
 	return request->given.acls != TRISTATE_UNSET || request->given.acl_policy != ACL_POLICY_UNSET;
 }
 
-/* An earlier release may have turned ACLs on after the record was written. */
+/*
+ * Refuses to start without ACLs if the ACL Secret exists. An earlier release of the plugin may have enabled ACLs after
+ * the record was written.
+ */
 static int check_acls(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	if (existing->state != DEPLOY_STOPPED || !existing->acl.there || names_acls(request) ||
@@ -276,7 +311,7 @@ static int refuse_unknown(const struct deploy_request *request, const struct dep
 	                    words);
 }
 
-/* What the data depends on, or what protects it. */
+/* Refuses the request if a setting that the data depends on, or that protects the data, is unknown. */
 static int check_given(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	const struct {
@@ -319,7 +354,7 @@ int deploy_complete_request(const struct deploy_existing *existing, struct deplo
 {
 	struct deploy_request *request = &wanted->request;
 	const struct deploy_data *data = &existing->data;
-	/* If the claims may not be listed, the Secrets are the only sign of data. */
+	/* If the user lacks permission to list PVCs, the Secrets are the only indication that data exists. */
 	bool has_some =
 	    data->known ? data->servers > 0 && (data->labelled || existing->gossip.there) : existing->gossip.there;
 

@@ -1,4 +1,4 @@
-/* Going back to the template before the newest one. */
+/* This file implements the rollback to the previous pod template. */
 
 #include "consul/manifest/diff.h"
 #include "consul/manifest/user_config.h"
@@ -10,7 +10,10 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* Servers of both templates have to understand each other while they are replaced. */
+/*
+ * Checks that servers with the current template and servers with the earlier template can communicate during the
+ * rollout.
+ */
 static int check_modes(const struct deploy_request *request, const struct deploy_existing *existing,
                        const struct manifest_settings *settings, struct err *err)
 {
@@ -43,7 +46,8 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 {
 	struct manifest_settings *settings = &wanted->settings;
 	_cleanup_json_ cJSON *values_then = NULL;
-	_cleanup_strv_ struct strv losses = STRV_INIT; /* the user asks for exactly the earlier template */
+	/* Ignored, because the user wants exactly the earlier template. */
+	_cleanup_strv_ struct strv losses = STRV_INIT;
 	struct apply_object *set;
 
 	if (manifest_configuration(existing->earlier.template, &wanted->config, &wanted->extra, err) < 0 ||
@@ -70,7 +74,10 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 	return deploy_check_objects(&wanted->request, &wanted->objects.applied, err);
 }
 
-/* An interrupted rollback continues to its own revision, because a second rollback would go forward again. */
+/*
+ * An interrupted rollback resumes with the revision stored in its annotation. Rolling back a second time would return
+ * to the newer template.
+ */
 int deploy_read_earlier(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
 {
 	const char *name = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_BACK);
@@ -85,14 +92,17 @@ int deploy_read_earlier(const struct deploy_source *source, struct deploy_existi
 		return 0;
 	if (err->kind != ERR_NOT_FOUND)
 		return -1;
-	/* Kubernetes has deleted the revision, so use what was applied of it. */
+	/* Kubernetes has deleted the revision, so use the template that the interrupted rollback applied. */
 	err_release(err);
 	*template = cJSON_Duplicate(json_at(existing->set, "spec.template"), true);
 	*annotations = cJSON_Duplicate(json_at(existing->set, "metadata.annotations"), true);
 	return 0;
 }
 
-/* The controller writes the status at any time: only a change of the specification stays a conflict. */
+/*
+ * Builds the patch that replaces the pod template. The controller updates the status at any time, so only a change to
+ * the spec is treated as a conflict.
+ */
 static int replace_template(void *context, const cJSON *live, cJSON **ret_body, struct err *err)
 {
 	const struct apply_object *set = context;
@@ -109,9 +119,10 @@ static int replace_template(void *context, const cJSON *live, cJSON **ret_body, 
 }
 
 /*
- * An apply removes only fields that deploy had set. What other tools added since (kubectl rollout restart, kubectl set
- * env) would stay, and make a third template. So this replaces the template, as `kubectl rollout undo` does. It only
- * removes fields, because all others were taken over before.
+ * An apply removes only the fields that deploy had set. Fields that other tools have added since (kubectl rollout
+ * restart, kubectl set env) would remain, and would result in a third template. Therefore, this function replaces the
+ * template, as `kubectl rollout undo` does. The patch only removes fields, because the apply has already taken over all
+ * other fields.
  */
 int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
 {

@@ -1,4 +1,4 @@
-/* Keys, certificates and tokens that are made once. */
+/* This file generates the keys, certificates and tokens that are created only once for a cluster. */
 #include <stdlib.h>
 
 #include "consul/agent/gossip_keys.h"
@@ -37,7 +37,10 @@ static int must_be_readable(const struct deploy_request *request, const struct d
 
 /* --------------------------------------------------------------------------------------------- TLS */
 
-/* The user's authority, the one in the Secret, or a new one. *ret_signer has a key, and is borrowed. */
+/*
+ * Selects the CA that signs the server certificate. This is the user's CA, or else the CA in the Secret NAME-ca, or
+ * else a new CA. *ret_signer includes the private key, and is borrowed.
+ */
 static int make_authority(const struct deploy_request *request, const struct deploy_existing *existing,
                           struct deploy_secrets *secrets, const struct key_pair **ret_signer, struct err *err)
 {
@@ -82,7 +85,10 @@ static int issue(const struct deploy_request *request, const struct manifest_set
 	return certificate_issue(signer, &wanted, request->now_s, ret_server, err);
 }
 
-/* An issuer writes it later. Without a cluster it cannot be seen. */
+/*
+ * Fails if the TLS Secret that the values specify does not exist. A Secret that an issuer writes later is exempt. The
+ * check is also skipped if the cluster is only assumed to be new.
+ */
 static int check_absent(const struct deploy_existing *existing, const struct manifest_settings *settings,
                         struct err *err)
 {
@@ -94,7 +100,7 @@ static int check_absent(const struct deploy_existing *existing, const struct man
 	return err_hint(err, "create it first; for what it needs: kubectl consul explain certificates");
 }
 
-/* An existing Secret is used unchanged. */
+/* Creates the server certificate if the TLS Secret does not exist. An existing Secret is used unchanged. */
 static int make_certificates(const struct deploy_request *request, const struct deploy_existing *existing,
                              struct manifest_settings *settings, struct deploy_secrets *secrets, struct err *err)
 {
@@ -103,7 +109,7 @@ static int make_certificates(const struct deploy_request *request, const struct 
 
 	if (existing->set && !existing->tls.known && !existing->mounted.name &&
 	    manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
-		return 0; /* the servers run with it */
+		return 0; /* The servers already use the Secret. */
 	if (must_be_readable(request, &existing->tls, tls_name, "", err) < 0 ||
 	    must_be_readable(request, &existing->authority, request->name, "-ca", err) < 0)
 		return -1;
@@ -132,7 +138,10 @@ static int make_tokens(const struct deploy_request *request, const struct deploy
 {
 	struct manifest_tokens *tokens = &secrets->tokens;
 
-	/* The servers use it; the user may have deleted the management token. */
+	/*
+	 * The servers already use the Secret NAME-acl. No tokens are created, even though the user may have deleted the
+	 * management token.
+	 */
 	if (existing->set && manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF && !request->reset_acls &&
 	    (!existing->acl.known || existing->acl.there))
 		return 0;
@@ -151,7 +160,7 @@ static int make_tokens(const struct deploy_request *request, const struct deploy
 
 /* ----------------------------------------------------------------------------------------- licence */
 
-/* A file's is kept in NAME-license. */
+/* Stores a license from --license-file in the Secret NAME-license. */
 static void set_license(const struct deploy_request *request, struct manifest_settings *settings,
                         struct deploy_secrets *secrets)
 {

@@ -8,19 +8,18 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* What the servers run. */
+/* This struct describes the versions that the servers are running. */
 struct running {
 	struct upgrade_version oldest;
 	struct upgrade_version newest;
-	size_t count; /* of servers that report a version */
-	bool any;     /* some server runs, whether it reports one or not */
-	const char
-	    *other_tag; /* an image whose tag names another version than its server reports; NULL: none. Borrowed */
-	char *other_version; /* the version that this server reports */
-	bool edition_untold; /* Enterprise runs from images whose names do not tell it */
+	size_t count;          /* The number of servers that report a version. */
+	bool any;              /* At least one server is running, even if it reports no version. */
+	const char *other_tag; /* An image whose tag differs from its server's version (borrowed), or NULL. */
+	char *other_version;   /* The version that this server reports. */
+	bool edition_untold;   /* A server runs Enterprise, but its image name does not show that. */
 	bool has_mesh;
-	const struct proxies *proxies;    /* NULL: not read */
-	const struct agent_view *members; /* NULL: none are known */
+	const struct proxies *proxies;    /* NULL if the proxies were not read. */
+	const struct agent_view *members; /* A server's view with a member list, or NULL. */
 };
 
 void upgrade_release(struct upgrade *upgrade)
@@ -45,7 +44,10 @@ static bool is_same_repository(const char *a, const char *b)
 	return length == image_reference_repository_length(b) && strncmp(a, b, length) == 0;
 }
 
-/* Compares the tag with the version, in the repository of the new image only: others may number differently. */
+/*
+ * Compares the server's image tag with the version that the server reports. Only images from the repository of the new
+ * image are compared, because other repositories may use different numbering.
+ */
 static void compare_with_tag(const struct server *server, const struct upgrade_version *version, const char *new_image,
                              struct running *running)
 {
@@ -72,7 +74,10 @@ static void add_version(const struct upgrade_version *version, struct running *r
 	running->count++;
 }
 
-/* If a live server does not answer, its version is in the other servers' member lists. */
+/*
+ * Collects the versions of the servers. If a live server does not respond, its version comes from the other servers'
+ * member lists.
+ */
 static void read_versions(const struct assessment *assessment, const char *new_image, struct running *running)
 {
 	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
@@ -87,15 +92,18 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 		    !upgrade_version_read(status->version, &version))
 			continue;
 		add_version(&version, running);
-		/* A member list may still show the former pod's server. */
+		/*
+		 * Only a version that the server itself reports is compared, because a member list may still show the
+		 * server of the previous pod.
+		 */
 		if (server->view.self_known)
 			compare_with_tag(server, &version, new_image, running);
 	}
 }
 
 /*
- * A server that has stopped still has its old version if its pod has that image. A newer one does not count, because
- * going back is the repair for a server that fails with the new version.
+ * Adds the version of each stopped server that is older than the running servers, if its pod still has the image of
+ * that version. A newer version is ignored, because a rollback is the fix for a server that fails with the new version.
  */
 static void add_stopped_versions(const struct assessment *assessment, struct running *running)
 {
@@ -185,7 +193,7 @@ static bool has_proxies(const struct running *running)
 	return running->proxies && running->proxies->names.count > 0;
 }
 
-/* Whether the way arrives at this line, or passes it. */
+/* Returns whether an upgrade between these two versions reaches or passes the release major.minor. */
 static bool reaches(const struct upgrade_version *from, const struct upgrade_version *to, int64_t major, int64_t minor)
 {
 	const struct upgrade_version first = { major, minor, 0, false };
@@ -193,7 +201,10 @@ static bool reaches(const struct upgrade_version *from, const struct upgrade_ver
 	return upgrade_version_compare(from, &first) < 0 && upgrade_version_compare(to, &first) >= 0;
 }
 
-/* Sources: Consul's "Upgrade Consul to v2.0.x" and "Upgrade Consul to v2.1.x". */
+/*
+ * Adds the notes for specific versions. The sources are Consul's pages "Upgrade Consul to v2.0.x" and "Upgrade Consul
+ * to v2.1.x".
+ */
 static void note_versions(const struct running *running, const struct upgrade_version *next,
                           const struct upgrade_version *target, struct upgrade *upgrade)
 {
@@ -228,7 +239,10 @@ static void note_proxies(const struct running *running, const struct upgrade_ver
 		    running->proxies->err.message);
 }
 
-/* Client agents follow the servers after each step, so they may be one step behind. */
+/*
+ * Adds a note if client agents run an older version. Client agents are upgraded after the servers in each step, so they
+ * may be one step behind.
+ */
 static void note_agents(const struct running *running, const struct upgrade_version *target, struct upgrade *upgrade)
 {
 	_cleanup_strv_ struct strv versions = STRV_INIT;
@@ -258,7 +272,7 @@ static void note_agents(const struct running *running, const struct upgrade_vers
 		strv_addf(&upgrade->notes, "client agents run Consul %s: upgrade them after the servers", list);
 }
 
-/* Without proxies the step would be allowed. */
+/* Extends the refusal of an upgrade that would be allowed if the service mesh had no proxies. */
 static void refuse_for_proxies(struct upgrade *upgrade)
 {
 	replace_string(&upgrade->refusal, xasprintf("%s while the service mesh has proxies", upgrade->refusal));

@@ -8,7 +8,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Larger numbers, such as a date, are no version of Consul. */
+/* A larger number, such as a date, is not part of a Consul version. */
 enum { NUMBER_MAX = 999 };
 
 struct line {
@@ -17,15 +17,16 @@ struct line {
 };
 
 /*
- * The lines, oldest first; where a way leads through one, its fix release is the version to use. That must be an image:
- * Consul's source has later tags (1.15.11, 1.16.7, 1.17.4) that were released for Enterprise only.
+ * This table lists the release lines, oldest first. When an upgrade passes through a line, it uses the patch release
+ * from the table, which must exist as an image. Consul's source has later tags (1.15.11, 1.16.7, 1.17.4) that were
+ * released only for Enterprise.
  */
 static const struct {
 	struct line line;
 	int64_t fix;
 	int64_t enterprise_fix;
-	struct line to;           /* the furthest line that may follow at once; 0: any later one */
-	struct line long_term_to; /* Enterprise only, and only to that very line; 0: none */
+	struct line to;           /* The newest line that can follow directly, or 0 for any later line. */
+	struct line long_term_to; /* The next long-term support line, which only Enterprise can reach directly, or 0. */
 } lines[] = {
 	{ { 1, 8 }, 19, 19, { 1, 10 }, { 0 } },     { { 1, 9 }, 17, 17, { 1, 10 }, { 0 } },
 	{ { 1, 10 }, 12, 12, { 1, 12 }, { 0 } },    { { 1, 11 }, 11, 11, { 1, 13 }, { 0 } },
@@ -38,14 +39,17 @@ static const struct {
 	{ { 2, 1 }, 0, 0, { 0 }, { 0 } },
 };
 
-/* Enterprise goes to 2.0 from this one or a later one: it is the first that takes the new licences. */
+/*
+ * Enterprise can upgrade to 2.0 only from this version or a later one, because it is the first version that accepts the
+ * new licenses.
+ */
 static const struct upgrade_version bridge = { 1, 21, 7, true };
 
-/* Versions with known problems, as ranges of patch releases. */
+/* This table lists the versions with known problems, as ranges of patch releases. */
 static const struct {
 	struct line line;
 	int64_t first, last;
-	bool on_arrival; /* from an earlier line only */
+	bool on_arrival; /* The problem affects only upgrades from an earlier line. */
 	const char *why;
 } bad[] = {
 	{ { 1, 10 }, 0, 11, true, "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only" },
@@ -91,7 +95,10 @@ bool upgrade_version_same_line(const struct upgrade_version *a, const struct upg
 
 /* ------------------------------------------------------------------------------------------- the way */
 
-/* The row of this line, or else of the last known one before it. line is none before the first. */
+/*
+ * Returns the index of this release line in the table, or else the index of the last known line before it. line must
+ * not be older than the first row.
+ */
 static size_t row_of(struct line line)
 {
 	size_t row = 0;
@@ -109,7 +116,7 @@ static struct upgrade_version newest_of(struct line line, bool enterprise)
 		                         enterprise ? lines[row].enterprise_fix : lines[row].fix, enterprise };
 }
 
-/* The next step from from to target, which is of a later line. */
+/* Returns the next version to deploy on the upgrade path to target, which must be in a later release line than from. */
 static struct upgrade_version step_from(const struct upgrade_version *from, const struct upgrade_version *target,
                                         bool every_line)
 {
@@ -140,7 +147,7 @@ static void find_steps(const struct upgrade_version *oldest, const struct upgrad
 		struct upgrade_version next =
 		    upgrade_version_same_line(&at, target) ? *target : step_from(&at, target, every_line);
 
-		/* Servers that are further already do not go back for the others. */
+		/* Servers that already run a newer line are not downgraded to match the other servers. */
 		if (compare_lines(line_of(&next), line_of(newest)) < 0)
 			next = *newest;
 		assert(path->count < UPGRADE_STEPS_MAX);
@@ -196,7 +203,10 @@ char *upgrade_followers(const struct upgrade_version *oldest, const struct upgra
 
 /* --------------------------------------------------------------------------------------------- words */
 
-/* Digits up to NUMBER_MAX, and moves on. */
+/*
+ * Parses a decimal number, and advances *text past it. Returns false if there are no digits or if the number exceeds
+ * NUMBER_MAX.
+ */
 static bool read_number(const char **text, int64_t *ret_number)
 {
 	size_t digits = strspn(*text, "0123456789");
@@ -209,7 +219,7 @@ static bool read_number(const char **text, int64_t *ret_number)
 	return digits > 0 && number <= NUMBER_MAX;
 }
 
-/* ret_rest is what follows the number: "+ent". */
+/* Parses a version, and sets *ret_rest to the text after the number, for example "+ent". */
 static bool read_version(const char *text, struct upgrade_version *ret_version, const char **ret_rest)
 {
 	struct upgrade_version version = { .fix = -1 };
@@ -223,7 +233,7 @@ static bool read_version(const char *text, struct upgrade_version *ret_version, 
 		if (!read_number(&text, &version.fix))
 			return false;
 	}
-	/* "1.2.3.4" and "1.2x" are something else. */
+	/* Strings such as "1.2.3.4" and "1.2x" are not versions. */
 	if (*text && !strchr("+-_", *text))
 		return false;
 	version.enterprise = strstr(text, "+ent") || strstr(text, "-ent") || strstr(text, "_ent");
@@ -299,7 +309,7 @@ char *upgrade_image_for(const char *given, const char *like)
 	repository = repository_for(like, &wanted);
 	image = xasprintf("%s%s:%s", repository, wanted.enterprise && !strstr(like, "enterprise") ? "-enterprise" : "",
 	                  given);
-	/* "1.21.7+ent" is how Consul says it; a tag has no plus. */
+	/* Consul reports its version as "1.21.7+ent", but an image tag cannot contain a plus sign. */
 	for (char *at = image; *at; at++)
 		*at = *at == '+' ? '-' : *at;
 	return image;

@@ -1,6 +1,4 @@
-/*
- * What users have set for a cluster, and what another deploy makes of it.
- */
+/* This file merges the settings that users have made in an existing cluster with the settings of a new deploy. */
 #include "parts.h"
 
 #include "consul/manifest/merge.h"
@@ -12,7 +10,10 @@
 
 /* ----------------------------------------------------------------------------------------- values */
 
-/* Without Consul's settings, which have two ways to be written. New. */
+/*
+ * Returns a copy of the values without "config". Consul's settings are compared separately, because they can be written
+ * in two formats. The caller owns the result.
+ */
 static cJSON *without_config(const cJSON *values)
 {
 	cJSON *rest = values ? cJSON_Duplicate(values, true) : cJSON_CreateObject();
@@ -33,7 +34,10 @@ static void list_changed(const cJSON *before, const cJSON *values, struct strv *
 			strv_addf(changes, "%s: removed", item->string);
 }
 
-/* A file that defines the cluster, and has settings, has all of them: also those that --set-config has given. */
+/*
+ * Applies the values file to wanted, and lists the changes. If the file has a "config" key, that key replaces all
+ * Consul settings, including those from an earlier --set-config.
+ */
 static void take_file(const struct deploy_existing *existing, struct deploy_wanted *wanted)
 {
 	const struct deploy_request *request = &wanted->request;
@@ -62,7 +66,7 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 		strv_add(&changes, "config: changed");
 	for (size_t i = 0; existing->set && i < changes.count; i++)
 		strv_add(&wanted->changes, changes.items[i]);
-	/* The same values in another order or form are no change of their annotation. */
+	/* If the values differ only in order or format, the stored annotation is kept unchanged. */
 	if (!request->keys || changes.count > 0)
 		settings->values = request->values;
 }
@@ -73,13 +77,13 @@ void deploy_take_values(const struct deploy_existing *existing, struct deploy_wa
 	struct manifest_settings *settings = &wanted->settings;
 	const cJSON *before = existing->values;
 
-	/* No server restarts for another way to write the same settings. */
+	/* Equivalent settings in a different format must not restart the servers. */
 	if (existing->set && user_config_is_same(request->extra, existing->extra))
 		settings->extra = existing->extra;
 	if (request->values) {
 		take_file(existing, wanted);
 	} else if (request->extra && json_get(before, "config")) {
-		/* --set-config replaces them. */
+		/* --set-config replaces the Consul settings in the stored values. */
 		wanted->values = cJSON_Duplicate(before, true);
 		json_set(wanted->values, "config", cJSON_Duplicate(request->extra, true));
 		settings->values = wanted->values;
@@ -88,7 +92,7 @@ void deploy_take_values(const struct deploy_existing *existing, struct deploy_wa
 
 /* ----------------------------------------------------------------------------- the cluster as it is */
 
-/* Whether the pods have the servers' tokens under the name that Consul 1.11 and later know. */
+/* Returns whether the pods mount the token file that uses the setting names of Consul 1.11 and later. */
 static bool names_recovery(const cJSON *set)
 {
 	JSON_FOR_EACH (volume, json_at(set, "spec.template.spec.volumes"))
@@ -108,7 +112,10 @@ static enum manifest_names names_of(const cJSON *config, bool has_recovery)
 	return has_recovery ? MANIFEST_NAMES_1_11 : MANIFEST_NAMES_OLDEST;
 }
 
-/* The settings that a deploy without options would find: what it makes of them is what deploy has made. */
+/*
+ * Returns the settings that a deploy without options would use. Rendering these settings reproduces the objects as
+ * deploy last wrote them.
+ */
 static struct manifest_settings present_settings(const struct deploy_request *request,
                                                  const struct deploy_existing *existing)
 {
@@ -123,7 +130,7 @@ static struct manifest_settings present_settings(const struct deploy_request *re
 	return settings;
 }
 
-/* The objects without their Secrets; the StatefulSet has what cannot be changed. */
+/* Renders the objects without their Secrets. The StatefulSet keeps the immutable fields of the existing StatefulSet. */
 static cJSON *render(const struct manifest_settings *settings, const struct deploy_existing *existing)
 {
 	struct manifest_settings plain = *settings;
@@ -155,7 +162,10 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 
 /* ---------------------------------------------------------------------------------------- merging */
 
-/* Replaces *json. present and plain are the arrays in which struct merge finds its before and plain. */
+/*
+ * Replaces *json with a version that includes the fields that users have set in live. present and plain are the arrays
+ * of objects from which merge->before and merge->plain are taken.
+ */
 static void merge_object(struct merge *merge, const cJSON *present, const cJSON *plain, const char *resource,
                          cJSON **json, const cJSON *live)
 {
@@ -166,7 +176,7 @@ static void merge_object(struct merge *merge, const cJSON *present, const cJSON 
 	*json = merge_user_fields(merge, resource, wanted, live);
 }
 
-/* Returns the objects without the values of this request, or NULL if it has none. */
+/* Returns the objects as they would be rendered without any values, or NULL if the request has no values. */
 static cJSON *render_plain(const struct deploy_request *request, const struct deploy_existing *existing,
                            struct manifest_settings settings)
 {
@@ -174,7 +184,10 @@ static cJSON *render_plain(const struct deploy_request *request, const struct de
 	return request->values ? render(&settings, existing) : NULL;
 }
 
-/* Returns whether the servers' template would stay as it is. present is NULL if the template has no configuration. */
+/*
+ * Returns whether the servers' pod template would remain unchanged. present is NULL if the template contains no
+ * configuration.
+ */
 static bool stays(const struct deploy_request *request, const struct deploy_existing *existing,
                   const struct manifest_settings *settings, const cJSON *present)
 {
@@ -234,7 +247,9 @@ void deploy_render(const struct deploy_request *request, const struct deploy_exi
 		    !object->live && apply_is_kind(object, "StatefulSet") ? existing->set : object->live;
 		const char *bundle = json_string_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
 
-		/* The ConfigMap NAME-ca follows the Secret, also after an edit. */
+		/*
+		 * The ConfigMap NAME-ca always gets the CA from the Secret, even if someone has edited the ConfigMap.
+		 */
 		if (live && bundle)
 			ret->takes_over |= !str_equal(bundle, json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY));
 		else if (live && !object->create_only)

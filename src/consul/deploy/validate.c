@@ -1,4 +1,4 @@
-/* The pod in which Consul checks a configuration, and asking a server or that pod. */
+/* This file builds the pod in which Consul validates a configuration, and runs the check in a server or in that pod. */
 #include "consul/deploy/validate.h"
 
 #include <string.h>
@@ -24,17 +24,18 @@
 
 #define CHECK_CONTAINER "check"
 #define CHECK_DIRECTORY "/consul/check"
-/* The pod ends by itself if this program cannot delete it. */
+/* The pod stops by itself after this time if the plugin cannot delete it. */
 #define LIFE_SECONDS 600
 #define WORDS_SHOWN  ((size_t)400)
-/* Exit codes of a shell: a program of the servers' probe is missing; the last program cannot be run, or was not found
- * (POSIX).
+/*
+ * These are exit codes of the pod's shell. EXIT_LACKS means that a program for the servers' probe is missing. The other
+ * two are the POSIX codes for a program that cannot be executed or was not found.
  */
 #define EXIT_LACKS     72
 #define EXIT_NOT_RUN   126
 #define EXIT_NOT_FOUND 127
 
-/* Consul's own files cannot be read for longer messages. */
+/* The output of `consul validate` contains this prefix before the errors. */
 #define FAILED "Config validation failed: "
 
 void validation_release(struct validation *validation)
@@ -46,7 +47,7 @@ void validation_release(struct validation *validation)
 
 /* ------------------------------------------------------------------------------------ configuration */
 
-/* -server and -bind are arguments of the servers. */
+/* "server" and "bind_addr" are added because the real servers get them as the arguments -server and -bind. */
 int validate_files(const cJSON *set, struct validate_files *ret)
 {
 	_cleanup_json_ cJSON *server = NULL, *extra = NULL;
@@ -94,7 +95,10 @@ static bool is_shell(const char *program)
 	return program && str_is_one_of(slash ? slash + 1 : program, shells);
 }
 
-/* The shell that a server starts, or that Kubernetes starts in it. NULL: none. Borrowed. */
+/*
+ * Returns the shell that the container's probes, hooks or command use, or NULL if there is none. The result is borrowed
+ * from container.
+ */
 static const char *shell_of(const cJSON *container)
 {
 	static const char *const infos[] = { "readinessProbe.exec.command",      "livenessProbe.exec.command",
@@ -111,7 +115,10 @@ static const char *shell_of(const cJSON *container)
 	return NULL;
 }
 
-/* As the server starts it: "/opt/consul". */
+/*
+ * Returns the Consul executable as the server's command specifies it, for example "/opt/consul". The default is
+ * "consul".
+ */
 static const char *consul_of(const cJSON *container)
 {
 	const cJSON *words = json_get(container, "command");
@@ -120,7 +127,10 @@ static const char *consul_of(const cJSON *container)
 	return program && str_ends_with(program, "/consul") ? program : "consul";
 }
 
-/* Names the first of the programs ("curl or wget") that is missing; then becomes the program in the arguments. */
+/*
+ * Returns a shell script that checks for the required programs. The script prints the first missing program (for
+ * example "curl or wget") and exits. If none is missing, it executes its arguments.
+ */
 static char *script(const char *const *programs)
 {
 	struct buf text = BUF_TEXT;
@@ -138,7 +148,10 @@ static char *script(const char *const *programs)
 	return buf_detach(&text);
 }
 
-/* Servers that deploy has not made have their configuration elsewhere: their image only has to run. */
+/*
+ * Returns the pod's command. Servers that deploy did not create have their configuration elsewhere, so the command only
+ * checks that their image can run Consul.
+ */
 static cJSON *command(const cJSON *set, bool has_config)
 {
 	const cJSON *of_server = manifest_consul_container(set);
@@ -156,7 +169,7 @@ static cJSON *command(const cJSON *set, bool has_config)
 
 /* ---------------------------------------------------------------------------------------------- pod */
 
-/* Builders are laid out as the YAML they become. */
+/* The following functions are formatted like the YAML that they produce. */
 /* clang-format off */
 
 static cJSON *check_volume(const struct validate_files *files)
@@ -190,7 +203,7 @@ static cJSON *container(const cJSON *set, bool has_config)
 			   NULL);
 }
 
-/* Not the labels of the servers, whose Services and PodDisruptionBudget must not count it. */
+/* The pod must not have the servers' labels, because their Services and PodDisruptionBudget would select it. */
 static cJSON *metadata(const struct validate_pod_options *options, const char *name, const struct validate_files *files)
 {
 	return json_object(
@@ -209,7 +222,10 @@ static cJSON *metadata(const struct validate_pod_options *options, const char *n
 
 /* clang-format on */
 
-/* Without what only servers need: their data, keys, other containers, and their distance from each other. */
+/*
+ * Returns the pod's spec. It omits everything that only servers need: their data, keys, other containers, and
+ * anti-affinity.
+ */
 static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
 {
 	/* The table of settings has no rows for these fields, but other tools can set them. */
@@ -247,7 +263,8 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 /* ------------------------------------------------------------------------------------------- result */
 
 /*
- * "failed to parse FILE: 1 error occurred:" and lines that begin with "*": the errors, without the file of the check.
+ * Consul prints "failed to parse FILE: 1 error occurred:", followed by one line starting with "*" for each error. Only
+ * the errors are kept, because the file is a temporary file of the check.
  */
 char *validate_message(const char *text)
 {
@@ -286,7 +303,8 @@ static const cJSON *command_of(const cJSON *pod)
 }
 
 /*
- * The shell of the pod's command, if the container runtime did not find it: NULL if that is not the reason. Borrowed.
+ * Returns the shell in the pod's command if message reports that the container runtime did not find it. Otherwise,
+ * returns NULL. The result is borrowed from pod.
  */
 static const char *missing_shell(const cJSON *pod, const char *message)
 {
@@ -298,7 +316,10 @@ static const char *missing_shell(const cJSON *pod, const char *message)
 	return strstr(message, "not found") || strcasestr(message, "no such file") ? program : NULL;
 }
 
-/* Its command is `consul version`: this program does not know how these servers start Consul. */
+/*
+ * Returns whether the pod only runs `consul version`. In that case, the plugin does not know how the servers start
+ * Consul.
+ */
 static bool only_starts(const cJSON *pod)
 {
 	const cJSON *word, *last = NULL;
@@ -371,14 +392,14 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 
 #define POLL_INTERVAL_MS 200
 #define POLL_TIMEOUT_MS  ((int64_t)10 * 1000)
-/* How long the pod may wait for a node, and a new namespace for its ServiceAccount. */
+/* The check waits this long for the pod to be scheduled, and for a new namespace to get its ServiceAccount. */
 #define GRACE_MS ((int64_t)10 * 1000)
 
 /* --------------------------------------------------------------------------------------- in a server */
 
 /*
- * Consul joins several files by other rules than the parts of one, so it gets two. stdin has the first as one line, and
- * then $2 bytes of the second, whose name is $1.
+ * The script writes two files, because Consul merges separate files by different rules than the parts of one file.
+ * Standard input contains the first file as one line, followed by $2 bytes of the second file, whose name is $1.
  */
 static const char validate_script[] = POD_SCRIPT_TO_ITS_END(
     "d=$(mktemp -d) && trap 'rm -rf \"$d\"' EXIT && IFS= read -r server &&\n"
@@ -409,7 +430,10 @@ int validate_in_server(struct kube_client *client, const struct server *server, 
 
 /* ------------------------------------------------------------------------------------------ in a pod */
 
-/* Pods of earlier checks that this program could not delete. If they cannot be listed, they stay. */
+/*
+ * Deletes the finished pods of earlier checks that the plugin could not delete. If the pods cannot be listed, they are
+ * left in place.
+ */
 static int delete_old(struct kube_client *client, const char *collection, const char *set_name, struct err *err)
 {
 	_cleanup_free_ char *path = xasprintf("%s?limit=20&labelSelector=app.kubernetes.io%%2Fname%%3Dconsul-check%%"
@@ -430,7 +454,10 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 	return 0;
 }
 
-/* A namespace that was created just before has no ServiceAccount yet. */
+/*
+ * Creates the pod, and stores the API server's error in ret_refusal. Retries for a while if the ServiceAccount is
+ * missing, because a new namespace does not have one yet.
+ */
 static int create(struct kube_client *client, const char *collection, const char *body, struct err *ret_refusal,
                   struct err *err)
 {
@@ -452,7 +479,7 @@ static int create(struct kube_client *client, const char *collection, const char
 	return -1;
 }
 
-/* Reads the pod once. A request that fails may succeed the next time. */
+/* Reads the pod once. Most failed requests are ignored, because the next attempt may succeed. */
 static int observe_once(struct kube_client *client, const char *path, struct validation *ret_validation,
                         struct err *err)
 {
@@ -511,7 +538,10 @@ int validate_in_pod(struct kube_client *client, const struct validate_pod_option
 	if (err_is_set(&refusal)) {
 		ret_validation->outcome = VALIDATE_UNKNOWN;
 		ret_validation->words = str_visible(refusal.message, 0);
-		/* After a lost answer the pod may exist. */
+		/*
+		 * After a transient error, the path is kept, because the pod may have been created even though the
+		 * response was lost.
+		 */
 		if (!err_is_transient(&refusal))
 			replace_string(ret_path, NULL);
 		return 0;

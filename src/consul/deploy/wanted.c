@@ -51,7 +51,7 @@ int deploy_check(const struct deploy_request *request, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- objects */
 
-/* Existing Secrets stay unchanged, and are added only to be listed. */
+/* Adds the existing Secrets to rendered. They are not modified, and are added only so that the output lists them. */
 static void add_kept_secrets(const struct manifest_settings *settings, const struct deploy_existing *existing,
                              cJSON *rendered)
 {
@@ -103,14 +103,20 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 		const bool has_keys = json_get(json, "stringData");
 		struct apply_object *object;
 
-		/* A Secret that is in use and may not be read is not replaced. */
+		/*
+		 * If the user cannot read the Secrets of an existing cluster, they are skipped so that they are not
+		 * replaced.
+		 */
 		if (!json || (existing->set && !existing->gossip.known && apply_is_kind(like, "Secret") && !has_keys))
 			continue;
 		cJSON_ReplaceItemInObject(json, "apiVersion", json_string(json_string_at(like->json, "apiVersion")));
 		json_set(json_member(json, "metadata"), "namespace", json_string(settings->namespace_name));
 		object = apply_list_add_like(list, TAKE(json), like);
 		object->create_only = apply_is_kind(object, "Secret");
-		/* A certificate belongs to its CA, and tokens belong to each other. */
+		/*
+		 * New keys must not be mixed with existing ones, because a certificate must match its CA, and the
+		 * tokens must match each other.
+		 */
 		object->must_be_new = has_keys && existing->gossip.known;
 		if (!apply_is_kind(object, "StatefulSet"))
 			continue;
@@ -122,7 +128,10 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 	assert(!rendered->child);
 }
 
-/* An object is removed by the first step that no longer renders it, unless the last step renders it again. */
+/*
+ * Adds the optional objects that must be deleted. An object is deleted by the first step that no longer renders it,
+ * unless the last step renders it again.
+ */
 static void add_removed(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
                         struct deploy_objects *objects)
 {
@@ -166,7 +175,10 @@ bool deploy_object_changes(const struct apply_object *object)
 	return !cJSON_Compare(result, object->live, true);
 }
 
-/* Kubernetes does not replace them by itself: an earlier deploy was interrupted, or a partition is set. */
+/*
+ * Returns whether the StatefulSet may have outdated pods that Kubernetes will not replace by itself, because an earlier
+ * deploy was interrupted or a partition is set.
+ */
 static bool keeps_old_pods(const cJSON *live)
 {
 	if (str_equal(json_string_at(live, "spec.updateStrategy.type"), "OnDelete"))
@@ -190,7 +202,10 @@ bool deploy_would_restart(const struct deploy_objects *objects, const struct dep
 
 /* ------------------------------------------------------------------------------------------ warnings */
 
-/* "maxUnavailable 2 and partition 1": what keeps servers from being updated one by one. NULL: nothing does. */
+/*
+ * Describes the update strategy settings that prevent all servers from being updated one at a time, for example
+ * "maxUnavailable 2 and partition 1". Returns a new string, or NULL if there are no such settings.
+ */
 static char *foreign_strategy(const struct kube_statefulset *set)
 {
 	_cleanup_strv_ struct strv settings = STRV_INIT;
@@ -235,7 +250,10 @@ static void warn_of_tls(const struct deploy_existing *existing, struct deploy_wa
 
 /* -------------------------------------------------------------------------------------- the cluster */
 
-/* Servers that move away from TLS need their certificate until the last step. */
+/*
+ * Plans the certificates and creates the missing Secrets. When TLS is being disabled, the servers still need their
+ * certificate until the last step.
+ */
 static int prepare_secrets(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
 {
 	struct manifest_settings *settings = &wanted->settings;
@@ -268,7 +286,7 @@ static int want_objects(const struct deploy_existing *existing, struct deploy_wa
 	    prepare_secrets(existing, wanted, err) < 0)
 		return -1;
 	wanted->publishes = !existing->unpublished && (existing->tls.known || !existing->set);
-	/* If the user has deleted the management token, only new tokens need to be set up. */
+	/* If the user has deleted the management token, the ACL setup runs only for new tokens or for --reset-acls. */
 	wanted->sets_up_acls = settings->secrets.tokens ||
 	                       (settings->acls && (!existing->set || existing->bootstrap.there || request->reset_acls));
 	deploy_render(request, existing, *settings, &wanted->objects, &wanted->losses, &wanted->kept);
@@ -301,7 +319,10 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 	if (request->must_exist && existing->state != DEPLOY_LIVE)
 		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run", request->name);
 	ret->request = *request;
-	/* A version alone, such as "1.21", is a tag of the image in use, or of the default image. */
+	/*
+	 * A bare version, such as "1.21", refers to a tag of the current image, or of the default image for a new
+	 * cluster.
+	 */
 	ret->request.given.image = ret->image = upgrade_image_for(request->given.image, image ? image : MANIFEST_IMAGE);
 	if (!existing->set && !existing->is_blind && deploy_complete_request(existing, ret, err) < 0)
 		return -1;
