@@ -1,5 +1,6 @@
 /*
- * cmd/deploy/wait.h - the second half of `deploy`: wait until all servers are voting, then show their health.
+ * cmd/deploy/wait.h - implements the second half of `deploy`, which waits until all servers are voters and then prints
+ * their health.
  */
 #ifndef CMD_DEPLOY_WAIT_H
 #define CMD_DEPLOY_WAIT_H
@@ -13,19 +14,21 @@
 #include "util/err.h"
 
 struct deploy_wait_options {
-	int64_t deadline_ms; /* progress of the servers moves it ahead, by the cluster's idle_ms */
-	bool acls;           /* set up ACLs when there is a leader (consul/security/acl.h) */
-	bool reset_acls;     /* reset their bootstrap if its token was lost */
-	bool exists;         /* the cluster existed before: ACLs that cannot be set up are a warning */
-	enum finding_id omitted; /* as in struct health_screen_options */
+	int64_t deadline_ms; /* Extended to the cluster's idle_ms from now whenever the servers make progress. */
+	bool acls;           /* Set up ACLs once there is a leader (consul/security/acl.h). */
+	bool reset_acls;     /* Reset the ACL bootstrap if the bootstrap token was lost. */
+	bool exists;         /* The cluster already existed, so a failed ACL setup can be just a warning. */
+	enum finding_id omitted; /* The finding to omit, as in struct health_screen_options. */
 };
 
 /*
- * Waits until all servers of the StatefulSet are updated and voting, with progress on context->messages, and prints their
- * health to context->output; its verdict gives *ret_exit_code. ERR_TIMEOUT at deadline_ms with what is missing; ERR_FAILED
- * earlier if waiting will not help; ERR_INTERRUPTED.
+ * Waits until all servers of the StatefulSet are updated and are voters, and shows the progress on context->messages.
+ * Then prints the cluster's health to context->output, and sets *ret_exit_code according to the verdict. Fails with
+ * ERR_TIMEOUT and the outstanding conditions at deadline_ms, with ERR_FAILED earlier if waiting cannot help, or with
+ * ERR_INTERRUPTED.
  *
- * Meanwhile it pursues GOAL_UNBLOCK (consul/plan/plan.h), or prints the command if it may not delete pods.
+ * While it waits, the function deletes outdated pods that block the update (GOAL_UNBLOCK in consul/plan/plan.h). If the
+ * user lacks permission to delete pods, it prints the command instead.
  */
 int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,
 		const struct deploy_wait_options *options, int *ret_exit_code, struct err *err)

@@ -10,7 +10,7 @@
 #include "kube/rest/resource.h"
 #include "util/format.h"
 
-/* Without --timeout, each object gets at least this much time. */
+/* Without --timeout, the apply of each object may take at least this long. */
 #define OBJECT_MS ((int64_t)60 * 1000)
 
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects,
@@ -18,7 +18,7 @@ struct apply_options deploy_apply_options(const struct deploy_run *run, const st
 {
 	return (struct apply_options){
 		.mode = mode,
-		/* --rollback restores the template, whatever was changed since. */
+		/* --rollback must restore the pod template even if other tools have changed it since. */
 		.force_conflicts = run->options->force_conflicts || run->options->rollback || objects->takes_over,
 		.deadline_ms = deploy_deadline_ms(run),
 	};
@@ -44,7 +44,10 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_objects *obje
 
 /* ----------------------------------------------------------------------------------------------- printing */
 
-/* Programs get a line for each object. A terminal gets only the numbers of the created and the unchanged ones. */
+/*
+ * Prints one line for the object. On a terminal, a real run only counts the created and unchanged objects, and
+ * print_numbers prints the totals later.
+ */
 static void print_change(struct deploy_run *run, const char *resource, enum apply_change change)
 {
 	static const char *const words[] = {
@@ -110,7 +113,10 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 	return err_is_set(err) ? -1 : 0;
 }
 
-/* Without the API server, apply_send only sees what is added or changed. */
+/*
+ * Returns whether the apply would remove fields from the live object. In a client-side dry run, apply_send detects only
+ * added and changed fields.
+ */
 static bool loses_fields(const struct apply_object *object)
 {
 	_cleanup_json_ cJSON *result = NULL;
@@ -122,8 +128,9 @@ static bool loses_fields(const struct apply_object *object)
 }
 
 /*
- * With enableCertificateOwnerRef, cert-manager makes the Certificate the owner of its Secret. The Secret must stay,
- * because the servers use it until they are replaced, and a rollback needs it.
+ * Deletes the object, but keeps the dependents of a Certificate. With enableCertificateOwnerRef, cert-manager makes the
+ * Certificate the owner of its Secret. The Secret must be kept, because the servers use it until they are replaced, and
+ * a rollback needs it.
  */
 static int delete_object(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
@@ -136,7 +143,10 @@ static int delete_object(const struct deploy_run *run, const struct apply_object
 	                           err);
 }
 
-/* Runs before the apply, because only the stored values show the next run that these objects exist. */
+/*
+ * Deletes the objects that the new values no longer create. This must happen before the apply, because the apply
+ * overwrites the stored values, and the next run needs those values to find these objects.
+ */
 static int delete_removed(const struct deploy_run *run, const struct apply_list *removed, struct err *err)
 {
 	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
@@ -202,7 +212,7 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *objects)
 {
 	const struct apply_object *set = apply_list_find(&objects->applied, "StatefulSet", NULL);
-	/* A response that is not the stored object gives nothing to compare with. */
+	/* If the response is not the stored StatefulSet, later checks have nothing to compare with. */
 	const char *name = set && set->live ? json_string_at(set->result, "metadata.name") : NULL;
 
 	if (!name || !strv_contains(&run->sets, name))
@@ -211,7 +221,7 @@ void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *ob
 	run->sent_set = cJSON_Duplicate(set->result, true);
 }
 
-/* Returns the field that no longer has the value that the run gave it, or NULL. */
+/* Returns the name of a field that no longer has the value that this run set, or NULL if there is no such field. */
 static const char *reverted_field(const struct deploy_run *run, const cJSON *live)
 {
 	static const char strategy[] = "spec.updateStrategy.type", version[] = "metadata.resourceVersion";

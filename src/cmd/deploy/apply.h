@@ -1,4 +1,4 @@
-/* Sends objects to the API server, and prints what became of them. */
+/* This module sends objects to the API server, and prints the result for each object. */
 #ifndef CMD_DEPLOY_APPLY_H
 #define CMD_DEPLOY_APPLY_H
 
@@ -6,23 +6,35 @@
 
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects, enum apply_mode mode);
 
-/* Sets object->result and object->change: by the API server's dry run, or by a prediction if the user may only read. */
+/*
+ * Sets object->result and object->change using a server-side dry run. If the run only shows a diff and the user has
+ * read-only access, the function predicts the result locally instead, and sets run->is_predicted.
+ */
 int deploy_test_object(struct deploy_run *run, const struct deploy_objects *objects, struct apply_object *object,
 		       struct err *err) __attribute__((warn_unused_result));
 
-/* Applies the objects, or tests them for --dry-run. Prints each object, except with -o. deploy_record must follow a real apply. */
+/*
+ * Applies the objects, or only tests them if --dry-run is set. Prints the result for each object, unless -o is set.
+ * After a real apply, the caller must call deploy_record.
+ */
 int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 
-/* Writes the records of run->sets (consul/deploy/record_configmap.h). A failure is only a warning, unless is_required. */
+/*
+ * Writes the record ConfigMap (consul/deploy/record_configmap.h) for each StatefulSet in run->sets. A failure only
+ * causes a warning, unless is_required is true or the run was interrupted.
+ */
 int deploy_record(struct deploy_run *run, bool is_required, struct err *err) __attribute__((warn_unused_result));
 
-/* Writes the license of --license-file into its Secret, if that exists. */
+/* Writes the license from --license-file into the license Secret, if that Secret already exists. */
 int deploy_renew_license(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
-/* Stores the applied StatefulSet in run->sent_set, unless it is new. */
+/* Stores a copy of the applied StatefulSet in run->sent_set. Does nothing if the apply created the StatefulSet. */
 void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *objects);
 
-/* Fails with ERR_CAUSE_REVERTED if the StatefulSet no longer matches run->sent_set. The caller owns *ret_live; it may be NULL. */
+/*
+ * Fails with ERR_CAUSE_REVERTED if the live StatefulSet no longer matches run->sent_set. Otherwise, returns the live
+ * StatefulSet in *ret_live, which the caller owns. ret_live may be NULL. Does nothing if run->sent_set is NULL.
+ */
 int deploy_check_not_reverted(const struct deploy_run *run, cJSON **ret_live, struct err *err) __attribute__((warn_unused_result));
 
 #endif

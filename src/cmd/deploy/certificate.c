@@ -14,7 +14,9 @@
 #define RENEW_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
 #define ISSUE_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS      ((int64_t)1000)
-/* How often the reason for a missing Secret is read. A working issuer needs less time than this. */
+/*
+ * This is the interval for checking why the Secret is still missing. A working issuer creates the Secret in less time.
+ */
 #define EXPLAIN_MS ((int64_t)5000)
 
 static int64_t deadline_of(const struct deploy_run *run, int64_t timeout_ms)
@@ -32,7 +34,10 @@ static bool presents_older(const struct cluster_state *state, int64_t ends_s)
 	return false;
 }
 
-/* only_loads: the Secret has the right certificate, from another issuer or an interrupted run. */
+/*
+ * Renews the server certificate, and makes the servers load it. If only_loads is true, the Secret already has the right
+ * certificate, from an external issuer or an interrupted run, and the servers only need to load it.
+ */
 static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wanted, bool only_loads, bool is_test,
                          struct err *err)
 {
@@ -74,7 +79,10 @@ int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *want
 	return change_names(run, wanted, true, err);
 }
 
-/* A renewal needs all servers, and this deploy may be what repairs one. So it is tried again at the end. */
+/*
+ * A renewal needs all servers, and this deploy may be about to repair a broken server. Therefore, a refused renewal is
+ * tried again at the end of the deploy.
+ */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
 	const struct deploy_wanted *wanted = &round->wanted;
@@ -139,7 +147,10 @@ static int renew_all(struct deploy_run *run, const struct deploy_wanted *wanted,
 	                            err);
 }
 
-/* The plan has warned about this CA already. In the CA's last weeks it is an error. */
+/*
+ * Fails if the CA expires soon and before the issuer renews the certificate. The plan has already warned about this CA,
+ * but in the last weeks before the expiry, a warning is not enough.
+ */
 static int check_early_expiry(const struct deploy_run *run, const struct early_expiry *expiry, struct err *err)
 {
 	_cleanup_free_ char *text = NULL, *command = NULL;
@@ -152,7 +163,7 @@ static int check_early_expiry(const struct deploy_run *run, const struct early_e
 	return err_hint(err, EARLY_EXPIRY_FIX "%s%s", command ? ": " : "", command ? command : "");
 }
 
-/* A job of CI that goes on to succeed would hide the end. */
+/* An imminent expiry is an error, because nobody would notice a warning in a CI job that succeeds. */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
 {
 	struct deploy_renewal *renewal = &wanted->renewal;
@@ -194,7 +205,9 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wan
 
 void deploy_print_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal)
 {
-	/* The first whole day of the last third. */
+	/*
+	 * This date is the first full day of the renewal period, which is the last third of the certificate's lifetime.
+	 */
 	_cleanup_free_ char *from = clock_format_rfc3339(renewal->ends_s - renewal->window_s + CERTIFICATE_DAY_S);
 	_cleanup_free_ char *end = clock_format_rfc3339(renewal->ends_s);
 	_cleanup_free_ char *authority_end = clock_format_rfc3339(renewal->early_expiry.authority.not_after);
@@ -227,7 +240,7 @@ static int read_issuer(const struct deploy_run *run, const cJSON *certificate, s
 	                            clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_status, err);
 }
 
-/* Prints each reason once. */
+/* Prints the reasons why the certificate has not been issued yet. Each reason is printed only once per run. */
 static int explain_wait(struct deploy_run *run, const cJSON *certificate, struct err *err)
 {
 	_cleanup_(issuer_status_release) struct issuer_status status = { 0 };
@@ -271,7 +284,10 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_wan
 	                    "details: kubectl describe issuers.cert-manager.io,certificaterequests {namespace}");
 }
 
-/* Servers that give up TLS need the Certificate only until the last stage, so the final objects may not include it. */
+/*
+ * Returns the Certificate from the final objects or from any stage, or NULL. When TLS is being disabled, the servers
+ * need the Certificate only until the last stage, so the final objects may not include it.
+ */
 static struct apply_object *find_certificate(const struct deploy_round *round)
 {
 	struct apply_object *found = apply_list_find(&round->wanted.objects.applied, "Certificate", NULL);

@@ -1,30 +1,40 @@
-/* The certificates during a deploy: other names, renewals, and the wait for an issuer. */
+/* This module handles certificates during a deploy. It changes their names, renews them, and waits for an issuer. */
 #ifndef CMD_DEPLOY_CERTIFICATE_H
 #define CMD_DEPLOY_CERTIFICATE_H
 
 #include "run.h"
 
-/* Adds a warning to wanted if a CA expires before another tool renews the certificate. Fails only when interrupted. */
+/*
+ * Adds a warning to wanted if the CA expires before the external issuer renews the certificate. Fails only when
+ * interrupted.
+ */
 int deploy_warn_of_early_expiry(const struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Applies only the Certificate, and waits for its Secret. */
+/* Applies only the cert-manager Certificate, and waits until the issuer has written the certificate to its Secret. */
 int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
-/* After a refusal, deletes a Certificate that this run has created, and its Secret, unless the run has changed more. */
+/*
+ * Deletes the Certificate that this run created, and its Secret, after the deploy was refused. Does nothing if the run
+ * has already made other changes to the cluster.
+ */
 void deploy_withdraw_certificate(const struct deploy_run *run);
 
-/* Renews the servers' certificate before the apply, if it is due. The test stops at the first write. */
+/*
+ * deploy_renew_certificate renews the server certificate before the apply, if a renewal is due. deploy_test_renewal
+ * runs the same checks, but stops before the first write.
+ */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * When the servers run, renews what is left, lets them load a newer certificate, and updates wanted->renewal. A failure is a
- * warning, unless a certificate has less than CERTIFICATE_WARN_S left. The same holds for a CA that expires soon.
+ * Performs the remaining renewals once the servers are running, makes the servers load a newer certificate, and updates
+ * wanted->renewal. A failed renewal, or a CA that expires soon, is an error only if a certificate expires in less than
+ * CERTIFICATE_WARN_S. Otherwise, a failed renewal causes a warning.
  */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
 
-/* Prints the line that says when the next deploy is due. */
+/* Prints the "renewal" line, which shows when the user must run deploy again to renew a certificate. */
 void deploy_print_renewal(const struct deploy_run *run, const struct deploy_renewal *renewal);
 
 #endif

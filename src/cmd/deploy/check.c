@@ -52,7 +52,7 @@ void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *ro
 
 /* ---------------------------------------------------------------------------------------------- preflight */
 
-/* Fails if there are at least so many problems. */
+/* Runs the preflight checks, and fails with ERR_REFUSED if they find at_least problems or more. */
 static int run_checks(struct deploy_run *run, const struct preflight_request *request, size_t at_least, struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -71,7 +71,7 @@ static int run_checks(struct deploy_run *run, const struct preflight_request *re
 	ARRAY_FOR_EACH (check, found.items, found.count)
 		if (!all && check->is_warning && deploy_is_news(run, check->text))
 			cmd_notify(context, "Warning: %s; %s", check->text, check->hint);
-	/* For the servers of an existing cluster, the plan reports this. */
+	/* For an existing cluster, the plan already reports which start checks were skipped. */
 	if (!request->exists)
 		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
 	if (problems < at_least)
@@ -85,7 +85,7 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 	_cleanup_free_ char *way = upgrade_way(upgrade);
 	_cleanup_free_ char *next =
 	    upgrade->refusal ? deploy_next_versions(cluster_target(run->cluster), run->options, upgrade) : NULL;
-	/* A refused image alone has its own, shorter message. */
+	/* If the refused image is the only problem, the caller reports it with a shorter message. */
 	const size_t at_least = upgrade->refusal && run->options->mode != DEPLOY_PREFLIGHT ? 2 : 1;
 
 	request.namespace_name = run->cluster->namespace_name;
@@ -96,7 +96,10 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 	return run->options->skip_preflight ? 0 : run_checks(run, &request, at_least, err);
 }
 
-/* Adds the servers' objects and the schedule's objects to objects, which the result borrows. */
+/*
+ * Returns the preflight request for the round. Adds the objects for the servers and for the snapshot schedule to
+ * objects, which the request borrows.
+ */
 static struct preflight_request request_for(const struct deploy_run *run, const struct deploy_round *round,
                                             struct apply_list *objects)
 {
@@ -124,7 +127,10 @@ static struct preflight_request request_for(const struct deploy_run *run, const 
 	};
 }
 
-/* The first stage would find these problems itself, but a later stage would find them too late. */
+/*
+ * Tests the certificate renewal and the new objects of later stages in advance. Otherwise, a later stage would find
+ * these problems only after earlier stages have changed the cluster.
+ */
 static int test_later_stages(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	const struct deploy_stage *certificate = deploy_find_stage(&round->plan, STAGE_CERTIFICATE);
@@ -146,7 +152,7 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
 	if (deploy_validate_stages(run, round, false, err) < 0 ||
 	    deploy_preflight(run, request_for(run, round, &objects), &plan->upgrade, err) < 0)
 		return -1;
-	/* During a real run, each rollout prints its own doubts. */
+	/* In a real run, each rollout prints its own warnings about pods that might not start. */
 	if (deploy_only_shows(run->options) || plan->old_claims.count > 0)
 		deploy_warn(run, &plan->doubts);
 	if (plan->upgrade.refusal || err_is_set(&plan->refusal))
@@ -165,7 +171,10 @@ void deploy_print_no_problem(const struct deploy_run *run)
 	fprintf(run->context->output, "\n%s\n", buf_text(&line));
 }
 
-/* There is no plan, for example because an object may not be read. The checks assume a new cluster instead. */
+/*
+ * Runs the preflight checks when no plan could be computed, for example because the user lacks permission to read an
+ * object. The checks assume a new cluster.
+ */
 static void print_all_problems(struct deploy_run *run, struct err *err)
 {
 	_cleanup_(deploy_round_release) struct deploy_round round = { 0 };

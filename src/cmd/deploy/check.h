@@ -1,20 +1,27 @@
-/* The warnings and the preflight checks before the first write. */
+/* This module prints the warnings and runs the preflight checks before a deploy makes its first change. */
 #ifndef CMD_DEPLOY_CHECK_H
 #define CMD_DEPLOY_CHECK_H
 
 #include "consul/preflight/preflight.h"
 #include "run.h"
 
-/* Prints the warnings of the round, and what it overwrites. Each is printed once. */
+/*
+ * Prints the warnings of the round, and the user settings that the deploy would overwrite. Warnings that were already
+ * printed are not repeated.
+ */
 void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *round);
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses);
 
-/* Prints the warnings, and runs the checks of all stages. Leaves the plan's own refusal to the caller. */
+/*
+ * Prints the warnings, and runs the checks for all stages. If the plan itself contains a refusal, the caller must
+ * report it.
+ */
 int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Runs the checks of consul/preflight/preflight.h, unless --skip-preflight is given, and prints their problems: ERR_REFUSED.
- * With --preflight, prints all results. Completes request with the run's cluster and with upgrade.
+ * Runs the checks in consul/preflight/preflight.h, unless --skip-preflight is set. If the checks find problems, prints
+ * them and fails with ERR_REFUSED. With --preflight, prints all results. The function adds the run's namespace and
+ * cluster name, and the details of upgrade, to request.
  */
 int deploy_preflight(struct deploy_run *run, struct preflight_request request, const struct upgrade *upgrade, struct err *err)
 	__attribute__((warn_unused_result));
@@ -22,7 +29,10 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 /* Prints the last line of a successful --preflight. */
 void deploy_print_no_problem(const struct deploy_run *run);
 
-/* Completes the error of a round: with the way to a refused version, or with all other problems if there is no plan. Returns -1. */
+/*
+ * Adds details to the error of a round, and returns -1. If the upgrade was refused, adds a hint with the supported
+ * upgrade path. If no plan could be computed, runs the preflight checks to report all other problems as well.
+ */
 int deploy_explain_failure(struct deploy_run *run, const struct deploy_round *round, struct err *err);
 
 #endif

@@ -1,4 +1,7 @@
-/* How clients reach the cluster: `client agent|dataplane|helm`, and the last lines of a deploy. */
+/*
+ * This file prints how clients connect to the cluster, both for `client agent|dataplane|helm` and at the end of a
+ * deploy.
+ */
 #include "clients.h"
 
 #include "certificate.h"
@@ -57,7 +60,10 @@ void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls)
 		           command);
 }
 
-/* Under ACLs that deny, the leader is asked: `client dns` may have run. */
+/*
+ * Prints the "DNS" line. With the default ACL policy "deny", DNS works only after `client dns` has run, so the function
+ * queries the leader to find out.
+ */
 static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;

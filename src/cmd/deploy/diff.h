@@ -1,14 +1,20 @@
-/* The differences between objects and their live versions. */
+/* This module shows the differences between the wanted objects and their live versions. */
 #ifndef CMD_DEPLOY_DIFF_H
 #define CMD_DEPLOY_DIFF_H
 
 #include "run.h"
 
-/* Adds the differences of the objects in list to out, tests those that were not tested yet, and sets *ret_differs if any differ. */
+/*
+ * Appends the diff of each object in list to out, and sets *ret_differs to true if any object differs. Objects that
+ * have no dry-run result yet are tested first.
+ */
 int deploy_add_differences(struct deploy_run *run, const struct deploy_objects *objects, struct apply_list *list,
 			   struct buf *out, bool *ret_differs, struct err *err) __attribute__((warn_unused_result));
 
-/* Prints the text, warns if it is only a prediction, and sets run->exit_code. unchecked continues that warning. */
+/*
+ * Prints the text, and sets run->exit_code. If the result is only a local prediction, also prints a warning that lists
+ * what was not checked. unchecked is appended to that list.
+ */
 void deploy_print_differences(struct deploy_run *run, const struct buf *text, bool differs, const char *unchecked);
 
 #endif

@@ -28,7 +28,7 @@ int deploy_test_exposure(const struct deploy_run *run, const struct deploy_objec
 	return 0;
 }
 
-/* Starts to read NAME followed by suffix. Returns NULL if the cluster has no such object. */
+/* Adds a request for the object NAME + suffix to the batch. Returns NULL without a request if exists is false. */
 static struct kube_call *start_read(struct kube_batch *batch, const struct manifest_settings *settings, bool exists,
                                     enum kube_resource resource, const char *suffix)
 {

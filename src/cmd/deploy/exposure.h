@@ -1,17 +1,24 @@
-/* The requests and the output of a deploy that exposes the cluster. consul/deploy/exposure.h has the judgments. */
+/*
+ * This module sends the requests and prints the output for a deploy that makes the cluster reachable from outside
+ * Kubernetes. The logic is in consul/deploy/exposure.h.
+ */
 #ifndef CMD_DEPLOY_EXPOSURE_H
 #define CMD_DEPLOY_EXPOSURE_H
 
 #include "run.h"
 
 /*
- * Lets the API server test the changes to the Service and the Ingress NAME-ui. Fails if the API server rejects a change, for
- * example because another Service has the node port. Missing permissions are left to the preflight checks.
+ * Tests the changes to the Service and the Ingress NAME-ui with a server-side dry run. Fails if the API server rejects
+ * a change, for example because another Service uses the node port. Missing permissions are ignored, because the
+ * preflight checks report them.
  */
 int deploy_test_exposure(const struct deploy_run *run, const struct deploy_objects *objects, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Prints the addresses outside Kubernetes, if there are any. Adds obstacles and what was not checked to notes. */
+/*
+ * Prints the addresses at which the cluster is reachable from outside Kubernetes, if there are any. Adds a sentence to
+ * notes for each problem found, and for the checks that were not made.
+ */
 void deploy_print_exposure(const struct deploy_run *run, const struct manifest_settings *settings, struct strv *notes);
 
 #endif

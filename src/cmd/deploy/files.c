@@ -1,4 +1,7 @@
-/* `deploy -f`: applies the user's own objects. There are no stages, because Kubernetes replaces the servers. */
+/*
+ * This file implements `deploy -f`, which applies the user's own objects. There are no stages, because Kubernetes
+ * replaces the servers.
+ */
 #include "consul/deploy/files.h"
 
 #include "apply.h"
@@ -11,11 +14,14 @@
 #include "upgrade.h"
 #include "validate.h"
 
-/* The files, compared with the cluster at one moment. With --via-versions, there is one pass for each version. */
+/*
+ * A pass compares the objects from the files with the cluster at one point in time. With --via-versions, there is one
+ * pass for each version.
+ */
 struct pass {
 	struct deploy_files files;
-	struct upgrade upgrade; /* with several clusters: the first refusal, or else the first upgrade */
-	struct strv steps;      /* the intermediate images that this pass applies */
+	struct upgrade upgrade; /* With several clusters, the first refused upgrade, or else the first upgrade. */
+	struct strv steps;      /* The intermediate images that this pass applies. */
 };
 
 static void pass_release(struct pass *pass)
@@ -163,14 +169,17 @@ static int show(struct deploy_run *run, struct pass *pass, struct err *err)
 	return deploy_apply(run, &pass->files.objects, err);
 }
 
-/* Returns with a pass that was read with the Leases held, and after the last question. */
+/*
+ * Reads and checks the pass, asks for confirmation, and takes the Leases. On success, the pass was read after the last
+ * prompt and with the Leases held.
+ */
 static int approve(struct deploy_run *run, struct pass *pass, struct err *err)
 {
 	for (bool is_stale = true; is_stale;) {
 		if (read_pass(run, pass, err) < 0 || check(run, pass, err) < 0 ||
 		    deploy_confirm(run, &pass->files.losses, &pass->upgrade, &is_stale, err) < 0)
 			return -1;
-		/* Users who may apply files need not be allowed to use Leases. */
+		/* The Lease is optional, because a user who can apply the files may lack permission to use Leases. */
 		for (size_t i = 0; i < run->sets.count && !run->has_tried_lock; i++) {
 			is_stale |= set_exists(pass, run->sets.items[i]);
 			if (set_exists(pass, run->sets.items[i]) &&
@@ -199,7 +208,7 @@ static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err
 {
 	const bool has_next = pass->steps.count > 0;
 
-	/* Otherwise the same step would be repeated forever. */
+	/* Without this check, an upgrade step that has no effect would be repeated forever. */
 	if (has_next && strv_contains(&run->history.steps, pass->steps.items[0])) {
 		err_set(err, ERR_FAILED, "the servers still report Consul %s after the update of %s",
 		        pass->upgrade.from, pass->steps.items[0]);

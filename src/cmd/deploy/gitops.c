@@ -1,6 +1,7 @@
 /*
- * --secrets: a cluster in two parts. Another tool syncs what follows from the values file alone (none). This program
- * keeps what cannot be made again from it (only): keys, tokens, the published CA, and the claim with the snapshots.
+ * This file implements --secrets, which splits a cluster's objects into two parts. A GitOps tool syncs the objects that
+ * depend only on the values file (--secrets=none). The plugin manages the objects that cannot be recreated from that
+ * file (--secrets=only): keys, tokens, the published CA, and the PVC with the snapshots.
  */
 #include "apply.h"
 #include "certificate.h"
@@ -20,7 +21,10 @@
 #include "render.h"
 #include "servers.h"
 
-/* An earlier render may have contained the object. `kubectl apply --prune` selects by the annotation or the label. */
+/*
+ * Protects the object from pruning, because an earlier render for GitOps may have contained it. `kubectl apply --prune`
+ * selects objects by the annotation or the label that this function removes.
+ */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
 	const struct kube_patch patch = { .path = object->path,
@@ -38,8 +42,9 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
 }
 
 /*
- * After the first sync the pods wait for their keys. Missing keys are lost ones if a server runs, or if there is a
- * record: this program writes that after the keys.
+ * Determines whether the servers are still waiting for their first keys, as they do after the first sync, and takes the
+ * Lease. Missing keys are treated as lost if a server has started, or if the record ConfigMap exists, because the
+ * plugin writes the record after the keys.
  */
 static int find_servers(struct deploy_run *run, struct err *err)
 {
@@ -84,7 +89,10 @@ static int apply_keys(struct deploy_run *run, struct deploy_round *round, struct
 	return deploy_record(run, false, err);
 }
 
-/* Earlier releases wrote their state under a field manager whose fields Flux removes. */
+/*
+ * Transfers the plugin's state annotations to the current field manager. Earlier releases wrote them with a field
+ * manager whose fields Flux removes.
+ */
 static int adopt_state(const struct deploy_run *run, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
@@ -116,7 +124,10 @@ static int add_snapshot_token(const struct deploy_run *run, struct err *err)
 	return 0;
 }
 
-/* The sync creates the CronJob, so this is the first command that sees a new schedule. */
+/*
+ * Prints a notice if the snapshot schedule has had no successful job yet. The GitOps tool creates the CronJob, so this
+ * command is the first to see a new schedule.
+ */
 static void notify_of_new_schedule(const struct deploy_run *run)
 {
 	_cleanup_err_ struct err unread = ERR_INIT;
@@ -128,7 +139,10 @@ static void notify_of_new_schedule(const struct deploy_run *run)
 		schedule_notify_no_backup(run->context, run->cluster);
 }
 
-/* The sync decides when the servers get ACLs, so they may not have them yet. */
+/*
+ * Waits for the servers, and completes their setup. The GitOps tool determines when ACLs are enabled, so the servers
+ * may not have ACLs yet.
+ */
 static int complete_setup(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	const bool has_acls = manifest_acls_of(round->observed.existing.config) != MANIFEST_ACLS_OFF;

@@ -17,7 +17,10 @@ static bool is_marked(const cJSON *set)
 	return json_get(json_at(set, "metadata.annotations"), MANIFEST_ANNOTATION_MIGRATION) != NULL;
 }
 
-/* Members report "1.18.3+ent" or "2.1.0+ent.fips1403". */
+/*
+ * Returns whether any server in this server's member list runs Consul Enterprise. Such members report a version like
+ * "1.18.3+ent" or "2.1.0+ent.fips1403".
+ */
 static bool is_enterprise(const struct server *server)
 {
 	const struct agent_view *view = &server->view;
@@ -28,7 +31,10 @@ static bool is_enterprise(const struct server *server)
 	return false;
 }
 
-/* The leader, which has the settings. The caller releases ret_state in any case. */
+/*
+ * Observes the servers and returns the leader, which has the autopilot settings. *ret_leader is NULL if there is no
+ * leader. The caller releases ret_state even after a failure.
+ */
 static int find_leader(struct deploy_run *run, const char *set_name, struct cluster_state *ret_state,
                        const struct server **ret_leader, struct err *err)
 {
@@ -77,7 +83,7 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 	status = find_leader(run, json_string_at(set->json, "metadata.name"), &state, &leader, err);
 	if (status == 0 && !leader)
 		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
-	/* The annotation must outlast a reconciliation by Flux for as long as migration is off. */
+	/* Flux must not remove the annotation during a reconciliation while migration is disabled. */
 	if (status == 0 && !on)
 		status = state_annotations_adopt(run->cluster->client, set->path, deploy_deadline_ms(run), err);
 	if (status == 0)

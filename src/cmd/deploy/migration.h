@@ -1,7 +1,8 @@
 /*
- * Consul Enterprise's upgrade migration gives servers of a newer version no vote until there are as many as of the older
- * version, which never happens if servers are replaced one at a time. So migration is disabled during a rollout. An annotation
- * of the StatefulSet records that it must be enabled again, also after an interrupted run.
+ * This module disables Consul Enterprise's upgrade migration during a rollout. With migration enabled, servers of a
+ * newer version do not become voters until they are as many as the servers of the older version. That never happens if
+ * servers are replaced one at a time. An annotation on the StatefulSet records that migration must be enabled again,
+ * even if the run is interrupted.
  */
 #ifndef CMD_DEPLOY_MIGRATION_H
 #define CMD_DEPLOY_MIGRATION_H
@@ -11,7 +12,7 @@
 /* Adds the annotation to set before it is applied, if migration is enabled or was enabled before an interrupted run. */
 int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err) __attribute__((warn_unused_result));
 
-/* Enables or disables migration if set has the annotation. Blocks. */
+/* Enables or disables upgrade migration if set has the annotation. This function blocks. */
 int deploy_switch_migration(struct deploy_run *run, const struct apply_object *set, bool on, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,4 +1,4 @@
-/* The paths that a run can take. start.c chooses one. */
+/* Each of these functions implements one mode of the command. start.c chooses the mode. */
 #ifndef CMD_DEPLOY_MODES_H
 #define CMD_DEPLOY_MODES_H
 

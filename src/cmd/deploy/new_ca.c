@@ -10,7 +10,9 @@
 
 #define CA_PATH "data|" MANIFEST_KEY_AUTHORITY
 
-/* Clients with the published CA cannot connect if that CA has another key, or if it has expired. */
+/*
+ * Returns whether clients that use the published CA cannot connect, because that CA has a different key or has expired.
+ */
 static bool disconnects_clients(const struct cluster_state *state)
 {
 	const struct certificates *certs = &state->diagnostics.certs;

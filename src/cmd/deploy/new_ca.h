@@ -1,17 +1,21 @@
-/* What `deploy` does for the clients when another issuer has changed or renewed the servers' CA. */
+/* This module updates the clients during `deploy` after an external issuer has changed or renewed the servers' CA. */
 #ifndef CMD_DEPLOY_NEW_CA_H
 #define CMD_DEPLOY_NEW_CA_H
 
 #include "run.h"
 
 /*
- * If objects change the CA in the ConfigMap NAME-ca, gives that CA to the Secrets of `client` and to the running agents of
- * `client agent`. Call this before the objects are applied, so that an interrupted run finds the change again.
+ * If objects would change the CA in the ConfigMap NAME-ca, copies the new CA to the Secrets created by `client`, and to
+ * the running agents created by `client agent`. Call this function before the objects are applied, so that the change
+ * is detected again after an interrupted run.
  */
 int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *objects, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* If the run has distributed a CA with a new key, prints what the user must still do. Fails only when interrupted. */
+/*
+ * Prints the steps that the user must still take if this run has distributed a CA with a new key. Fails only when
+ * interrupted.
+ */
 int deploy_print_ca_steps(const struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -57,7 +57,10 @@ static int observe_servers(void *context, unsigned wants, struct cluster_state *
 	return 0;
 }
 
-/* Without the permission, assumes that the PVC can expand. The preflight checks report the missing permission. */
+/*
+ * Checks whether the PVC can be expanded. If the user lacks permission for the check, assumes that it can. The
+ * preflight checks report the missing permission.
+ */
 static int can_expand(void *context, const char *claim, const char *size, bool *ret_can, struct err *err)
 {
 	struct deploy_run *run = context;
@@ -89,13 +92,18 @@ static int check_new_volumes(const struct deploy_run *run, struct deploy_observe
 	return 0;
 }
 
-/* Checks pods with the final template, as if the objects that the stages create existed already. */
+/*
+ * Checks whether pods with the final template could start, assuming that the objects that the stages create already
+ * exist.
+ */
 static int check_start(const struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	const struct deploy_wanted *wanted = &round->wanted;
 	const struct apply_object *set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL);
 	_cleanup_strv_ struct strv objects = STRV_INIT;
-	/* The result of the API server's test also has the fields of other managers. */
+	/*
+	 * The result of the server-side dry run is preferred, because it includes the fields of other field managers.
+	 */
 	const struct startcheck_plan planned = { json_at(set->result ? set->result : set->json, "spec.template"),
 		                                 &objects, &wanted->objects.applied, &wanted->objects.removed };
 	const bool adds_servers = wanted->definition.replicas > round->observed.servers.set.replicas;

@@ -6,7 +6,7 @@
 #include "consul/deploy/files.h"
 #include "util/file.h"
 
-/* The largest values file, including comments, is twice as large as the values that can be stored. */
+/* A values file may be twice as large as the stored values, because it can contain comments. */
 #define VALUES_FILE_MAX (2 * VALUES_TEXT_MAX)
 
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
@@ -16,7 +16,7 @@ const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL
 
 #define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
-/* The options that describe the wanted cluster, beside those in the table of settings. */
+/* These options describe the wanted cluster, in addition to the options from the table of settings. */
 static const struct option cluster_options[] = {
 	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
@@ -77,7 +77,7 @@ static const struct option run_options[] = {
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 
-	/* Other commands do these jobs: src/manual/compatibility.md lists them. */
+	/* Other commands replace these hidden options. src/manual/compatibility.md lists them. */
 	DEPLOY_OPTION(diff, OPTION_FLAG, "diff", .hidden = true),
 	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = deploy_client_choices, .hidden = true),
 	DEPLOY_OPTION(rollback, OPTION_FLAG, "rollback", .hidden = true),
@@ -126,7 +126,7 @@ static void fill_table(struct option *table, const struct option *own)
 	assert(next < table + DEPLOY_OPTIONS_MAX);
 }
 
-/* C cannot join arrays at compile time. */
+/* The tables are filled at startup, because C cannot concatenate arrays at compile time. */
 __attribute__((constructor)) static void fill_tables(void)
 {
 	fill_table(deploy_option_table, run_options);
@@ -142,7 +142,7 @@ const struct values_options deploy_file_options[] = {
 
 /* ------------------------------------------------------------------------------- combinations */
 
-/* The first of names that was given; NULL: none. */
+/* Returns the first option in names that the user specified, or NULL if there is none. */
 static const char *first_given(const struct cmd_context *context, const char *const *names, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
@@ -151,7 +151,7 @@ static const char *first_given(const struct cmd_context *context, const char *co
 	return NULL;
 }
 
-/* Pairs that exclude each other. */
+/* The two options in each pair are mutually exclusive. */
 static const struct {
 	const char *one;
 	const char *other;
@@ -166,7 +166,10 @@ static const struct {
 	{ "print-client", "dry-run" },        { "print-client", "preflight" },
 };
 
-/* Returns false for a flag that was set to false, as in --tls=false. */
+/*
+ * Returns whether the user specified the option. A flag that was set to false, as in --tls=false, is treated as not
+ * specified.
+ */
 static bool is_on(const struct cmd_context *context, const char *name)
 {
 	const struct option *option = option_find(deploy_option_table, name, 0);
@@ -200,7 +203,7 @@ static bool is_built_in(const struct option *option)
 	return option->key || str_is_one_of(option->name, others);
 }
 
-/* Options that do one thing only. */
+/* Each of these options performs one task, and cannot be combined with options that change the cluster's settings. */
 static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",   "rotate-gossip-key",
 	                             "show-values", "values-schema", "print-client" };
 
@@ -231,7 +234,10 @@ static int check_alone(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
-/* A render depends on its command and its file alone, also not on the namespace of a kubeconfig. */
+/*
+ * Checks the options that are used with --secrets. The output of --secrets=none must depend only on the command line
+ * and the values file, so the namespace must not come from a kubeconfig.
+ */
 static int check_secrets(const struct cmd_context *context, struct err *err)
 {
 	const struct deploy_options *options = context->options;
@@ -302,7 +308,10 @@ static enum deploy_mode mode_of(const struct cmd_context *context)
 	return options->preflight ? DEPLOY_PREFLIGHT : DEPLOY_APPLY;
 }
 
-/* Whether the command line says what this option would. */
+/*
+ * Returns whether the command line overrides this option from the values file, either directly or through a conflicting
+ * option.
+ */
 static bool is_overruled(const struct cmd_context *context, const char *name)
 {
 	const struct option_words *words = context->words;
@@ -329,7 +338,10 @@ static int read_values(const char *path, struct values_file *ret_file, struct er
 	return 0;
 }
 
-/* Gives the file's keys as options. Those that are overruled are removed from it. */
+/*
+ * Reads the values file, and sets the options that its keys correspond to. Keys that the command line overrides are
+ * removed from options->file.keys.
+ */
 static int take_file(const struct cmd_context *context, struct deploy_options *options, struct option_words *words,
                      struct err *err)
 {
@@ -367,9 +379,15 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	struct cmd_context whole = *context;
 
 	*ret_options = *(const struct deploy_options *)context->options;
-	/* The default of a row that the tables of `upgrade` and `diff` do not have. */
+	/*
+	 * --wait defaults to true. The default is set here because the option tables of `upgrade` and `diff` do not
+	 * have this option.
+	 */
 	ret_options->wait |= !option_was_given(context->words, "wait");
-	/* Where the file cannot be used, the error is about the options. */
+	/*
+	 * If the other options do not allow --values, the file is not read, so that the error reports the conflicting
+	 * options.
+	 */
 	if (ret_options->values_path && ret_options->files.count == 0 &&
 	    !first_given(context, alone, ARRAY_SIZE(alone))) {
 		strv_add_all(&words.given, &context->words->given);

@@ -87,7 +87,10 @@ static int prepare(struct deploy_run *run, struct deploy_round *round, struct er
 
 	if (is_connected && deploy_prepare(&ops, &run->request, &run->history, false, round, err) == 0)
 		return 0;
-	/* An API server that does not respond may have a cluster, whose keys these objects would replace. */
+	/*
+	 * An unreachable API server may already have a Consul cluster, and the objects for a new cluster would replace
+	 * its keys.
+	 */
 	if (may_assume && err->kind == ERR_UNREACHABLE)
 		return err_add_hint(err, "to print the objects of a new cluster", "add --kubeconfig /dev/null");
 	if (is_connected && !(may_assume && err->kind == ERR_NOT_FOUND && str_starts_with(err->message, "namespaces ")))
@@ -120,7 +123,10 @@ static bool has_later_change(const struct deploy_plan *plan, const struct deploy
 	return false;
 }
 
-/* Running servers cannot skip a stage, so another tool may apply only the objects of the first one. */
+/*
+ * Returns the objects of the first stage that has any. Running servers cannot skip a stage, so another tool may apply
+ * only these objects.
+ */
 static struct deploy_objects *first_objects(struct deploy_round *round)
 {
 	ARRAY_FOR_EACH (stage, round->plan.stages, round->plan.count) {

@@ -1,4 +1,4 @@
-/* Prints objects for -o. */
+/* This module prints the objects for -o. */
 #ifndef CMD_DEPLOY_RENDER_H
 #define CMD_DEPLOY_RENDER_H
 
@@ -7,7 +7,7 @@
 /* Prints the objects in the format of -o. With --dry-run=server, the API server tests them first. */
 int deploy_print_objects(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 
-/* Keeps only the objects of this part of --secrets. */
+/* Keeps only the objects that belong to the given value of --secrets ("none" or "only"). */
 void deploy_keep_part(struct deploy_objects *objects, enum deploy_secrets_part part);
 
 #endif

@@ -6,7 +6,7 @@
 #include "migration.h"
 #include "new_ca.h"
 
-/* The controller takes up a change within a moment. */
+/* The StatefulSet controller normally observes a change almost immediately. */
 #define OBSERVED_TIMEOUT_MS  ((int64_t)10 * 1000)
 #define OBSERVED_INTERVAL_MS ((int64_t)200)
 
@@ -26,7 +26,10 @@ int deploy_pursue(void *context, const struct goal *goal, struct err *err)
 		.cluster = run->cluster,
 	};
 
-	/* A dry run has not applied the new template, but the plan has checked it. */
+	/*
+	 * The start checks are skipped in a dry run, because the new template was not applied. The plan has already
+	 * checked that template.
+	 */
 	change.goal.unchecked = change.dry_run || run->options->skip_preflight;
 	run->cluster->has_failing_store |= goal->sealed_only;
 	if (goal->kind == GOAL_SCALE)
@@ -34,7 +37,10 @@ int deploy_pursue(void *context, const struct goal *goal, struct err *err)
 	return change_run(run->context, &change, err);
 }
 
-/* The StatefulSet is applied last, so the API server tests it before the first object is applied. */
+/*
+ * Prepares the StatefulSet for a rollout. Because the StatefulSet is applied last, it is tested with a server-side dry
+ * run before any other object is applied.
+ */
 static int prepare_rollout(struct deploy_run *run, struct deploy_objects *objects, struct err *err)
 {
 	struct apply_object *set = apply_list_find(&objects->applied, "StatefulSet", NULL);
@@ -69,7 +75,10 @@ int deploy_apply_set(void *context, struct deploy_objects *objects, struct err *
 	return 0;
 }
 
-/* Returns false if a server runs a newer minor version than the former image, or if the servers cannot be observed. */
+/*
+ * Returns whether a rollback to the former StatefulSet is possible. Returns false if a server runs a newer minor
+ * version than the former image, or if the servers cannot be observed.
+ */
 static bool can_go_back(const struct deploy_run *run, const cJSON *former)
 {
 	const char *image = json_string_at(manifest_consul_container(former), "image");
@@ -79,7 +88,10 @@ static bool can_go_back(const struct deploy_run *run, const cJSON *former)
 
 	if (!image || cluster_observe(run->cluster, OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, &failure) < 0)
 		return !image;
-	/* A continued upgrade finds the new image in the StatefulSet. Then the servers have two minor versions. */
+	/*
+	 * When an upgrade is resumed, the former StatefulSet already has the new image. In that case, the servers run
+	 * two different minor versions.
+	 */
 	upgrade_judge(&state, image, &back);
 	return !back.refusal && !back.mixed;
 }
@@ -89,7 +101,10 @@ static int hint_to_go_back(struct deploy_run *run, const cJSON *former, struct e
 	if (err->cause == ERR_CAUSE_REVERTED)
 		return printed_hint_command(err, cluster_target(run->cluster),
 		                            "Kubernetes may now replace servers; to wait for them", "health --wait");
-	/* Ctrl-C and a lost connection are not the fault of the new template. */
+	/*
+	 * A rollback is not suggested after Ctrl-C or a lost connection, because the new template did not cause these
+	 * errors.
+	 */
 	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || run->options->rollback ||
 	    !can_go_back(run, former))
 		return -1;
@@ -97,8 +112,9 @@ static int hint_to_go_back(struct deploy_run *run, const cJSON *former, struct e
 }
 
 /*
- * Waits until the controller has seen the template: only then the status shows which pods are old. Sets *ret_revision
- * to the template's revision as a new string, unless the controller is late.
+ * Waits until the StatefulSet controller has observed the new template, because only then does the status show which
+ * pods are outdated. Sets *ret_revision to the template's revision, as a new string. If the wait times out, the
+ * function succeeds without setting *ret_revision.
  */
 static int wait_until_observed(struct deploy_run *run, char **ret_revision, struct err *err)
 {
@@ -114,7 +130,7 @@ static int wait_until_observed(struct deploy_run *run, char **ret_revision, stru
 			*ret_revision = xstrdup_null(json_string_at(live, "status.updateRevision"));
 			return 0;
 		}
-		/* After that time the engine waits for it. */
+		/* After the timeout, the rollout loop continues to wait for the controller. */
 		if (poller_is_last(&poller))
 			return 0;
 	}

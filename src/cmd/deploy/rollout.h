@@ -1,4 +1,7 @@
-/* The operations of consul/deploy/execute.h that replace, add and remove servers. Their context is the run. */
+/*
+ * These functions implement the operations in struct deploy_ops (consul/deploy/execute.h) that replace, add and remove
+ * servers. Their context argument is the struct deploy_run.
+ */
 #ifndef CMD_DEPLOY_ROLLOUT_H
 #define CMD_DEPLOY_ROLLOUT_H
 
@@ -10,7 +13,10 @@ int deploy_apply_set(void *context, struct deploy_objects *objects, struct err *
 int deploy_replace_pods(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Runs the loop of cmd/common/change.h without a question. With --dry-run, only prints its steps. */
+/*
+ * Runs the loop from cmd/common/change.h for the goal, without asking for confirmation. With --dry-run, only prints the
+ * steps.
+ */
 int deploy_pursue(void *context, const struct goal *goal, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -3,10 +3,13 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/resume.h"
 
-/* The time for reading or testing all objects, and the additional time for each object of the user's files. */
+/*
+ * STEP_MS is the time allowed for reading or testing all objects. OBJECT_MS is added for each object in the user's
+ * files.
+ */
 #define STEP_MS   ((int64_t)60 * 1000)
 #define OBJECT_MS ((int64_t)250)
-/* How long a question waits for its response, unless --timeout is given. */
+/* A prompt waits this long for the user's response, unless --timeout is set. */
 #define ANSWER_TIMEOUT_MS ((int64_t)300 * 1000)
 
 bool deploy_is_news(struct deploy_run *run, const char *key)
@@ -52,7 +55,10 @@ int deploy_confirm(struct deploy_run *run, const struct strv *questions, const s
 	const size_t count = run->agreed.count;
 
 	strv_add_except(&run->agreed, questions, &run->agreed);
-	/* A script gets only the warning. */
+	/*
+	 * A non-interactive run only prints the upgrade's prerequisites as warnings, and does not require a
+	 * confirmation for them.
+	 */
 	if (confirm_is_possible(run->context))
 		strv_add_except(&run->agreed, &upgrade->before, &run->agreed);
 	*ret_has_asked = run->agreed.count > count && !run->options->yes;

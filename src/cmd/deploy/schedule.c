@@ -5,7 +5,10 @@
 #include "apply.h"
 #include "consul/manifest/merge.h"
 
-/* Whether the key of the file says what schedule_read leaves out. */
+/*
+ * Returns whether this key of the values file has a value that schedule_read omits from its result, such as an empty
+ * string.
+ */
 static bool is_absent(const cJSON *key)
 {
 	if (str_equal(key->string, "maxHolds"))
@@ -55,7 +58,10 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	}
 }
 
-/* The jobs are as the file says: edits of that are losses, and additions stay. */
+/*
+ * Compares one object of the schedule with its live version. The values file defines the jobs, so manual edits to
+ * fields from the file are reported as losses, while fields that others have added are kept.
+ */
 static void compare(struct deploy_run *run, const struct apply_object *object, struct deploy_wanted *wanted)
 {
 	struct merge additions = {
@@ -74,7 +80,7 @@ static void compare(struct deploy_run *run, const struct apply_object *object, s
 static void list_unsaid(const struct deploy_run *run, const cJSON *present, struct deploy_wanted *wanted)
 {
 	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
-	/* The class of a claim is filled in by Kubernetes. */
+	/* Kubernetes fills in the StorageClass of a PVC, so the current class is treated as the default. */
 	_cleanup_json_ cJSON *usual = json_object(
 	    "schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "maxHolds",
 	    json_int(SCHEDULE_MAX_HOLDS), "verify", json_bool(true), "rcloneImage", json_string(RCLONE_IMAGE),
@@ -91,7 +97,10 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 	}
 }
 
-/* A render for Git is the same each time. */
+/*
+ * Returns a series ID that depends only on the cluster's identity, as a new string. A render for Git must be identical
+ * every time.
+ */
 static char *steady_series(const struct deploy_wanted *wanted)
 {
 	_cleanup_free_ char *text =
@@ -120,7 +129,10 @@ int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *ro
 	                     deploy_deadline_ms(run), &wanted->schedule, err);
 }
 
-/* A schedule that is not in the file keeps its image, address and token. The user need not be allowed to read it. */
+/*
+ * Reports an existing schedule that the values file does not define. Such a schedule keeps its old image, address and
+ * token. Nothing is reported if the schedule cannot be read, because that permission is optional.
+ */
 static void note_other_schedule(const struct deploy_run *run, struct deploy_wanted *wanted)
 {
 	const bool lists = run->options->mode == DEPLOY_DIFF && run->request.values;
@@ -159,7 +171,10 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_round *round, boo
 	if (!removes)
 		list_unsaid(run, present, wanted);
 	ARRAY_FOR_EACH (object, wanted->schedule.items, wanted->schedule.count) {
-		/* The jobs of a cluster with ACLs have their Secret, even if the user may not read it. */
+		/*
+		 * If the cluster has ACLs and a schedule, the jobs' Secret is assumed to exist even if the user lacks
+		 * permission to read it.
+		 */
 		const bool is_hidden = apply_is_kind(object, "Secret") && !existing->acl.known && present &&
 		                       manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF;
 

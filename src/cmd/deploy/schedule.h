@@ -1,13 +1,19 @@
-/* The snapshot schedule of a values file. */
+/* This module handles the snapshot schedule that a values file defines. */
 #ifndef CMD_DEPLOY_SCHEDULE_H
 #define CMD_DEPLOY_SCHEDULE_H
 
 #include "run.h"
 
-/* Fills round->wanted.schedule. For a cluster that is assumed to be new, no schedule is read. */
+/*
+ * Renders the schedule's objects into round->wanted.schedule. If the cluster is assumed to be new, the existing
+ * schedule is not read.
+ */
 int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
-/* Also adds the schedule's changes to round->wanted, and lets the API server test its objects if may_send. */
+/*
+ * Renders the schedule like deploy_render_schedule, and adds its changes to round->wanted. If may_send is true, also
+ * tests the schedule's objects with a server-side dry run.
+ */
 int deploy_plan_schedule(struct deploy_run *run, struct deploy_round *round, bool may_send, struct err *err)
 	__attribute__((warn_unused_result));
 

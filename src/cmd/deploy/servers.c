@@ -4,10 +4,13 @@
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
 
-/* How long to wait, unless --timeout is given. */
+/* This is the timeout for waiting for the servers, unless --timeout is set. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 
-/* One attempt to create the tokens, and all of them: the servers may have no leader for a moment. */
+/*
+ * SETUP_TIMEOUT_MS limits one attempt to create the tokens, and SETUP_GRACE_MS limits the retries. Retries are needed
+ * because the servers may briefly have no leader.
+ */
 #define SETUP_TIMEOUT_MS  ((int64_t)30 * 1000)
 #define SETUP_GRACE_MS    ((int64_t)60 * 1000)
 #define SETUP_INTERVAL_MS ((int64_t)1000)
@@ -31,7 +34,7 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 
 struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls)
 {
-	/* deploy_warn_access reports the same as these findings. */
+	/* These findings are omitted because deploy_warn_access prints the same information. */
 	static const enum finding_id omitted[] = { [MANIFEST_ACLS_OFF] = FINDING_ACLS_OFF,
 		                                   [MANIFEST_ACLS_ALLOW] = FINDING_ACLS_ALLOW,
 		                                   [MANIFEST_ACLS_DENY] = FINDING_NONE };

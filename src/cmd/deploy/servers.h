@@ -1,4 +1,4 @@
-/* Waits for the servers of a run, and sets up their ACLs. */
+/* This module waits for the servers of a run, and sets up their ACLs. */
 #ifndef CMD_DEPLOY_SERVERS_H
 #define CMD_DEPLOY_SERVERS_H
 
@@ -6,19 +6,20 @@
 #include "run.h"
 
 /*
- * Waits until the servers of run->sets vote, shows their health, and sets run->exit_code. With options.acls, sets up the ACLs.
- * If has_next, fails without a quorum.
+ * Waits until the servers of run->sets are voters, prints their health, and sets run->exit_code. If options.acls is
+ * true, also sets up the ACLs. If has_next is true, another step follows, and the function fails if a cluster has no
+ * quorum.
  */
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Returns the options for the built-in objects, whose servers have this ACL mode. */
+/* Returns the wait options for a cluster that uses the built-in objects. acls is the ACL mode of its servers. */
 struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls);
 
-/* For --wait=false: prints the commands that wait. */
+/* Prints the commands with which the user can wait for the servers after --wait=false. */
 void deploy_print_wait_commands(const struct deploy_run *run);
 
-/* Creates the servers' tokens if Consul does not know them. Blocks for a minute at most. */
+/* Creates the servers' ACL tokens if they do not exist in Consul. Retries for up to a minute. */
 int deploy_create_tokens(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,4 +1,4 @@
-/* Runs that only show the stages: `diff`, --dry-run and --preflight. */
+/* This file implements the modes that show the stages without running them: `diff`, --dry-run and --preflight. */
 #include "apply.h"
 #include "certificate.h"
 #include "check.h"
@@ -22,7 +22,10 @@ static void add_list(const struct deploy_run *run, const char *title, const stru
 		cmd_add_linef(out, &run->context->output_term, "    ", "  %s", lines->items[i]);
 }
 
-/* No apply changes the number of servers or the PVC template, but the stages do. */
+/*
+ * Adds the wanted number of servers and PVC template to the StatefulSet that the diff shows. An apply does not change
+ * these fields, but separate stages do.
+ */
 static void complete_set(struct deploy_round *round)
 {
 	const struct deploy_observed *observed = &round->observed;
@@ -47,7 +50,10 @@ static bool is_updating(const cJSON *set)
 	       !str_equal(json_string_at(set, "status.currentRevision"), json_string_at(set, "status.updateRevision"));
 }
 
-/* Returns whether servers are restarted. */
+/*
+ * Appends the list of stages to out, or a line that reports that nothing changes. Returns whether any servers are
+ * restarted.
+ */
 static bool add_stages(const struct deploy_run *run, const struct deploy_round *round, bool differs, struct buf *out)
 {
 	const struct deploy_plan *plan = &round->plan;
@@ -71,8 +77,9 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 }
 
 /*
- * `diff` fails if deploy refuses the request, but only warns if the servers' current health is the obstacle. --diff
- * always warns.
+ * Handles the refusals of the plan. `diff` fails if deploy would refuse the request itself, but only warns if the
+ * refusal is caused by the servers' current health. The older --diff option only warns in both cases. A refused change
+ * of the volumes is always an error.
  */
 static int check_difference(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
@@ -138,7 +145,7 @@ static int show_dry_run(struct deploy_run *run, struct deploy_round *round, stru
 	deploy_warn(run, &run->unchecked);
 	if (wanted->settings.acls == MANIFEST_ACLS_ALLOW)
 		deploy_warn_access(run, MANIFEST_ACLS_ALLOW);
-	/* The single steps of a stage can be shown only if no earlier stage changes the servers. */
+	/* The individual steps of a stage can be shown only if no earlier stage changes the servers. */
 	if (round->observed.existing.state != DEPLOY_LIVE || deploy_find_stage(plan, STAGE_VOLUMES) ||
 	    !deploy_find_stage(plan, STAGE_OBJECTS)->is_final)
 		return 0;

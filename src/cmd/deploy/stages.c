@@ -1,4 +1,7 @@
-/* Runs the stages on Kubernetes: the remaining operations of consul/deploy/execute.h. */
+/*
+ * This file runs the stages on Kubernetes. It implements the remaining operations in struct deploy_ops
+ * (consul/deploy/execute.h).
+ */
 #include "apply.h"
 #include "certificate.h"
 #include "check.h"
@@ -26,7 +29,7 @@ static int review(void *context, struct deploy_round *round, struct err *err)
 	return deploy_review(context, round, err);
 }
 
-/* Returns how many stages, beginning with first, are shown to the user. */
+/* Returns the number of stages that are shown to the user, counting from first to the end of the plan. */
 static size_t count_shown(const struct deploy_plan *plan, const struct deploy_stage *first)
 {
 	size_t count = 0;
@@ -36,7 +39,10 @@ static size_t count_shown(const struct deploy_plan *plan, const struct deploy_st
 	return count;
 }
 
-/* A single rollout or scaling prints its own steps, so it needs no list unless the user must know more in advance. */
+/*
+ * Returns whether the list of stages must be printed. A single rollout or scaling stage prints its own steps, so it
+ * needs no list unless it requires confirmation or affects applications.
+ */
 static bool needs_list(const struct deploy_run *run, const struct deploy_round *round)
 {
 	const struct deploy_plan *plan = &round->plan;
@@ -58,7 +64,7 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 	_cleanup_strv_ struct strv questions = STRV_INIT;
 
 	strv_add_all(&questions, &round->plan.questions);
-	/* A script gets only the warning. */
+	/* A non-interactive run only prints the warning, and does not require this confirmation. */
 	if (confirm_is_possible(run->context) &&
 	    exposure_opens_access(&round->wanted.settings, &round->observed.existing))
 		strv_add(&questions, "expose the servers without ACLs");
@@ -72,7 +78,10 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 	return deploy_confirm(run, &questions, &round->plan.upgrade, ret_has_asked, err);
 }
 
-/* Users who create a cluster again need not be allowed to use Leases, until its StatefulSet exists. */
+/*
+ * Takes the Lease if the cluster exists or is being recreated. Until the StatefulSet exists again, the Lease is
+ * optional, so a user who recreates a cluster does not need permission to use Leases.
+ */
 static int lock(void *context, const struct deploy_existing *existing, bool *ret_has_locked, struct err *err)
 {
 	struct deploy_run *run = context;

@@ -1,4 +1,4 @@
-/* Starts a run: reads the files that the options name, builds the request, and chooses the path. */
+/* This file starts a run. It reads the files that the options refer to, builds the request, and chooses the mode. */
 #include <assert.h>
 
 #include "cmd/common/confirm.h"
@@ -7,7 +7,7 @@
 #include "modes.h"
 #include "util/file.h"
 
-/* The content of those files. Wiped on release. */
+/* This struct holds the contents of the files that the options refer to. inputs_release wipes the secrets. */
 struct inputs {
 	struct key_pair authority;
 	char *license;
@@ -21,7 +21,10 @@ static void inputs_release(struct inputs *inputs)
 	cJSON_Delete(inputs->extra);
 }
 
-/* The settings themselves have "=" or "{"; a file may have them in its name. */
+/*
+ * Returns whether the value of --set-config is inline settings rather than a path. Settings contain "=" or "{", but a
+ * file name can contain these characters as well.
+ */
 static bool is_settings(const char *value)
 {
 	return strpbrk(value, "={") && !file_exists(value);
@@ -49,7 +52,7 @@ static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
 	return is_settings(value) ? err_wrap(err, "--set-config") : err_wrap(err, "--set-config %s", value);
 }
 
-/* Without the white space around it, such as the end of the last line. */
+/* Reads the license file, and removes leading and trailing white space, such as the final newline. */
 static int read_license(const char *path, char **ret_license, struct err *err)
 {
 	static const char space[] = " \t\r\n";
@@ -129,14 +132,17 @@ static int choose_path(struct deploy_run *run, struct err *err)
 		return deploy_print_render(run, err);
 	if (options->secrets == DEPLOY_SECRETS_ONLY)
 		return deploy_secrets_only(run, err);
-	/* `upgrade` has named the owner already. */
+	/* `upgrade` has already warned about the tool that manages the StatefulSet. */
 	if (!options->is_upgrade &&
 	    owner_before_deploy(run->context, !only_shows && !options->yes, &run->owner, err) < 0)
 		return -1;
 	return only_shows ? deploy_show_stages(run, err) : deploy_run_stages(run, err);
 }
 
-/* An error names the option. If the option's value came from the values file, this adds the key in that file. */
+/*
+ * If the error is about an option whose value came from the values file, adds a hint with the corresponding key in that
+ * file.
+ */
 static void hint_key(const struct deploy_options *options, struct err *err)
 {
 	const struct option *option =
@@ -162,7 +168,10 @@ static void run_release(struct deploy_run *run)
 	cJSON_Delete(run->sent_set);
 }
 
-/* Leaves run->cluster as it is if the objects can be printed without a cluster, and none is wanted or available. */
+/*
+ * Connects to the cluster, and sets run->cluster. Leaves run->cluster unchanged with --secrets=none, or if the objects
+ * can be printed without a cluster and there is no kubeconfig.
+ */
 static int connect_run(struct deploy_run *run, const char *set_name, struct err *err)
 {
 	struct consul_cluster *cluster;

@@ -3,10 +3,13 @@
 #include "cmd/common/snapshot_first.h"
 #include "util/format.h"
 
-/* A snapshot of some gigabytes takes minutes. */
+/* Saving a snapshot of several gigabytes takes minutes. */
 #define SAVE_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
 
-/* Returns "upgrade IMAGE", or the words that do the same with the user's options and files, as a new string. */
+/*
+ * Returns the arguments of a command that deploys the image, as a new string. The result is "upgrade IMAGE", or an
+ * equivalent that matches the user's options and files.
+ */
 static char *image_arguments(const struct deploy_options *options, const char *image)
 {
 	_cleanup_free_ char *image_word = image ? shell_quote(image) : NULL;
@@ -84,7 +87,8 @@ void deploy_print_upgrade_path(const struct deploy_run *run, const struct upgrad
 }
 
 /*
- * In the working directory: "consul-consul-1.8.7-20261219T021500Z.snap", for namespace, StatefulSet, version and time.
+ * Returns the default file name for the snapshot, as a new string. The name consists of the namespace, StatefulSet,
+ * version and time, for example "consul-consul-1.8.7-20261219T021500Z.snap".
  */
 static char *default_path(const struct deploy_run *run, const char *set_name, const char *from)
 {

@@ -1,19 +1,22 @@
-/* What a run prints and saves for another version of Consul. */
+/* This module prints messages and saves the snapshot when a run changes the Consul version. */
 #ifndef CMD_DEPLOY_UPGRADE_H
 #define CMD_DEPLOY_UPGRADE_H
 
 #include "run.h"
 
-/* Adds the commands that lead to the refused image. Returns -1. */
+/* Adds a hint to err with the commands that the user can run after the upgrade was refused. Returns -1. */
 int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err);
 
-/* For runs that only show the change: prints the refusal of the image, if there is one, as a warning. */
+/*
+ * Prints a warning if the upgrade would be refused. Runs that only show the change use this function instead of
+ * failing.
+ */
 void deploy_warn_of_image(const struct deploy_run *run, const struct upgrade *upgrade);
 
-/* With --via-versions, prints the versions to come. */
+/* Prints the remaining versions of the upgrade if --via-versions is set. */
 void deploy_print_upgrade_path(const struct deploy_run *run, const struct upgrade *upgrade);
 
-/* Saves a snapshot to the file of --snapshot, or else to a file in the working directory. */
+/* Saves a snapshot to the file specified by --snapshot, or else to a new file in the working directory. */
 int deploy_save_snapshot(struct deploy_run *run, const char *set_name, const struct upgrade *upgrade, struct err *err)
 	__attribute__((warn_unused_result));
 

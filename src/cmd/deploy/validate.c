@@ -5,13 +5,13 @@
 
 /* Pulling an image may take minutes. */
 #define POD_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
-/* Deleting the pod: the user waits for it. */
+/* The timeout for deleting the pod is short, because the user is waiting for the command to continue. */
 #define DELETE_TIMEOUT_MS ((int64_t)3 * 1000)
 #define SERVER_TIMEOUT_MS ((int64_t)15 * 1000)
-/* A check that takes longer is shown. */
+/* A progress line is shown if the check takes longer than this. */
 #define QUIET_MS 3000
 
-/* The pod is waited for. */
+/* This struct holds the state of the progress line while the plugin waits for the pod. */
 struct checking {
 	struct term_live live;
 	char *line;
@@ -26,7 +26,10 @@ static const char *image_of(const struct apply_object *set)
 	return image ? image : "";
 }
 
-/* What Consul has accepted need not be checked again in the next round. New string. */
+/*
+ * Returns a key for the StatefulSet's image and settings, as a new string. The run stores the key so that it does not
+ * validate the same combination again in the next round.
+ */
 static char *key_of(const struct apply_object *set)
 {
 	_cleanup_(validate_files_release) struct validate_files files = { 0 };
@@ -105,7 +108,10 @@ static const struct apply_object *find_planned(const struct apply_list *objects,
 	return name ? apply_list_find(objects, kind, name) : NULL;
 }
 
-/* An account that is not in the plan has to exist, and so do those of the user's own files. */
+/*
+ * Returns whether the ServiceAccount of the StatefulSet already exists. A ServiceAccount that is not among objects is
+ * assumed to exist.
+ */
 static bool has_account(const struct apply_list *objects, const cJSON *set)
 {
 	const struct apply_object *account =
@@ -126,8 +132,9 @@ static const char *secret_to_come(const struct apply_list *objects, const cJSON 
 }
 
 /*
- * Files may bring the Secret for the registry themselves: before it is applied, the image cannot be pulled. NULL:
- * none.
+ * Returns the name of an object that is needed to pull the image and has not been created yet, or NULL if there is
+ * none. The user's files may contain the image pull Secret or its ServiceAccount, and the image cannot be pulled until
+ * they are applied.
  */
 static const char *pull_secret_to_come(const struct apply_list *objects, const cJSON *set)
 {
@@ -169,7 +176,7 @@ static int ask_pod(struct deploy_run *run, const struct apply_list *objects, con
 	checking.line = xasprintf("waiting for a pod that checks the image %s", image_of(set));
 	live_begin(&checking.live, cluster, context->messages, &context->messages_term);
 	status = validate_in_pod(cluster->client, &options, &path, &validation, err);
-	/* Also after Ctrl-C. */
+	/* Interrupts are disabled here so that the pod is deleted even after Ctrl-C. */
 	loop_set_interrupt(kube_client_loop(cluster->client), -1);
 	validate_delete_pod(cluster->client, path, clock_monotonic_ms() + DELETE_TIMEOUT_MS);
 	loop_set_interrupt(kube_client_loop(cluster->client), context->interrupt_fd);

@@ -1,10 +1,10 @@
-/* --show-values: the values of a cluster, as a file for --values. */
+/* This file implements --show-values, which prints the values of a cluster as a file for --values. */
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
 #include "modes.h"
 #include "util/yaml.h"
 
-/* After the keys that file has. */
+/* Appends the values stored on the StatefulSet to the keys that are already in file, and prints the result as YAML. */
 static int print_values(const cJSON *set, cJSON *file, FILE *output, struct err *err)
 {
 	_cleanup_json_ cJSON *values = NULL, *server = NULL, *config = NULL;
@@ -15,7 +15,7 @@ static int print_values(const cJSON *set, cJSON *file, FILE *output, struct err 
 		return -1;
 	if (!values)
 		values = cJSON_CreateObject();
-	/* Those in effect: --set-config may have changed them. */
+	/* The Consul settings are taken from the pod template, because --set-config may have changed them. */
 	json_set(values, "config", config && (config->child || cJSON_IsString(config)) ? TAKE(config) : NULL);
 	while (values->child)
 		cJSON_AddItemToArray(file, cJSON_DetachItemViaPointer(values, values->child));

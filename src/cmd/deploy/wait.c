@@ -1,4 +1,7 @@
-/* The second half of `deploy`: waits until all servers vote, then shows their health. */
+/*
+ * This file implements the second half of `deploy`, which waits until all servers are voters and then prints their
+ * health.
+ */
 
 #include <stdlib.h>
 
@@ -19,11 +22,14 @@
 #include "util/str.h"
 
 #define INTERVAL_MS 1000
-/* Bootstrapping ACLs, and making the servers' tokens. */
+/* This is the timeout for bootstrapping ACLs and creating the servers' tokens. */
 #define ACL_TIMEOUT_MS 30000
-/* How long a server may be stuck (its image cannot be pulled) before deploy gives up. */
+/* deploy fails if a server is stuck for this long, for example because its image cannot be pulled. */
 #define STUCK_MS 60000
-/* How long to wait for HEALTHY when all servers are voting: a member that left may still show. */
+/*
+ * Once all servers are voters, deploy waits this long for the verdict HEALTHY, because a member that has left may still
+ * be listed.
+ */
 #define SETTLE_MS 10000
 
 struct set_wait {
@@ -31,22 +37,22 @@ struct set_wait {
 	struct consul_cluster *cluster;
 	const char *name;
 	enum finding_id omitted;
-	bool acls;         /* still to be set up */
-	bool acls_changed; /* since the last observation */
+	bool acls;         /* ACLs still need to be set up. */
+	bool acls_changed; /* The ACL setup has changed something since the last observation. */
 	bool reset_acls;
 	bool existed;
-	bool answered; /* in one of the observations, a server named the leader */
+	bool answered; /* A server has reported a leader in at least one observation. */
 	int64_t started_ms;
-	struct poller poller; /* waiting_for: the summary of the last observation */
-	int64_t most_steps;   /* see note_progress */
+	struct poller poller; /* Its waiting_for member holds the summary of the last observation. */
+	int64_t most_steps;   /* The best progress so far; see note_progress. */
 	uint64_t least_lag;
-	int64_t stuck_since_ms; /* CLOCK_NEVER: not stuck */
-	int64_t done_since_ms;  /* CLOCK_NEVER: not done */
+	int64_t stuck_since_ms; /* CLOCK_NEVER if no server is stuck. */
+	int64_t done_since_ms;  /* CLOCK_NEVER if the rollout is not done. */
 	struct term_live live;
-	char *acl_failure; /* why ACLs are not set up yet, although the servers are ready; NULL: they are not */
-	char *by_hand;     /* the command that deletes the old pods that block the update; NULL: none do */
+	char *acl_failure; /* Why the ACL setup failed although the servers are ready, or NULL. */
+	char *by_hand;     /* The command that deletes the outdated pods that block the update, or NULL. */
 	struct goal unblock;
-	bool was_blocked; /* in the last observation */
+	bool was_blocked; /* The update was blocked in the previous observation. */
 };
 
 struct observation {
@@ -143,7 +149,10 @@ static int give_up(struct set_wait *wait, const struct deploy_progress *progress
 
 /* ---------------------------------------------------------------------------------------- repairing */
 
-/* For the user: old pods that will not run again, and those that deploy may not delete. */
+/*
+ * Sets wait->by_hand to a command with which the user can delete the blocking pods. These are outdated pods that will
+ * not run again, and pods that deploy itself must not or cannot delete.
+ */
 static void note_by_hand(struct set_wait *wait, const struct observation *observation)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
@@ -168,7 +177,10 @@ static void notify_event(void *context, const struct reconcile_event *event)
 		live_log(&wait->live, line);
 }
 
-/* Only after two observations in a row: servers that start find each other one after the other. */
+/*
+ * Deletes the pods that block the update, but only if two consecutive observations show the problem. Servers that are
+ * starting need some time to discover each other.
+ */
 static int unblock(struct set_wait *wait, const struct observation *observation, struct err *err)
 {
 	const struct reconcile_options options = { .goal = &wait->unblock,
@@ -217,7 +229,10 @@ static void notify_acl_failure(struct set_wait *wait, const struct err *failure)
 	live_log(&wait->live, line);
 }
 
-/* When there is a leader: no server is ready before its probe has a token. */
+/*
+ * Tries to set up ACLs, which succeeds once there is a leader. This cannot wait until the servers are ready, because
+ * the readiness probe needs a token.
+ */
 static int set_up_acls(struct set_wait *wait, const struct observation *observation, struct err *err)
 {
 	const struct progress progress = { .notify = notify_line, .context = wait, .lease = wait->poller.lease };
@@ -235,7 +250,10 @@ static int set_up_acls(struct set_wait *wait, const struct observation *observat
 		wait->acl_failure = observation->progress.done ? xstrdup(failure.message) : NULL;
 		return 0;
 	}
-	/* If the servers are ready, they have their tokens: this is only a warning. */
+	/*
+	 * If the servers of an existing cluster are ready, they already have their tokens, so the failure is only a
+	 * warning.
+	 */
 	if (failure.kind == ERR_INTERRUPTED || !wait->existed || !observation->progress.done || wait->reset_acls)
 		return err_move(err, &failure);
 	notify_acl_failure(wait, &failure);
@@ -257,7 +275,10 @@ static bool lasted(int64_t since_ms, int64_t milliseconds)
 	return since_ms != CLOCK_NEVER && clock_monotonic_ms() - since_ms >= milliseconds;
 }
 
-/* Only a new best counts: a server that crashes again and again makes no progress. */
+/*
+ * Extends the deadline if the servers have made more progress than in any earlier observation. As a result, a server
+ * that crashes repeatedly does not extend the deadline.
+ */
 static void note_progress(struct set_wait *wait, const struct observation *observation)
 {
 	const struct server *leader = observation->assessment.leader;
@@ -282,7 +303,7 @@ static void note_progress(struct set_wait *wait, const struct observation *obser
 	wait->poller.deadline_ms = clock_later(wait->poller.deadline_ms, wait->cluster->idle_ms);
 }
 
-/* Acts on one observation. *ret_over: the wait is over. */
+/* Acts on one observation. Sets *ret_over to true when the wait has finished. */
 static int judge(struct set_wait *wait, const struct observation *observation, bool *ret_over, int *ret_exit_code,
                  struct err *err)
 {
@@ -291,13 +312,13 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 
 	note_progress(wait, observation);
 	wait->stuck_since_ms = since(wait->stuck_since_ms, progress->stuck);
-	/* Servers that can be asked are not judged by an observation in which none of them answers. */
+	/* If the servers have responded before, an observation in which no server responds does not count as done. */
 	wait->answered |= observation->assessment.leader_name != NULL;
 	wait->done_since_ms = since(wait->done_since_ms, progress->done && !(is_unknown && wait->answered));
 	wait->acls_changed = false;
 	if (set_up_acls(wait, observation, err) < 0)
 		return -1;
-	/* What the servers answered before that is out of date. */
+	/* If the ACL setup has just changed something, the observation is out of date and is not printed. */
 	if (progress->done && !wait->acls && !wait->acls_changed &&
 	    (observation->assessment.verdict == VERDICT_HEALTHY || lasted(wait->done_since_ms, SETTLE_MS))) {
 		print_health(wait, observation);
@@ -311,7 +332,10 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 	return lasted(wait->stuck_since_ms, STUCK_MS) ? give_up(wait, progress, err) : 0;
 }
 
-/* A transient failure to observe, or to renew the Lease, is shown; the next turn tries again. */
+/*
+ * Observes the servers once, and acts on the result. A transient failure to observe or to renew the Lease is only
+ * displayed, and the next iteration tries again.
+ */
 static int take_turn(struct set_wait *wait, bool *ret_over, int *ret_exit_code, struct err *err)
 {
 	_cleanup_(observation_release) struct observation observation = { .state = CLUSTER_STATE_INIT,
@@ -340,7 +364,10 @@ static int time_is_up(struct set_wait *wait, struct err *err)
 	return err_hint(err, "what was applied stays, and Kubernetes continues; to see what is wrong: %s", health);
 }
 
-/* Without ACLs no server becomes ready, and only deploy sets them up. */
+/*
+ * Adds a hint with the command that resumes the run. If ACLs are not set up yet, that command is deploy, because no
+ * server becomes ready until deploy has set them up.
+ */
 static void hint_to_go_on(const struct set_wait *wait, struct err *err)
 {
 	const char *command = wait->reset_acls ? "deploy --reset-acls" : "deploy";
