@@ -1,12 +1,13 @@
 /*
  * consul/preflight/preflight.h - finds all problems of a deploy at once, before the first change.
  *
- * Changes nothing: what it POSTs is reviewed or tested, and not stored. What the user may not read is unknown, and no problem.
- * Objects that could not be read count as new ones; then no data is proposed for deletion (blind).
+ * The checks change nothing. Their POST requests are access reviews or dry runs, which are not stored. If the user
+ * lacks permission to read something, the result is "unknown", which is not a problem. Objects that could not be read
+ * are treated as new. In that case (request->blind), the checks never suggest deleting data.
  *
- * Sources: Kubernetes API reference: authorization.k8s.io/v1 SelfSubjectAccessReview, authentication.k8s.io/v1
- * SelfSubjectReview (from 1.28), storage.k8s.io/v1 StorageClass, core/v1 Node, dryRun=All of core/v1 Pod;
- * consul/manifest/image_reference.h.
+ * The checks are based on these parts of the Kubernetes API reference: authorization.k8s.io/v1 SelfSubjectAccessReview,
+ * authentication.k8s.io/v1 SelfSubjectReview (from 1.28), storage.k8s.io/v1 StorageClass, core/v1 Node, and dryRun=All
+ * for core/v1 Pod. For image names, see consul/manifest/image_reference.h.
  */
 #ifndef CONSUL_PREFLIGHT_H
 #define CONSUL_PREFLIGHT_H
@@ -20,80 +21,90 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* From best to worst; the worst finding is the outcome of a check. */
+/* The outcomes are ordered from best to worst. The outcome of a check is the worst outcome that it reports. */
 enum preflight_outcome {
 	PREFLIGHT_FINE,
-	PREFLIGHT_NOTE,    /* worth knowing; deploy can continue */
-	PREFLIGHT_UNKNOWN, /* could not be checked */
-	PREFLIGHT_PROBLEM, /* the deploy would fail, or do harm */
+	PREFLIGHT_NOTE,    /* Worth knowing; deploy can continue. */
+	PREFLIGHT_UNKNOWN, /* Could not be checked. */
+	PREFLIGHT_PROBLEM, /* The deploy would fail, or do harm. */
 };
 
-/* One check. Owns its strings, which contain names from the cluster as they are. */
+/*
+ * This struct holds the result of one check, and owns its strings. The strings contain unescaped names from the
+ * cluster.
+ */
 struct preflight_check {
-	/* "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security", "nodes", "network", "image";
-	 * with cert-manager also "issuer", and with new host ports also "host ports" */
+	/*
+	 * The name is one of "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security",
+	 * "nodes", "network" and "image". There is also "issuer" with cert-manager, and "host ports" with new host
+	 * ports.
+	 */
 	const char *name;
 	enum preflight_outcome outcome;
-	bool is_warning; /* a note that a real deploy prints, too */
-	char *text;  /* the result */
-	char *hint;  /* what to do, sentences separated by newlines; NULL: nothing */
-	char *paste; /* commands for a shell, printed unchanged (such as a Role); NULL: none */
-	struct command_target target; /* hint and paste lead there */
+	bool is_warning; /* The check is a note that a real deploy also prints. */
+	char *text;  /* The result. */
+	char *hint;  /* What to do, as sentences separated by newlines, or NULL. */
+	char *paste; /* Shell commands that are printed unchanged (such as a Role), or NULL. */
+	struct command_target target; /* The cluster that the commands in hint and paste refer to. */
 };
 
 struct preflight {
-	struct preflight_check *items; /* in the order above */
+	struct preflight_check *items; /* The checks, in the order in which they are shown. */
 	size_t count;
-	struct start_blockers start; /* only what was not checked of volumes, admission and nodes: the checks say the rest */
+	struct start_blockers start; /* Lists only the skipped checks for volumes, admission and nodes. */
 };
 
 #define PREFLIGHT_INIT { 0 }
 
-/* What a stage of a deploy does beyond applying objects. Each item needs further permissions. */
+/*
+ * These are the actions that a stage of a deploy can perform besides applying objects. Each action needs additional
+ * permissions.
+ */
 enum preflight_need {
 	NEED_RESTART = 1 << 0,
 	NEED_SCALE = 1 << 1,
 	NEED_EXPAND = 1 << 2,
-	NEED_RECREATE = 1 << 3, /* deletes the StatefulSet, and creates it again */
+	NEED_RECREATE = 1 << 3, /* Deletes the StatefulSet, and creates it again. */
 	NEED_NEW_VOLUMES = 1 << 4,
-	NEED_CERTIFICATE = 1 << 5, /* changes the Secret NAME-tls */
+	NEED_CERTIFICATE = 1 << 5, /* Changes the Secret NAME-tls. */
 	NEED_UNSCHEDULE = 1 << 6,
 	NEED_LAST = NEED_UNSCHEDULE,
 };
 
 struct preflight_request {
 	const char *namespace_name;
-	const char *name;                 /* of the StatefulSet */
-	const struct apply_list *objects; /* to be applied; located and read (kube/apply/apply.h) */
-	const struct apply_list *removed; /* to be deleted; may be NULL */
-	bool is_repeated;                 /* the built-in objects: the printed Role also covers their later deploys */
-	bool acls;                        /* ACLs will be set up: needs the tunnel and the Secrets */
-	bool exists;                      /* the cluster exists: needs the Lease */
-	unsigned needs;                   /* of all stages: a set of enum preflight_need */
-	bool needs_ready_issuer;          /* an issuer that is missing or not ready is a problem, not a warning */
-	const char *refusal;              /* why the servers cannot be upgraded to the image; NULL: they can */
-	const char *refusal_paste;        /* the commands to get there, one on each line */
-	const char *way;                  /* "Consul 1.12.9 to 1.14.11"; NULL: no upgrade */
-	bool blind;                       /* live objects may be unread: whether the StatefulSet exists is unknown */
-	int64_t stopped_s;                /* when the servers of an earlier cluster stopped; 0: unknown */
-	int64_t rejoin_age_max_s;         /* server_rejoin_age_max of the settings; 0: the default */
+	const char *name;                 /* The name of the StatefulSet. */
+	const struct apply_list *objects; /* The objects to apply, with their paths and live versions (kube/apply/apply.h). */
+	const struct apply_list *removed; /* The objects to delete, or NULL. */
+	bool is_repeated;                 /* The objects are built in, so the printed Role also covers later deploys. */
+	bool acls;                        /* ACLs will be set up, which needs port forwarding and the Secrets. */
+	bool exists;                      /* The cluster exists, so the deploy needs the Lease. */
+	unsigned needs;                   /* The needs of all stages, as a bit mask of enum preflight_need. */
+	bool needs_ready_issuer;          /* An issuer that is missing or not ready is a problem, not a warning. */
+	const char *refusal;              /* Why the servers cannot be upgraded to the image, or NULL if they can. */
+	const char *refusal_paste;        /* The commands for a supported upgrade, one per line. */
+	const char *way;                  /* The upgrade path ("Consul 1.12.9 to 1.14.11"), or NULL without an upgrade. */
+	bool blind;                       /* Some live objects could not be read, so the StatefulSet may already exist. */
+	int64_t stopped_s;                /* When the servers of an earlier cluster stopped, or 0 if unknown. */
+	int64_t rejoin_age_max_s;         /* The configured server_rejoin_age_max, or 0 for the default. */
 };
 
 /*
- * Runs all checks; blocks for one round of requests, and then for the tests of the pods. Fails only if the API server
- * cannot be reached. The caller releases ret (PREFLIGHT_INIT).
+ * Runs all checks. The function blocks for one batch of requests, and then for the dry runs of the pods. It fails only
+ * if the API server cannot be reached, or when interrupted. ret must be initialized with PREFLIGHT_INIT, and the caller
+ * releases it.
  */
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Only the test of pods: the API server creates one of each object as a dry run. ERR_REFUSED: the namespace would refuse it.
- * Blocks.
+ * Runs only the pod check, which creates one pod for each object in a server-side dry run. Fails with ERR_REFUSED if
+ * the namespace would reject a pod. This function blocks.
  */
 int preflight_pods(struct kube_client *client, const char *namespace_name, const struct apply_list *objects,
                    int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-size_t preflight_problems(const struct preflight *preflight); /* how many */
+size_t preflight_problems(const struct preflight *preflight); /* Returns the number of problems. */
 void preflight_release(struct preflight *preflight);
 
 const char *preflight_outcome_name(enum preflight_outcome outcome); /* "ok", "note", "unknown", "PROBLEM" */

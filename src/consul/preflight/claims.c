@@ -1,4 +1,4 @@
-/* Existing data of the servers that will start. */
+/* This file checks the existing data of the servers that are about to start. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -10,20 +10,20 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* server_rejoin_age_max came with Consul 1.15. */
+/* server_rejoin_age_max was introduced in Consul 1.15. */
 enum { REJOIN_AGE_SINCE_MINOR = 15, HOUR_S = 3600 };
 
-/* Most claims that are named. */
+/* A message lists at most this many PVCs. */
 enum { CLAIMS_SHOWN = 5 };
 
-/* The claims of one StatefulSet for servers that will start and have no pod. */
+/* This struct collects the existing PVCs of one StatefulSet whose servers have no pod yet. */
 struct leftovers {
 	const struct apply_object *set;
-	struct strv names; /* of the claims */
+	struct strv names; /* The names of the PVCs. */
 	struct strv shown; /* "data-consul-0 (3d)" */
-	int64_t servers;   /* how many of the servers have some */
+	int64_t servers;   /* The number of servers that have such a PVC. */
 	int64_t oldest_s;
-	struct strv going; /* names of those that are being deleted */
+	struct strv going; /* The names of the PVCs that are being deleted. */
 };
 
 static void leftovers_release(struct leftovers *leftovers)
@@ -44,7 +44,7 @@ static bool take_claim(const struct preflight_input *input, const cJSON *claim, 
 		strv_add(&leftovers->going, name);
 		return false;
 	}
-	/* One that never had a volume has no data. */
+	/* A Pending PVC has never had a volume, so it has no data. */
 	if (str_equal(json_string_at(claim, "status.phase"), "Pending"))
 		return false;
 	strv_add(&leftovers->names, name);
@@ -105,7 +105,7 @@ static void hint_delete(const struct preflight_input *input, const struct leftov
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
-/* Whether deploy will create this Secret, with new content. */
+/* Returns whether deploy will create the Secret NAME + suffix with new content. */
 static bool makes_new(const struct preflight_input *input, const struct apply_object *set, const char *suffix)
 {
 	_cleanup_free_ char *name = xasprintf("%s%s", preflight_name(set), suffix);
@@ -118,7 +118,10 @@ static bool makes_new(const struct preflight_input *input, const struct apply_ob
 	return false;
 }
 
-/* Whether this Consul refuses old data; an unknown version does. */
+/*
+ * Returns whether the StatefulSet's Consul version refuses to start with old data. An unknown version is assumed to
+ * refuse.
+ */
 static bool refuses_old_data(const struct apply_object *set)
 {
 	const char *image = json_string_at(manifest_consul_container(set->json), "image");
@@ -133,13 +136,18 @@ static int64_t rejoin_age_max_s(const struct preflight_input *input)
 	return input->request->rejoin_age_max_s > 0 ? input->request->rejoin_age_max_s : REJOIN_AGE_MAX_S;
 }
 
-/* The age of a claim says only how long its server was away at most. */
+/*
+ * Returns whether Consul might reject the data as too old. The age of a PVC is only an upper bound on how long its
+ * server has been down.
+ */
 static bool may_be_too_old(const struct preflight_input *input, const struct leftovers *leftovers)
 {
 	return leftovers->oldest_s > rejoin_age_max_s(input) && refuses_old_data(leftovers->set);
 }
 
-/* For how long the servers have been away; -1: unknown. Claims that were made after they stopped may have other data.
+/*
+ * Returns how many seconds the servers have been down, or -1 if that is unknown. The time is also unknown if the PVCs
+ * were created after the servers stopped, because such PVCs may contain other data.
  */
 static int64_t away_s(const struct preflight_input *input, const struct leftovers *leftovers)
 {
@@ -150,7 +158,7 @@ static int64_t away_s(const struct preflight_input *input, const struct leftover
 	return since_stop > 0 ? since_stop : 0;
 }
 
-/* The setting with which servers start that were away for this long, and for a day more. */
+/* Adds a hint with a server_rejoin_age_max that allows for the given downtime, plus one day. */
 static void hint_rejoin_age(struct preflight_check *check, enum preflight_outcome outcome, const char *when,
                             int64_t away)
 {
@@ -160,7 +168,8 @@ static void hint_rejoin_age(struct preflight_check *check, enum preflight_outcom
 }
 
 /*
- * A new StatefulSet with data of an earlier one: its servers will use the raft peers, the keyring and the ACLs in it.
+ * Reports data from an earlier cluster for a new StatefulSet. The new servers will use the Raft peers, the keyring and
+ * the ACLs in that data.
  */
 static void say_of_new(const struct preflight_input *input, const struct leftovers *leftovers,
                        struct preflight_check *check)
@@ -204,7 +213,9 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 	}
 }
 
-/* The data may be in use: do not propose to delete it. */
+/*
+ * Reports PVCs whose StatefulSet could not be read. The data may be in use, so the hint does not suggest deleting it.
+ */
 static void say_of_unknown(const struct leftovers *leftovers, struct preflight_check *check)
 {
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
@@ -215,7 +226,7 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete them before you know that");
 }
 
-/* An existing StatefulSet: data of its servers without a pod. */
+/* Reports the data of servers that have no pod in an existing StatefulSet. */
 static void say_of_existing(const struct preflight_input *input, const struct leftovers *leftovers,
                             struct preflight_check *check)
 {

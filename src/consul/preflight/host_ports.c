@@ -1,4 +1,4 @@
-/* Whether other pods use the host ports that the servers and the client agents are about to get. */
+/* This file checks whether other pods use the host ports that the servers and the client agents are about to get. */
 #include <inttypes.h>
 
 #include "consul/manifest/host_ports.h"
@@ -81,7 +81,9 @@ static void judge_servers(const struct preflight_input *input, const struct appl
 	check_hint(check, check->outcome, CHOOSE_OTHER_PORTS);
 }
 
-/* The cluster may never get client agents, so a conflict is only a note. */
+/*
+ * Checks the gossip port of the client agents. The cluster may never have client agents, so a conflict is only a note.
+ */
 static void judge_agents(const struct preflight_input *input, const struct apply_object *set, const cJSON *pods,
                          const cJSON *nodes, struct preflight_check *check)
 {

@@ -1,4 +1,4 @@
-/* What the preflight has read, and what its checks share. */
+/* This header declares the data that the preflight has read, and the helpers that its checks share. */
 #ifndef CONSUL_PREFLIGHT_INPUT_H
 #define CONSUL_PREFLIGHT_INPUT_H
 
@@ -9,45 +9,54 @@
 
 struct preflight_input {
 	const struct preflight_request *request;
-	struct command_target target; /* for commands */
+	struct command_target target; /* The target of printed commands. */
 	int64_t now_s;
-	int64_t minor;            /* of the server's version 1.MINOR; 0: not told */
-	struct start_facts facts; /* all lists but the quotas, which the test of a pod covers */
+	int64_t minor;            /* The minor version of the API server, or 0 if it is unknown. */
+	struct start_facts facts; /* All lists except the quotas, which the dry run of a pod covers. */
 	const struct kube_call *namespace_call, *policies_call;
-	const struct kube_call *user_call; /* who the user is; servers before 1.28 do not tell */
+	const struct kube_call *user_call; /* The user's identity, which API servers before 1.28 do not report. */
 	struct rights {
 		struct right *items;
 		size_t count;
-		struct strv strings; /* that the items borrow */
+		struct strv strings; /* Owns the strings that the items borrow. */
 	} rights;
 	struct trials {
 		struct trial *items;
 		size_t count;
 	} trials;
-	struct issuer_status issuer;  /* of preflight_certificate, if there is one */
-	struct start_blockers *start; /* gets what is not checked of the pods' start */
+	struct issuer_status issuer;  /* The issuer status for preflight_certificate, if there is a Certificate. */
+	struct start_blockers *start; /* Receives the start checks that could not be performed. */
 };
 
-/* Adds a review of each right that the request takes to the batch. */
+/* Adds an access review to the batch for each permission that the request needs. */
 void rights_request(struct preflight_input *input);
 
-/* Whether get on this object was answered with yes; with no. (Neither is true where it was not told.) */
+/*
+ * rights_may_get returns whether the access review allowed "get" on this object, and rights_get_is_missing returns
+ * whether the review denied it. Both return false if there is no result.
+ */
 bool rights_may_get(const struct preflight_input *input, const char *resource, const char *name);
 bool rights_get_is_missing(const struct preflight_input *input, const char *resource, const char *name);
 
-/* Lets the API server test a pod of each object that creates pods. Fails only when interrupted. */
+/* Tests one pod with a server-side dry run for each object that creates pods. Fails only when interrupted. */
 int trials_run(struct kube_batch *batch, const char *namespace_name, const struct apply_list *objects,
                struct trials *trials, struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------- objects */
 
-/* The pod template (metadata and spec) in an object that makes pods, or of a pod itself; NULL in any other. Borrowed. */
+/*
+ * Returns the pod template (metadata and spec) of an object that creates pods, or the object itself if it is a Pod.
+ * Returns NULL for any other object. The result is borrowed.
+ */
 const cJSON *preflight_template(const struct apply_object *object);
 
-/* The name of an object; "" when it has none. */
+/* Returns the name of an object, or "" if it has no name. */
 const char *preflight_name(const struct apply_object *object);
 
-/* "data-consul-0", of a claim template of a set; a new string. */
+/*
+ * Returns the name of the PVC for a PVC template and an ordinal of the StatefulSet, for example "data-consul-0", as a
+ * new string.
+ */
 char *preflight_claim_name(const struct apply_object *set, const cJSON *template, int64_t ordinal)
 	__attribute__((warn_unused_result));
 
@@ -57,7 +66,7 @@ const struct apply_object *preflight_certificate(const struct preflight_request 
 /* Returns the servers' StatefulSet if its values add or change host ports, or else NULL. */
 const struct apply_object *preflight_new_host_ports(const struct preflight_request *request);
 
-/* The servers that a StatefulSet makes, from which ordinal on: bounded by OBSERVE_SERVERS_MAX. */
+/* This is the range of ordinals of a StatefulSet's servers. count is limited to OBSERVE_SERVERS_MAX. */
 struct ordinals {
 	int64_t start;
 	int64_t count;
@@ -65,23 +74,29 @@ struct ordinals {
 
 struct ordinals preflight_ordinals(const struct apply_object *set);
 
-/* ------------------------------------------------------------------------------------------- saying
- * The worst outcome that is said wins; what is said of the same outcome is joined.
+/* ---------------------------------------------------------------------------------------- reporting */
+
+/*
+ * Adds a result to the check. A worse outcome replaces the earlier results, and a better outcome is ignored. Results
+ * with the same outcome are joined.
  */
 void check_say(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Of what was said of that outcome; does nothing where a worse one was said, or the same hint was given. */
+/*
+ * Adds a hint for a result with this outcome. Does nothing if the check has a different outcome, or already has the
+ * same hint.
+ */
 void check_hint(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *text);
 
-/* "may not be read" and such: why a fact is not known. */
+/* Reports that the check could not read what, with the outcome PREFLIGHT_UNKNOWN and the reason from err. */
 void check_unknown(struct preflight_check *check, const char *what, const struct err *err);
 
 /* ------------------------------------------------------------------------------------------- checks */
 
-/* A check that says nothing does not apply, and is not shown. */
+/* A check that reports no text does not apply to this deploy, and is not shown. */
 typedef void check_facts(const struct preflight_input *input, struct preflight_check *check);
 
 check_facts check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,

@@ -1,4 +1,4 @@
-/* Checks whether the cert-manager issuer of the servers' Certificate can issue a usable certificate. */
+/* This file checks whether the cert-manager issuer of the servers' Certificate can issue a usable certificate. */
 #include "consul/model/tls/tls_secret.h"
 #include "input.h"
 #include "util/json.h"

@@ -1,4 +1,7 @@
-/* Whether the namespace's NetworkPolicies, with those of the plan, let the pods make their connections. */
+/*
+ * This file checks whether the namespace's NetworkPolicies, including those that the deploy applies, allow the
+ * connections that the pods need.
+ */
 #include "consul/manifest/host_ports.h"
 #include "consul/manifest/values.h"
 #include "consul/model/traffic.h"
@@ -60,7 +63,10 @@ static void find_denied(const struct preflight_input *input, const cJSON *polici
 		strv_addf(&denied->connections, "the snapshot jobs' requests to %d/TCP", job_port);
 }
 
-/* Mostly a note: the network plugin may enforce no policy, or have its own kinds, which allow more. */
+/*
+ * Blocked traffic is usually only a note, because the network plugin may not enforce NetworkPolicies, or may have its
+ * own policy types that allow more.
+ */
 void check_network(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct preflight_request *request = input->request;

@@ -1,4 +1,4 @@
-/* What is asked, all at once, and the checks that look at the answers. */
+/* This file sends all requests of the preflight in one batch, and runs the checks on the responses. */
 #include "consul/preflight/preflight.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* In the order in which they are shown. */
+/* The checks are listed in the order in which they are shown. */
 static const struct {
 	const char *name;
 	check_facts *look;
@@ -31,10 +31,10 @@ static const struct {
 	{ "issuer", check_issuer },
 };
 
-/* Lists are cut where more would hardly change what is said. */
+/* Lists are truncated at these sizes, because more items would rarely change the result. */
 enum { GLOBAL_ITEMS_MAX = 500, NAMESPACE_ITEMS_MAX = 5000 };
 
-/* "20", "20+" */
+/* Returns the API server's minor version, which is reported as "20" or "20+", or 0 if it is unknown. */
 static int64_t minor_version(const cJSON *version)
 {
 	const char *minor = json_string_at(version, "minor");
@@ -251,11 +251,11 @@ void check_namespace(const struct preflight_input *input, struct preflight_check
 
 /* ------------------------------------------------------------------------------------------- owner */
 
-/* Labels and annotations that tools add to the objects they manage. */
+/* Tools add these labels and annotations to the objects that they manage. */
 static const struct {
 	const char *where;
 	const char *key;
-	const char *words; /* %s: the value */
+	const char *words; /* %s is replaced by the value. */
 } marks[] = {
 	{ "metadata.annotations", "meta.helm.sh/release-name", "Helm release \"%s\"" },
 	{ "metadata.labels", "helm.sh/chart", "Helm chart \"%s\"" },
@@ -266,7 +266,7 @@ static const struct {
 	{ "metadata.labels", "app.kubernetes.io/managed-by", "managed-by \"%s\"" },
 };
 
-/* The tool that manages an object; NULL: unknown. New string. */
+/* Returns a description of the tool that manages the object, as a new string, or NULL if it is unknown. */
 static char *manager_of(const cJSON *live)
 {
 	JSON_FOR_EACH (owner, json_at(live, "metadata.ownerReferences")) {
@@ -286,7 +286,10 @@ static char *manager_of(const cJSON *live)
 	return NULL;
 }
 
-/* Other field managers of the pod template. (The annotation of `kubectl rollout restart` does no harm.) */
+/*
+ * Adds the other field managers of the pod template to managers. `kubectl rollout restart` is ignored, because its
+ * annotation is harmless.
+ */
 static void add_managers(const cJSON *live, struct strv *managers)
 {
 	static const char *const expected[] = { MANIFEST_MANAGED_BY, "kubectl-rollout", "kube-controller-manager",
@@ -300,7 +303,9 @@ static void add_managers(const cJSON *live, struct strv *managers)
 	}
 }
 
-/* Other tools may create the ServiceAccount and the claim for snapshots; Secrets are checked by deploy_read_existing.
+/*
+ * Returns whether an existing object of this name must have been created by the plugin. Other tools may create the
+ * ServiceAccount and the PVC for snapshots. deploy_read_existing checks the Secrets.
  */
 static bool must_be_ours(const struct apply_object *object)
 {
@@ -335,7 +340,7 @@ static void judge_owner(const struct apply_object *object, struct preflight_chec
 	           "their settings stay; if deploy needs other values, it stops: --force-conflicts overwrites them");
 }
 
-/* Whether the user may not read it. For objects that are created only once this does not matter. */
+/* Returns whether the user lacks permission to read the object. Objects that are created only once are ignored. */
 static bool is_hidden(const struct preflight_input *input, const struct apply_object *object)
 {
 	const char *plural = strrchr(object->collection, '/');

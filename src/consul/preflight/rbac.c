@@ -1,4 +1,4 @@
-/* The permissions that a deploy needs, and the Role that grants them. */
+/* This file checks the permissions that a deploy needs, and generates the Role that grants them. */
 
 #include "consul/manifest/ui_service.h"
 #include "input.h"
@@ -9,31 +9,31 @@
 
 #define SERVICE_ACCOUNT "system:serviceaccount:"
 #define RBAC            "rbac.authorization.k8s.io"
-#define USER_UNKNOWN    "USER" /* in a Role, if the name is unknown */
+#define USER_UNKNOWN    "USER" /* The placeholder in a RoleBinding if the user name is unknown. */
 
-/* From this version on an upgrade of a connection by GET takes create, too. */
+/* From this Kubernetes version on, upgrading a connection with a GET request also requires the verb "create". */
 enum { MINOR_UPGRADE_CREATES = 35 };
 
 enum right_weight {
 	PERMISSION_NEEDED,
-	PERMISSION_TRANSPORT, /* to talk to servers: pods/portforward, or else pods/exec */
-	PERMISSION_OPTIONAL,  /* something is not seen without it */
-	PERMISSION_LATER,     /* for a later deploy: it is in the Role, and is not reviewed */
+	PERMISSION_TRANSPORT, /* Needed to reach the servers, through pods/portforward or else pods/exec. */
+	PERMISSION_OPTIONAL,  /* Without this permission, a check or feature is skipped. */
+	PERMISSION_LATER,     /* Needed only by later deploys. It is in the Role, but is not checked. */
 };
 
 struct right {
 	const char *verb;
 	const char *group;
-	const char *resource; /* "pods/exec" with its subresource */
-	const char *name;     /* of the one object it is about; NULL: any */
-	bool of_cluster;      /* not in the namespace: no Role can give it */
+	const char *resource; /* The resource with its subresource, such as "pods/exec". */
+	const char *name;     /* The name of a specific object, or NULL for any object. */
+	bool of_cluster;      /* The resource is cluster-scoped, so a Role cannot grant the permission. */
 	enum right_weight weight;
-	const char *loss;  /* of an optional one: what happens without */
-	bool is_for_later; /* too */
+	const char *loss;  /* For an optional permission, the consequence of not having it. */
+	bool is_for_later; /* Later deploys also need the permission. */
 	const struct kube_call *review;
 };
 
-/* When a row applies, in addition to enum preflight_need. */
+/* These flags extend enum preflight_need with further conditions under which a row applies. */
 enum {
 	ALWAYS = NEED_LAST << 1,
 	EXISTS = NEED_LAST << 2,
@@ -45,7 +45,7 @@ enum {
 
 enum { OF_CLUSTER = 1, NAMED = 2, NAMESPACE_ITSELF = 4 };
 
-/* For what a deploy does besides reading and writing its objects. */
+/* This table lists the permissions that a deploy needs besides those for reading and writing its own objects. */
 static const struct row {
 	unsigned when;
 	const char *verbs;
@@ -99,7 +99,7 @@ static const struct row {
 
 /* --------------------------------------------------------------------------------------- collecting */
 
-/* A copy that lives as long as the rights. */
+/* Returns a copy of text that is owned by rights. */
 static const char *keep(struct rights *rights, const char *text)
 {
 	strv_add(&rights->strings, text);
@@ -112,7 +112,10 @@ static bool is_same(const struct right *a, const struct right *b)
 	       a->of_cluster == b->of_cluster && str_equal(a->name, b->name);
 }
 
-/* Each right once, with its heavier weight. is_new: no search is needed. */
+/*
+ * Adds a permission. If it is already in the list, the entry keeps the more important weight. If is_new is true, the
+ * search for an existing entry is skipped.
+ */
 static void add(struct rights *rights, const struct right *wanted, bool is_new)
 {
 	ARRAY_FOR_EACH (right, rights->items, is_new ? 0 : rights->count)
@@ -137,13 +140,16 @@ static void add_verbs(struct rights *rights, const char *verbs, const struct rig
 	}
 }
 
-/* "/apis/apps/v1/namespaces/ns/statefulsets" -> "apps", "statefulsets", in a namespace. */
+/*
+ * Sets the group, resource and scope of right from a collection path. For example,
+ * "/apis/apps/v1/namespaces/ns/statefulsets" has the group "apps" and the namespaced resource "statefulsets".
+ */
 static void parse_collection(struct rights *rights, const char *collection, struct right *right)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 	size_t at;
 
-	strv_split(&parts, collection, '/'); /* the first part is empty */
+	strv_split(&parts, collection, '/'); /* The first part is empty. */
 	at = parts.count > 1 && str_equal(parts.items[1], "apis") ? 4 : 3;
 	right->group = keep(rights, at == 4 && parts.count > 2 ? parts.items[2] : "");
 	right->of_cluster = !(parts.count > at + 2 && str_equal(parts.items[at], "namespaces"));
@@ -151,8 +157,10 @@ static void parse_collection(struct rights *rights, const char *collection, stru
 	right->resource = keep(rights, parts.count > at ? parts.items[at] : "");
 }
 
-/* Server-side apply takes patch, and create for what does not exist; what is made once is POSTed
- * (kube/apply/apply.h). */
+/*
+ * Adds the permissions for applying one object. Server-side apply needs "patch", and also "create" if the object does
+ * not exist. Objects that are created only once are sent with POST (kube/apply/apply.h).
+ */
 static void add_object(const struct preflight_request *request, const struct apply_object *object,
                        struct rights *rights)
 {
@@ -178,7 +186,7 @@ static void add_object(const struct preflight_request *request, const struct app
 	right.weight = PERMISSION_LATER;
 	if (request->is_repeated)
 		add_verbs(rights, "get patch create", &right, false);
-	/* A later file may take these back. */
+	/* A later values file may remove these objects. */
 	if (request->is_repeated && (apply_is_kind(object, "NetworkPolicy") || apply_is_kind(object, "Certificate") ||
 	                             apply_is_kind(object, "CronJob") || is_ui))
 		add_verbs(rights, "delete", &right, false);
@@ -237,10 +245,13 @@ void rights_request(struct preflight_input *input)
 
 /* ------------------------------------------------------------------------------------------ the Role */
 
-/* The usual order of verbs in a Role. */
+/* This is the usual order of verbs in a Role. */
 static const char *const verb_order[] = { "get", "list", "create", "patch", "update", "delete" };
 
-/* Of both ways to the servers the Role has the tunnel: it starts no process there. */
+/*
+ * Returns whether the permission belongs in the printed Role. For reaching the servers, the Role prefers
+ * pods/portforward to pods/exec, because port forwarding starts no process in the pod.
+ */
 static bool is_in_role(const struct right *right, bool wished, bool of_cluster)
 {
 	if (right->of_cluster != of_cluster || (right->weight == PERMISSION_OPTIONAL && !wished))
@@ -264,7 +275,10 @@ static cJSON *verbs_of(const struct rights *rights, const struct right *of, bool
 	return verbs;
 }
 
-/* Another resource of the same group with the same verbs goes into the same rule. */
+/*
+ * Adds a rule for the resource, and takes ownership of verbs. Resources of the same group with the same verbs share one
+ * rule.
+ */
 static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
 {
 	cJSON *rule;
@@ -290,7 +304,10 @@ static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
 	                                        json_array(json_string(right->resource)), "verbs", verbs, NULL));
 }
 
-/* The user's name, from the API server or from one of its refusals. NULL: unknown. New string. */
+/*
+ * Returns the user's name as a new string, or NULL if it is unknown. The name comes from the SelfSubjectReview, or else
+ * from a Forbidden error of the API server.
+ */
 static char *role_user(const struct preflight_input *input)
 {
 	static const char before[] = "User \"", after[] = "\" cannot ";
@@ -363,8 +380,9 @@ static void add_documents(const struct preflight_input *input, const char *kind,
 /* clang-format on */
 
 /*
- * A Role and its binding, as lines for a shell. wished: with the optional rights. of_cluster: a ClusterRole for those
- * that no Role can give, instead. New string; NULL: there are none of them.
+ * Returns a shell command that creates a Role and its binding, as a new string, or NULL if there are no rules. If
+ * wished is true, the optional permissions are included. If of_cluster is true, the command instead creates a
+ * ClusterRole for the cluster-scoped permissions.
  */
 static char *role_text(const struct preflight_input *input, bool wished, bool of_cluster)
 {
@@ -404,7 +422,10 @@ static enum right_answer answer_of(const struct right *right)
 	return cJSON_IsTrue(allowed) ? PERMISSION_GIVEN : PERMISSION_MISSING;
 }
 
-/* Only newer servers ask for create on pods/portforward and pods/exec. */
+/*
+ * Returns whether the API server requires the permission. Only newer API servers require "create" on pods/portforward
+ * and pods/exec.
+ */
 static bool right_counts(const struct preflight_input *input, const struct right *right)
 {
 	return right->weight != PERMISSION_TRANSPORT || !str_equal(right->verb, "create") ||
@@ -431,7 +452,10 @@ bool rights_get_is_missing(const struct preflight_input *input, const char *reso
 	return get_has(input, resource, name, PERMISSION_MISSING);
 }
 
-/* "get, create pods/exec": the verbs of one resource together, whatever the names. */
+/*
+ * Adds one entry per resource for the permissions that is_meant selects, for example "get, create pods/exec". Object
+ * names are ignored.
+ */
 static void add_shown(const struct preflight_input *input, bool (*is_meant)(const struct right *), struct strv *shown)
 {
 	const struct rights *rights = &input->rights;
@@ -465,7 +489,7 @@ static bool is_wished(const struct right *right)
 	return right->weight == PERMISSION_OPTIONAL && answer_of(right) == PERMISSION_MISSING;
 }
 
-/* "get, create": the verbs of one way that are missing. New string. */
+/* Returns the missing verbs for pods/portforward or pods/exec as a new string, for example "get, create". */
 static char *missing_verbs(const struct preflight_input *input, const char *resource)
 {
 	_cleanup_strv_ struct strv verbs = STRV_INIT;
@@ -477,7 +501,10 @@ static char *missing_verbs(const struct preflight_input *input, const char *reso
 	return strv_join(&verbs, ", ", ", ");
 }
 
-/* One of both is enough; ACLs need the HTTP API, that is, the tunnel. */
+/*
+ * Adds the missing permissions for reaching the servers. Either port forwarding or exec is enough, except that the ACL
+ * setup needs the HTTP API and therefore port forwarding.
+ */
 static void add_missing_way(const struct preflight_input *input, struct strv *missing)
 {
 	_cleanup_free_ char *forward = missing_verbs(input, "pods/portforward");
@@ -547,7 +574,7 @@ static void say_fine(const struct preflight_input *input, struct preflight_check
 	check_say(check, PREFLIGHT_FINE, "all %zu permissions granted", count);
 }
 
-/* The first review of a needed right that has no answer. */
+/* Reports the first required permission whose access review returned no result. */
 static void say_unanswered(const struct preflight_input *input, struct preflight_check *check)
 {
 	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count) {

@@ -1,4 +1,4 @@
-/* Whether the pods can start: their volumes, admission and nodes, in the words of the preflight. */
+/* This file contains the preflight checks for whether the pods can start, which cover volumes, admission and nodes. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -20,7 +20,7 @@
 #define REFUSES_PODS       "the namespace refuses the pods of %s: %s"
 #define POD_SECURITY_LABEL "pod-security.kubernetes.io/enforce"
 
-/* The check depends on a list that is unread or cut. */
+/* Reports that the check is incomplete, because a list that it depends on could not be read or was truncated. */
 static void say_unread(const struct preflight_input *input, enum start_fact fact, const char *what,
                        struct preflight_check *check)
 {
@@ -35,16 +35,19 @@ static void say_unread(const struct preflight_input *input, enum start_fact fact
 
 /* ------------------------------------------------------------------------------------- storage class */
 
-/* With several default classes older versions of Kubernetes use none, newer ones the newest. */
+/*
+ * If there are several default StorageClasses, Kubernetes uses the newest one from this version on. Older versions use
+ * none.
+ */
 enum { MINOR_NEWEST_DEFAULT = 26 };
 
-/* One claim template of one set. */
+/* This struct describes one PVC template of one StatefulSet. */
 struct wanted {
 	const struct apply_object *set;
 	const cJSON *template;
 	const char *name;
-	const char *class; /* NULL: none named; "": by hand */
-	int64_t count;     /* of its claims that are not bound yet */
+	const char *class; /* NULL for the default class, or "" for manually created volumes. */
+	int64_t count;     /* The number of its PVCs that are not bound yet. */
 };
 
 static int64_t count_unbound(const struct preflight_input *input, const struct wanted *wanted)
@@ -61,7 +64,7 @@ static int64_t count_unbound(const struct preflight_input *input, const struct w
 	return unbound;
 }
 
-/* "fast, slow", or "none". */
+/* Returns the names of the StorageClasses as a new string, for example "fast, slow" or "none". */
 static char *class_names(const cJSON *classes, bool defaults_only)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -199,14 +202,17 @@ void check_storage_class(const struct preflight_input *input, struct preflight_c
 
 /* -------------------------------------------------------------------------------------- pod security */
 
-/* A pod of an object's template, which the API server was asked to create as a dry run. */
+/* A trial is the server-side dry run of a pod that was built from an object's pod template. */
 struct trial {
 	const struct apply_object *object;
-	const char *new_account; /* its ServiceAccount, if that is yet to be created: the pod is tested without it */
+	const char *new_account; /* The pod's ServiceAccount if it does not exist yet. The test omits it. */
 	struct kube_pod_test test;
 };
 
-/* The pods' ServiceAccount, if it is among the objects and does not exist yet. Borrowed. */
+/*
+ * Returns the name of the pods' ServiceAccount if it is among the objects and does not exist yet. Otherwise, returns
+ * NULL. The result is borrowed.
+ */
 static const char *new_account(const struct apply_list *objects, const struct apply_object *object)
 {
 	const char *name = json_string_at(preflight_template(object), "spec.serviceAccountName");
@@ -235,7 +241,10 @@ static void add_live_labels(const struct apply_object *object, cJSON *pod)
 static cJSON *pod_of(const struct trial *trial)
 {
 	const struct apply_object *object = trial->object;
-	/* deploy does not change another tool's object: its claim templates would not fit these pods. */
+	/*
+	 * deploy does not change an object of another tool, so that object's PVC templates, which would not match these
+	 * pods, are not used.
+	 */
 	bool changes_live = object->live && (object->source || manifest_is_ours(object->live));
 	cJSON *pod = kube_template_pod(preflight_template(object), changes_live ? object->live : object->json,
 	                               "kubectl-consul-preflight");
@@ -268,14 +277,15 @@ int trials_run(struct kube_batch *batch, const char *namespace_name, const struc
 }
 
 /*
- * A namespace may be too young to have its default ServiceAccount. Pods that exist free their share of a quota when
- * they are replaced (consul/startcheck/startcheck.h).
+ * Returns whether the dry run shows a real problem. A missing default ServiceAccount is not a problem, because the
+ * namespace may have just been created. An exhausted quota is not a problem for existing pods, because they release
+ * their share when they are replaced (consul/startcheck/startcheck.h).
  */
 static bool is_refused(const struct trial *trial)
 {
 	if (trial->test.admission == KUBE_ADMISSION_NO_ROOM)
 		return !trial->object->live;
-	/* The pod of a file that has only some fields may be invalid. */
+	/* If the user's file contains only some fields of the object, a pod built from it may be invalid. */
 	if (trial->object->is_part && trial->test.call->http_status == 422)
 		return false;
 	return trial->test.admission == KUBE_ADMISSION_REFUSED;
@@ -291,7 +301,7 @@ int preflight_pods(struct kube_client *client, const char *namespace_name, const
 	for (size_t i = 0; status == 0 && i < trials.count; i++) {
 		const struct trial *trial = &trials.items[i];
 
-		/* A quota may have room again when the pod is due. */
+		/* An exhausted quota is ignored, because it may have capacity again by the time the pod is created. */
 		if (is_refused(trial) && trial->test.admission != KUBE_ADMISSION_NO_ROOM)
 			status = err_set(err, ERR_REFUSED, REFUSES_PODS, trial->object->resource, trial->test.reason);
 	}
@@ -338,7 +348,10 @@ static const char *level_against_host_ports(const struct preflight_input *input,
 	                                                                                                  : NULL;
 }
 
-/* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
+/*
+ * Adds the hints for a rejected pod. Platforms such as OpenShift admit a pod based on its user IDs, or on the
+ * privileges of its ServiceAccount.
+ */
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
 	_cleanup_free_ char *account = trial->new_account ? shell_quote(trial->new_account) : NULL, *command = NULL;
@@ -360,7 +373,10 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
-/* The built-in pods fit the strictest level of pod security, unless values change what it checks. */
+/*
+ * Returns whether the object's pods might violate a Pod Security level. The built-in pods meet the strictest level,
+ * unless the values change a field that Pod Security checks.
+ */
 static bool may_be_unfit(const struct apply_object *object)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
@@ -428,7 +444,7 @@ static void say_too_few(const struct kube_capacity *capacity, int64_t pods, stru
 	        : "add nodes (an autoscaler may do that), or make the rule a preference");
 }
 
-/* Without a rule that separates the servers: how many share a node? */
+/* Reports how many servers would share a node when no scheduling rule separates them. */
 static void say_shared(int64_t pods, int64_t nodes, struct preflight_check *check)
 {
 	int64_t together = (pods + nodes - 1) / nodes;
