@@ -8,12 +8,12 @@
 #include "consul/model/cluster_state.h"
 #include "kube/apply/apply.h"
 
-/* Borrowed. */
+/* This struct holds the input for startcheck_network. All pointers are borrowed. */
 struct network_check {
-	const cJSON *set;      /* the live StatefulSet */
-	const cJSON *template; /* of the next pods */
-	const cJSON *pods;     /* the live pods; NULL if they were not read */
-	const cJSON *policies; /* those that will exist when the next pod starts */
+	const cJSON *set;      /* The live StatefulSet. */
+	const cJSON *template; /* The template of the next pods. */
+	const cJSON *pods;     /* The live pods; NULL if they were not read. */
+	const cJSON *policies; /* The NetworkPolicies that will exist when the next pod starts. */
 };
 
 /* Adds a BLOCKER_NETWORK to state->blockers if the policies deny a connection that a starting server needs. */

@@ -1,14 +1,16 @@
 /*
- * consul/startcheck/startcheck.h - finds what would keep the next pod of a server from running
- * (consul/model/start_blocker.h): a Secret, ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its
- * ResourceQuotas and NetworkPolicies, the nodes, and files for TLS with which the server would get no vote.
+ * consul/startcheck/startcheck.h - finds problems that would prevent the next pod of a server from running
+ * (consul/model/start_blocker.h). The checks cover missing Secrets, ConfigMaps and ServiceAccounts, the namespace's
+ * admission rules, ResourceQuotas and NetworkPolicies, the nodes, and TLS files with which the server would not become
+ * a voter.
  *
- * Changes nothing: the pod that it creates is a dry run. What cannot be read is noted as not checked, and is no blocker.
- * It does not see an image that cannot be pulled, and nodes that other pods have filled.
+ * The checks change nothing, because the test pod is created only as a dry run. Anything that cannot be read is
+ * recorded as not checked, and is not a blocker. The checks do not detect an image that cannot be pulled, or nodes that
+ * are full because of other pods.
  *
- * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas,
- * networkpolicies and nodes.
- * For servers that need host ports on further nodes, also list on the pods of all namespaces.
+ * All RBAC permissions are optional. The checks use get on the referenced objects and on persistentvolumes, create and
+ * list on pods, and list on resourcequotas, networkpolicies and nodes. For servers that need host ports on additional
+ * nodes, they also use list on the pods of all namespaces.
  */
 #ifndef CONSUL_STARTCHECK_STARTCHECK_H
 #define CONSUL_STARTCHECK_STARTCHECK_H
@@ -25,29 +27,33 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* What a deploy is about to apply. Borrowed. */
+/* This struct describes what a deploy is about to apply. All pointers are borrowed. */
 struct startcheck_plan {
-	const cJSON *template;      /* the pod template */
-	const struct strv *objects; /* that it creates or completes: "secret/consul-tls" */
+	const cJSON *template;      /* The pod template. */
+	const struct strv *objects; /* The objects that the deploy creates or updates, such as "secret/consul-tls". */
 	const struct apply_list *applied, *removed;
 };
 
 /*
- * Replaces state->blockers. plan: NULL for the template that the StatefulSet has. adds_servers: host ports must also be free
- * on further nodes. Blocks for three round trips, until deadline_ms at most; fails if the API server does not answer, and the
- * blockers are then those that were found.
+ * Runs the checks, and replaces state->blockers with the result. If plan is NULL, the StatefulSet's current template is
+ * checked. If adds_servers is true, the host ports must also be free on additional nodes. The function blocks for three
+ * round trips, but not beyond deadline_ms. It fails if the API server does not respond, and state->blockers then
+ * contains the blockers found so far.
  */
 int startcheck(struct kube_client *client, const struct startcheck_plan *plan, bool adds_servers, int64_t deadline_ms,
 	       struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------------ the lists
- * The lists from which it is judged whether a pod can start, read in one batch.
+ * The start checks are based on the following lists of objects, which are read in one batch.
  *
- * A list may be unread or cut, so it is only given out together with that: the preflight words it for each of its checks,
- * and for a plan it becomes a part of the result (consul/model/start_blocker.h).
+ * A list may be unreadable or truncated, so it is always returned together with that status. The preflight reports the
+ * status in each of its checks. For a plan, the status becomes part of the result (consul/model/start_blocker.h).
  */
 
-/* Nodes are large objects. With more of them, one will hardly be missing. */
+/*
+ * The list of nodes is limited because Node objects are large. A cluster with more nodes is unlikely to lack a suitable
+ * one.
+ */
 #define START_NODES_MAX 500
 
 /* The pods of all namespaces are listed only to find conflicts of host ports. */
@@ -64,27 +70,33 @@ enum start_fact {
 	START_FACTS,
 };
 
-/* The caller sets the first two members, and zeros; it waits for the batch, and releases it. */
+/*
+ * This struct holds the list requests. The caller sets the first two members and zeroes the rest. The caller also waits
+ * for the batch, and releases it.
+ */
 struct start_facts {
 	struct kube_batch *batch;
 	const char *namespace_name;
 	const struct kube_call *calls[START_FACTS];
 };
 
-/* Starts the request. limit: the most items; 0: all. */
+/* Adds the request for one list to the batch. limit is the maximum number of items, or 0 for no limit. */
 void start_facts_request(struct start_facts *facts, enum start_fact fact, int limit);
 
-/* Borrowed from the batch. */
+/* This struct holds the result of one list request. The pointers are borrowed from the batch. */
 struct start_list {
-	const cJSON *items;    /* NULL: not read */
-	const struct err *err; /* why not */
-	bool is_cut;           /* there are more items */
+	const cJSON *items;    /* NULL if the list could not be read. */
+	const struct err *err; /* Why the list could not be read. */
+	bool is_cut;           /* The list was truncated. */
 };
 
-/* Of a list that was requested. */
+/* Returns the result for a list, which must have been requested. */
 struct start_list start_facts_list(const struct start_facts *facts, enum start_fact fact);
 
-/* All items of the list; else NULL, and blockers gets the reason as something that was not checked. */
+/*
+ * Returns all items of the list. If the list could not be read or was truncated, returns NULL and records the reason in
+ * blockers as not checked.
+ */
 const cJSON *start_facts_require(const struct start_facts *facts, enum start_fact fact, struct start_blockers *blockers);
 
 #endif

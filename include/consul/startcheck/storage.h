@@ -1,8 +1,9 @@
 /*
- * consul/startcheck/storage.h - the servers' volumes in Kubernetes: whether they can expand, and whether there will be new
- * ones.
+ * consul/startcheck/storage.h - checks whether the servers' volumes can be expanded, and whether Kubernetes can provide
+ * new volumes.
  *
- * Sources: Kubernetes' documentation of persistent volumes; its admission plugin PersistentVolumeClaimResize.
+ * The checks are based on the Kubernetes documentation of persistent volumes, and on the admission plugin
+ * PersistentVolumeClaimResize.
  */
 #ifndef CONSUL_STARTCHECK_STORAGE_H
 #define CONSUL_STARTCHECK_STORAGE_H
@@ -15,50 +16,54 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* What a claim asks for. Borrowed. */
+/* This struct holds the size and class that a PVC requests. The pointers are borrowed. */
 struct volume_spec {
-	const char *size;  /* a quantity */
-	const char *class; /* NULL: none is named */
+	const char *size;  /* A Kubernetes quantity, such as "10Gi". */
+	const char *class; /* NULL if no StorageClass is specified. */
 };
 
 struct volume_spec volume_spec_of(const cJSON *claim);
 
 /*
- * Raises the request of the claim; as_test: only asks the API server whether it would. *ret_can is false if the class does not
- * expand volumes. Blocks.
+ * Increases the storage request of the PVC to size. If as_test is true, only sends a server-side dry run, and sets
+ * *ret_can to false instead of failing if the StorageClass does not support expansion. This function blocks.
  */
 int volumes_expand(const struct consul_cluster *cluster, const char *claim, const char *size, bool as_test, bool *ret_can,
 		   struct err *err) __attribute__((warn_unused_result));
 
 enum volume_supply_kind {
-	SUPPLY_CREATED,         /* the class creates volumes */
-	SUPPLY_FREE,            /* enough manually created volumes are free */
-	SUPPLY_TOO_FEW,         /* of those */
-	SUPPLY_NO_CLASS,        /* the class does not exist, or there is no default */
-	SUPPLY_UNKNOWN_CLASS,   /* the list of classes is unread or cut */
-	SUPPLY_UNKNOWN_VOLUMES, /* they are created manually, and their list is unread or cut */
+	SUPPLY_CREATED,         /* The class creates volumes. */
+	SUPPLY_FREE,            /* Enough manually created volumes are free. */
+	SUPPLY_TOO_FEW,         /* Too few manually created volumes are free. */
+	SUPPLY_NO_CLASS,        /* The class does not exist, or there is no default. */
+	SUPPLY_UNKNOWN_CLASS,   /* The list of StorageClasses is unreadable or truncated. */
+	SUPPLY_UNKNOWN_VOLUMES, /* Volumes are created manually, and their list is unreadable or truncated. */
 };
 
-/* Where new claims get their volumes. Borrowed. */
+/* This struct describes where new PVCs get their volumes from. The pointers are borrowed. */
 struct volume_supply {
 	enum volume_supply_kind kind;
-	const cJSON *class; /* NULL: there is no such object */
-	const char *name;   /* of the class; NULL: none is named, and there is no default */
-	size_t defaults;    /* how many classes are the default, if none is named */
-	int64_t free_count; /* of manually created volumes */
+	const cJSON *class; /* The StorageClass object, or NULL if it does not exist. */
+	const char *name;   /* The class name, or NULL if none is specified and there is no default. */
+	size_t defaults;    /* The number of default classes, if no class is specified. */
+	int64_t free_count; /* The number of free, manually created volumes. */
 };
 
-/* For count claims of this class; NULL: the default, "": none. facts has classes and volumes. Pure. */
+/*
+ * Determines how count new PVCs of this class would get volumes. class is NULL for the default StorageClass, and "" for
+ * no class. facts must contain the lists of StorageClasses and PersistentVolumes. The function sends no requests.
+ */
 struct volume_supply startcheck_supply(const struct start_facts *facts, const char *class, int64_t count);
 
-/* What to do about a ResourceQuota without room. A new string. */
+/* Returns the hint for an exhausted ResourceQuota, as a new string. */
 char *startcheck_quota_hint(const struct cluster_state *state, const char *quota) __attribute__((warn_unused_result));
 
 /*
- * Rule 8, before these claims (names) are deleted. ERR_REFUSED: it is known that their servers would get no new volume of
- * this kind, or one that is too small for the data, or that their pods may not be deleted. spec NULL: that of the
- * StatefulSet's claim template. Replaces state->blockers: the plan has to show what was not checked (goal.new_volumes).
- * Blocks.
+ * Checks that the servers can get new volumes before the PVCs named in claims are deleted (rule 8 in
+ * src/manual/safety.md). Fails with ERR_REFUSED if the servers would get no new volume that matches spec, if the new
+ * volume would be too small for the data, or if the user lacks permission to delete their pods. If spec is NULL, the
+ * StatefulSet's PVC template is used. The function blocks. It replaces state->blockers, which then lists the skipped
+ * checks that the plan must show (goal.new_volumes).
  */
 int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state,
 			   const struct strv *claims, const struct volume_spec *spec, struct err *err)

@@ -18,7 +18,7 @@ static const struct kube_env *find_variable(const struct kube_container *contain
 	return NULL;
 }
 
-/* variable NULL: the Secret is that of deploy. */
+/* Reads the gossip key from the Secret. variable is NULL if deploy created the Secret. */
 static int read_key(const struct consul_cluster *cluster, const char *name, const struct kube_env *variable,
                     char **ret_key, struct err *err)
 {
@@ -47,7 +47,7 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 
 	if (!leader || !leader->view.self.gossip_encrypted || (!is_ours && !variable))
 		return 0;
-	/* startcheck has reported a Secret that is missing, or may not be read. */
+	/* A missing or unreadable Secret is ignored here, because startcheck has already reported it. */
 	if (read_key(cluster, name, variable, &key, &failure) < 0 || !key)
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	if (join_failure_read_ring(cluster->client, &cluster->access, leader, cluster_deadline(cluster, READ_MS), &ring,

@@ -30,7 +30,11 @@ cJSON *startcheck_policies_after(const cJSON *live, const struct apply_list *app
 	return policies;
 }
 
-/* A running server shows nothing about the next pods if only their labels are selected by the policies. */
+/*
+ * Returns a server that joined although the policies deny its connections, which suggests that they are not enforced.
+ * Returns NULL if there is none. A running server proves nothing if the policies block only the labels of the next
+ * pods.
+ */
 static const struct server *find_witness(const struct network_check *check, const struct cluster_state *state,
                                          const struct denied_traffic *denied)
 {
@@ -53,7 +57,10 @@ static int declared_port(const cJSON *template, const char *name, int otherwise)
 	return port > 0 && port <= UINT16_MAX ? (int)port : otherwise;
 }
 
-/* After a change of hostPorts, the next pods of deploy have other ports than the running servers. */
+/*
+ * Describes the traffic of the next pods. After a change of hostPorts, the next pods of a cluster created by deploy use
+ * different ports than the running servers.
+ */
 static struct traffic_party next_servers(const struct network_check *check, const struct cluster_state *state)
 {
 	struct traffic_party servers = traffic_servers(state, check->template, check->policies);
@@ -80,7 +87,10 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 		return;
 	text = denied_traffic_text(&denied);
 	names = shell_quote_all(&denied.policies);
-	/* Servers that started while deploy's own policy existed say nothing about enforcement. */
+	/*
+	 * If deploy's own NetworkPolicy is missing, the servers may have started while it still existed, so they prove
+	 * nothing about enforcement.
+	 */
 	witness = lacks_own ? NULL : find_witness(check, state, &denied);
 	if (witness)
 		blocker = start_blockers_add(

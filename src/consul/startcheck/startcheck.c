@@ -19,16 +19,19 @@
 
 #define CANNOT_CHECK "cannot check whether new pods can start"
 
-/* All is borrowed. Lists are their items; NULL: not read. */
+/*
+ * This struct holds the input of the checks. All pointers are borrowed. A list member points to the array of items, or
+ * is NULL if the list was not read.
+ */
 struct start_input {
-	const struct kube_batch *batch; /* has the PersistentVolumes of the claims */
+	const struct kube_batch *batch; /* Contains the requests for the PersistentVolumes of the PVCs. */
 	const cJSON *set;
-	const cJSON *template;     /* of the next pods */
-	bool is_planned;           /* no pod has that template yet */
-	struct kube_pod_test test; /* of such a pod */
-	const cJSON *pods;         /* of the set */
+	const cJSON *template;     /* The template of the next pods. */
+	bool is_planned;           /* No pod has that template yet. */
+	struct kube_pod_test test; /* The dry run of a pod with that template. */
+	const cJSON *pods;         /* The pods of the StatefulSet. */
 	const cJSON *nodes;
-	const cJSON *conflicts; /* of the template's host ports with other pods; NULL: not checked */
+	const cJSON *conflicts; /* Host port conflicts with other pods, or NULL if they were not checked. */
 };
 
 /* --------------------------------------------------------------------------------------------- nodes */
@@ -38,7 +41,7 @@ static const char *node_of(const struct server *server)
 	return server->has_pod && !server->other ? server->pod.node : NULL;
 }
 
-/* The request for the PersistentVolume of a claim, if the server mounts that. */
+/* Returns the request for the PersistentVolume of a PVC, or NULL if the server does not mount that PVC. */
 static const struct kube_call *volume_of(const struct start_input *input, const struct server *server,
                                          const struct kube_claim *claim)
 {
@@ -47,7 +50,10 @@ static const struct kube_call *volume_of(const struct start_input *input, const 
 	return path && strv_contains(&server->pod.claims, claim->name) ? kube_batch_find(input->batch, path) : NULL;
 }
 
-/* Whether a pod on the node could mount the server's volumes. One that was not read counts as reached. */
+/*
+ * Returns whether a pod on the node could mount the server's volumes. A volume that could not be read is assumed to be
+ * reachable.
+ */
 static bool reaches_data(const struct start_input *input, struct cluster_state *state, const struct server *server,
                          const cJSON *node)
 {
@@ -74,7 +80,10 @@ static bool is_taken(const struct start_input *input, const struct cluster_state
 	return false;
 }
 
-/* No new node can have the name of another one. */
+/*
+ * Returns whether the server's volumes are tied to this specific node. The test uses a copy of the node without its
+ * hostname label, because no other node can have the same hostname.
+ */
 static bool is_local(const struct start_input *input, struct cluster_state *state, const struct server *server,
                      const cJSON *node)
 {
@@ -98,7 +107,7 @@ static const struct server *find_rival(const struct start_input *input, const st
 	return NULL;
 }
 
-/* Returns why the server's own node does not take its next pod, as a new string, or NULL if it does. */
+/* Returns why the server's current node cannot run its next pod, as a new string, or NULL if it can. */
 static char *refusal_of_own_node(const struct start_input *input, const struct cluster_state *state,
                                  const struct server *server, const cJSON *node)
 {
@@ -113,7 +122,7 @@ static char *refusal_of_own_node(const struct start_input *input, const struct c
 	return rival ? xasprintf("also runs %s, which needs the same host ports", rival->name) : NULL;
 }
 
-/* Its node takes no new pod: is there another one? */
+/* Adds a blocker if the server's current node cannot run its next pod, and no other node can run it either. */
 static void check_server(const struct start_input *input, const struct server *server, struct cluster_state *state)
 {
 	const cJSON *spec = json_get(input->template, "spec"), *own = kube_find_named(input->nodes, node_of(server));
@@ -184,7 +193,7 @@ static void check_growth(const struct start_input *input, struct cluster_state *
 
 /* -------------------------------------------------------------------------------------------- quotas */
 
-/* A pod that has ended takes nothing. */
+/* Returns the spec of the server's pod, or NULL if the pod uses no quota, for example because it has terminated. */
 static const cJSON *spec_of(const struct start_input *input, const struct server *server)
 {
 	if (server->other || str_equal(server->pod.phase, "Failed") || str_equal(server->pod.phase, "Succeeded"))
@@ -192,7 +201,10 @@ static const cJSON *spec_of(const struct start_input *input, const struct server
 	return json_get(kube_find_named(input->pods, server->name), "spec");
 }
 
-/* With the defaults and sidecars that the namespace adds, if they are known. The template alone never takes more. */
+/*
+ * Returns the spec of the next pod, including the defaults and sidecars that admission adds if they are known. The
+ * fallback is the bare template, which never needs more resources than the real pod.
+ */
 static const cJSON *next_spec(const struct start_input *input, const struct cluster_state *state)
 {
 	if (json_get(input->test.call->json, "spec"))
@@ -214,7 +226,10 @@ static struct start_blocker *add_limit(const struct kube_limit *limit, enum star
 	return blocker;
 }
 
-/* Each old pod frees its share before the next one is created. Returns what is used when all are replaced. */
+/*
+ * Adds a blocker if the quota is too small for replacing the pods. Each old pod releases its share before the next pod
+ * is created. Returns the usage after all pods are replaced.
+ */
 static double check_replacing(const struct start_input *input, const struct kube_limit *limit,
                               struct cluster_state *state)
 {
@@ -233,7 +248,10 @@ static double check_replacing(const struct start_input *input, const struct kube
 	return last;
 }
 
-/* A server whose claim still exists gets no new one. */
+/*
+ * Returns how much of the resource the new PVCs for this ordinal would use. A server whose PVC still exists needs no
+ * new PVC.
+ */
 static double claims_take(const struct start_input *input, const struct cluster_state *state, int64_t ordinal,
                           const char *resource)
 {
@@ -278,7 +296,7 @@ static void check_quotas(const struct start_input *input, const cJSON *quotas, s
 
 /* ----------------------------------------------------------------------------------------- admission */
 
-/* The pod has the name of the server that would be added next. */
+/* Tests a pod with a server-side dry run. The pod has the name of the server that would be added next. */
 static int test_pod(struct kube_batch *batch, struct start_input *input, const struct cluster_state *state,
                     struct err *err)
 {
@@ -308,11 +326,14 @@ static void check_admission(const struct start_input *input, struct cluster_stat
 
 	if (admission == KUBE_ADMISSION_UNKNOWN)
 		pod_references_note_unchecked(&state->blockers, "create pods", &input->test.call->err);
-	/* A deploy creates the account, and its pods may free some of the quota. */
+	/*
+	 * For a planned template, a missing ServiceAccount or an exhausted quota is not a blocker. The deploy creates
+	 * the ServiceAccount, and its new pods may use less of the quota.
+	 */
 	if (admission != KUBE_ADMISSION_REFUSED &&
 	    (input->is_planned || (admission != KUBE_ADMISSION_NO_ACCOUNT && admission != KUBE_ADMISSION_NO_ROOM)))
 		return;
-	/* A pod that is replaced frees its share of a quota first. */
+	/* An exhausted quota blocks only new servers, because a pod that is replaced releases its share first. */
 	blocker =
 	    start_blockers_add(&state->blockers, admission == KUBE_ADMISSION_NO_ROOM ? BLOCKER_GROWTH : BLOCKER_POD,
 	                       "the namespace refuses a new pod: %s", input->test.reason);
@@ -333,7 +354,10 @@ static void request_lists(struct start_facts *facts, const struct cluster_state 
 			kube_batch_get(facts->batch, kube_object_path(KUBE_VOLUMES, NULL, state->claims[i].volume));
 }
 
-/* Running servers hold their host ports, so the pods of all namespaces are not listed for a mere restart. */
+/*
+ * Returns whether host port conflicts must be checked. Running servers already hold their host ports, so a plain
+ * restart does not list the pods of all namespaces.
+ */
 static bool needs_free_ports(const struct start_input *input, bool adds_servers)
 {
 	_cleanup_strv_ struct strv next = STRV_INIT, present = STRV_INIT, added = STRV_INIT;
@@ -384,7 +408,7 @@ static void check_tls(struct kube_batch *batch, const cJSON *next_set, struct cl
 		    xstrdup("correct it first; for what a server needs: kubectl consul explain certificate-unusable");
 }
 
-/* NotFound means that the API server has no NetworkPolicies at all. */
+/* Checks the NetworkPolicies. NotFound means that the API server does not have this resource at all. */
 static void check_policies(const struct kube_call *call, const struct start_input *input,
                            const struct startcheck_plan *plan, struct cluster_state *state)
 {
@@ -398,7 +422,10 @@ static void check_policies(const struct kube_call *call, const struct start_inpu
 		pod_references_note_unchecked(&state->blockers, "list networkpolicies", &call->err);
 }
 
-/* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */
+/*
+ * Fails if a request had a transient error, which must not be treated like a missing permission. The list of nodes is
+ * exempt, because it may always time out in a large cluster.
+ */
 static int check_answered(const struct start_facts *facts, const struct kube_call *policies,
                           const struct kube_pod_test *test, const struct pod_references *needs, struct err *err)
 {

@@ -63,7 +63,7 @@ struct volume_supply startcheck_supply(const struct start_facts *facts, const ch
 		supply.kind = SUPPLY_UNKNOWN_CLASS;
 	else if (supply.class && !kube_class_is_manual(supply.class))
 		supply.kind = SUPPLY_CREATED;
-	else if (supply.free_count >= count) /* volumes may have a class that does not exist */
+	else if (supply.free_count >= count) /* Volumes can have a class name for which no StorageClass exists. */
 		supply.kind = SUPPLY_FREE;
 	else if (lacks_class)
 		supply.kind = SUPPLY_NO_CLASS;
@@ -80,7 +80,10 @@ char *startcheck_quota_hint(const struct cluster_state *state, const char *quota
 	                    "raise the quota first; details: kubectl describe resourcequota %s {namespace}", word);
 }
 
-/* A claim that is deleted while its pod stays would take the data with it at the next restart. */
+/*
+ * Adds a blocker if the user cannot delete pods. If a PVC is deleted while its pod keeps running, the data is lost at
+ * the pod's next restart.
+ */
 static void check_right(const struct kube_call *review, struct cluster_state *state)
 {
 	if (err_is_set(&review->err))
@@ -117,7 +120,10 @@ static void check_supply(const struct start_facts *facts, const struct volume_su
 		                             "to list the classes: kubectl get storageclass {context}");
 }
 
-/* Each old claim frees its share before the next one is created. */
+/*
+ * Returns whether the quota allows the PVCs to be replaced. Each old PVC releases its share before the next PVC is
+ * created.
+ */
 static bool has_room(const struct kube_limit *limit, const struct strv *claims, const cJSON *next,
                      const struct cluster_state *state)
 {
@@ -148,7 +154,10 @@ static void check_quotas(const struct start_facts *facts, const struct strv *cla
 			    ->hint = startcheck_quota_hint(state, limits[i].quota);
 }
 
-/* Claims that were expanded by hand are larger than their template. */
+/*
+ * Adds a blocker for each PVC that is larger than its replacement would be. This happens if a PVC was expanded
+ * manually.
+ */
 static void check_size(const struct strv *claims, const char *size, struct cluster_state *state)
 {
 	for (size_t i = 0; i < claims->count; i++) {
@@ -162,7 +171,7 @@ static void check_size(const struct strv *claims, const char *size, struct clust
 	}
 }
 
-/* The claim template from which a claim of this name is made; NULL: there is none. */
+/* Returns the PVC template from which the PVC with this name is created, or NULL if there is none. */
 static const cJSON *template_of(const cJSON *set, const struct cluster_state *state, const char *claim)
 {
 	const char *pod = cluster_state_claim_pod(state, claim);
