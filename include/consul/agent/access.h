@@ -8,9 +8,12 @@
 #include "kube/rest/client.h"
 
 /*
- * Reads the token from access_secret, unless the user gave one, it was read before, or neither the chart nor deploy with
- * ACLs made set. The result is in access; fails only when interrupted. Blocks for one request, until
- * deadline_ms at most. RBAC: get on that Secret; access->err says so if that is missing.
+ * Reads the ACL token from the Secret that access_secret returns. Does nothing if the user provided a token, if the
+ * Secret was already read, or if set was created neither by the Helm chart nor by `deploy` with ACLs. The result is
+ * stored in access, and the function fails only when interrupted. Blocks for one request, until deadline_ms at the
+ * latest.
+ *
+ * RBAC: get on that Secret. If the permission is missing, access->err reports it.
  */
 int access_find_token(struct access *access, struct kube_client *client, const char *namespace_name,
 		      const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms, struct err *err)

@@ -1,25 +1,28 @@
 /*
- * consul/agent/acl_rights.h - asks Consul what an ACL token may do, without doing it.
+ * consul/agent/acl_rights.h - queries Consul for the permissions of an ACL token, without using those permissions.
  *
- * Source: Consul's agent/acl_endpoint.go (ACLAuthorize), which its UI uses. The endpoint is internal, so callers must be
- * able to go on without an answer.
+ * Source: Consul's agent/acl_endpoint.go (ACLAuthorize), which Consul's UI uses. The endpoint is internal, so callers
+ * must be able to continue if the query fails.
  */
 #ifndef CONSUL_AGENT_ACL_RIGHTS_H
 #define CONSUL_AGENT_ACL_RIGHTS_H
 
 #include "consul/agent/http.h"
 
-/* Consul takes no more in one request. */
+/* Consul accepts at most this many permissions in one request. */
 enum { ACL_RIGHTS_MAX = 64 };
 
 struct acl_right {
 	const char *resource; /* "service", "node", "key", "session" */
-	const char *name;     /* "": only a rule for the prefix "" matches that */
+	const char *name;     /* The resource's name. Only a rule for the prefix "" matches "". */
 	const char *access;   /* "read", "write" */
-	bool is_granted;      /* out */
+	bool is_granted;      /* Output: whether the token has the permission. */
 };
 
-/* token NULL: that of access. Blocks, and fails as agent_call and agent_json. */
+/*
+ * Sets is_granted in each of the rights. If token is NULL, checks the token in access. Blocks, and fails with the
+ * errors of agent_call and agent_json.
+ */
 int acl_rights_ask(struct kube_client *client, const struct server *server, const struct access *access, const char *token,
 		   struct acl_right *rights, size_t count, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

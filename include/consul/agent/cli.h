@@ -1,8 +1,9 @@
 /*
- * consul/agent/cli.h - the consul command in a server's container.
+ * consul/agent/cli.h - runs the consul command in a server's container.
  *
- * Its environment has the agent's address and the ACL token. The token and the command's input are sent over stdin:
- * neither is in a URL, in argv or in an audit log. Both need a shell in the image.
+ * The command's environment contains the agent's address and the ACL token. The token and the command's input are sent
+ * over stdin, so they never appear in a URL, in argv or in an audit log. Sending a token or input requires a shell in
+ * the image.
  */
 #ifndef CONSUL_AGENT_CLI_H
 #define CONSUL_AGENT_CLI_H
@@ -13,20 +14,22 @@
 #include "consul/agent/pod_command.h"
 
 /*
- * For pod_run, with a purpose. arguments follow "consul", and end with NULL. token and input (its stdin, well below
- * BUF_TEXT_MAX) may be NULL. All are copied.
+ * Returns a command for pod_run, with its purpose already set. arguments is the NULL-terminated list of words after
+ * "consul". input is the command's stdin, and must be much smaller than BUF_TEXT_MAX. token and input may be NULL. All
+ * three are copied.
  */
 struct pod_command cli_command(const struct server *server, const char *token, const char *const *arguments,
 			       const struct buf *input);
 
 /*
- * Writes the environment for the consul command (address, token) to a file in the container that only its user may
- * read; a shell then reads and removes it. *ret_path is its path, a new string.
+ * Writes the environment for the consul command (address and token) to a file in the container. Only the file's owner
+ * can read the file. The shell that the caller starts later reads and removes the file. The caller frees *ret_path, the
+ * file's path.
  */
 int cli_write_environment(struct kube_client *client, const struct server *server, const struct access *access,
                           int64_t deadline_ms, char **ret_path, struct err *err) __attribute__((warn_unused_result));
 
-/* Removes that file, if no shell has: best effort, for when the shell did not start. */
+/* Removes the file that cli_write_environment wrote, in case the shell did not start. Errors are ignored. */
 void cli_remove_environment(struct kube_client *client, const struct server *server, const char *path,
                             int64_t deadline_ms);
 

@@ -1,22 +1,25 @@
 /*
- * consul/agent/crash.h - kills a server's process, as a crash does: it does not leave the cluster. By exec; needs a
- * shell.
+ * consul/agent/crash.h - kills a server's process to simulate a crash, so the server does not leave the cluster. This
+ * uses exec and requires a shell in the image.
  *
- * The process that runs `consul agent` in the container gets SIGQUIT if it is PID 1 (the kernel ignores SIGKILL for PID
- * 1 from inside; Go exits with status 2 on SIGQUIT), else SIGKILL (below dumb-init or tini, or with a shared process
- * namespace, where the cgroup identifies the container). The kubelet restarts the container with the same address. The
- * exec may end with its container: that is no failure once the script has announced the signal.
+ * If the `consul agent` process in the container is PID 1, it receives SIGQUIT. The kernel ignores a SIGKILL sent to
+ * PID 1 from inside the container, and Go exits with status 2 on SIGQUIT. Otherwise the process receives SIGKILL. This
+ * is the case under dumb-init or tini, and with a shared process namespace, where the cgroup identifies the container.
+ * The kubelet restarts the container with the same address. The exec session may be cut off when the container stops.
+ * This is not a failure if the script has already reported that it is sending the signal.
  *
- * The same exec can write a raft/peers.json first, so that no file stays behind if this program is killed. The file is
- * removed again if the process still runs after 5 s. It is readable for all users, since exec may run as another user
- * than Consul; Consul deletes it by its right on the directory.
+ * The same exec session can first write a raft/peers.json, so that no file is left behind if the plugin is killed. The
+ * file is removed again if the process is still running after 5 s. The file is readable by all users, because exec may
+ * run as a different user than Consul. Consul can delete the file because it has write permission on the directory.
  *
- * The container's termination message says that it was ended on purpose: `health` then does not look for a cause.
+ * The container's termination message states that the container was stopped on purpose, so `health` does not look for a
+ * cause.
  *
- * Without a peers.json to write, a server that already has one is not killed: it would read the file when it restarts.
+ * If there is no peers.json to write, a server that already has such a file is not killed, because the server would
+ * read the file when it restarts.
  *
- * Tried in Kubernetes with Consul 1.8.7: as PID 1, below `sh -c 'consul agent … & wait'`, and with
- * shareProcessNamespace beside another agent. The process ended after 40 to 170 ms.
+ * This was tested in Kubernetes with Consul 1.8.7: as PID 1, under `sh -c 'consul agent … & wait'`, and with
+ * shareProcessNamespace next to another agent. The process exited after 40 to 170 ms.
  *
  * RBAC: get (and create) on pods/exec.
  */
@@ -30,31 +33,33 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Kubernetes shows it in the pod's status, as the message of the container that ended. */
+/* Kubernetes shows this text in the pod's status, as the termination message of the container. */
 #define CRASH_MESSAGE "ended by kubectl consul"
 
-/* One server. Borrowed, except err. */
+/* Describes one server to kill. All fields except err are borrowed. */
 struct crash_order {
 	const char *pod;
-	const char *data_dir;   /* of the server, for raft/peers.json; NULL: do not look for that file */
-	const char *peers_json; /* one line, written before the signal; NULL: none */
-	struct err err;         /* out: why this server was not killed; empty: it was, or its connection ended */
+	const char *data_dir;   /* The server's data directory, or NULL to skip the check for raft/peers.json. */
+	const char *peers_json; /* One line to write to peers.json before the signal, or NULL. */
+	struct err err;         /* Output: why the server was not killed. Empty if it was killed, or if the connection closed. */
 };
 
 /*
- * Kills all of them at the same time; blocks until all are done, until deadline_ms at most. Fails when interrupted, or
- * if a server was not killed (with the first such err; each order has its own). ERR_NOT_FOUND: no such pod, its
- * container does not run, or it has no Consul process. ERR_FORBIDDEN: RBAC, or the process belongs to another user.
- * ERR_FAILED: no shell, the file cannot be written or exists already, or the process still runs: the server was not
- * changed, and no file is left. After ERR_TIMEOUT, ERR_UNREACHABLE and ERR_PROTOCOL the outcome is unknown: check the
- * cluster.
+ * Kills the servers of all orders in parallel. Blocks until all have finished, or until deadline_ms. Fails when
+ * interrupted, or if a server was not killed. Each order has its own err, and the function returns the first of these
+ * errors:
+ * - ERR_NOT_FOUND: the pod does not exist, or its container is not running or has no Consul process.
+ * - ERR_FORBIDDEN: RBAC denies exec, or the process belongs to another user.
+ * - ERR_FAILED: there is no shell, the file cannot be written or already exists, or the process is still
+ *   running. The server was not changed, and no file is left behind.
+ * - ERR_TIMEOUT, ERR_UNREACHABLE, ERR_PROTOCOL: the outcome is unknown, so check the cluster.
  */
 int crash(struct kube_client *client, const struct cluster_state *seen, struct crash_order *orders, size_t count,
 	  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Deletes raft/peers.json from the server's data directory, if there is one, while the server runs. Blocks; errors as
- * crash.
+ * Deletes raft/peers.json, if it exists, from the data directory of a running server. Blocks, and fails with the same
+ * errors as crash().
  */
 int crash_remove_peers(struct kube_client *client, const struct cluster_state *seen, const struct crash_order *order,
 		       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

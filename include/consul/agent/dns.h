@@ -1,4 +1,7 @@
-/* consul/agent/dns.h - sends one DNS query to an agent, over TCP through a tunnel. RBAC: as kube/stream/tunnel.h. */
+/*
+ * consul/agent/dns.h - sends one DNS query to an agent, over TCP through a tunnel. This requires the RBAC permissions
+ * listed in kube/stream/tunnel.h.
+ */
 #ifndef CONSUL_AGENT_DNS_H
 #define CONSUL_AGENT_DNS_H
 

@@ -1,6 +1,4 @@
-/*
- * consul/agent/gossip_keys.h - the gossip keys in Consul's keyring. Pure.
- */
+/* consul/agent/gossip_keys.h - decodes the gossip keys in Consul's keyring. This module sends no requests. */
 #ifndef CONSUL_GOSSIP_KEYS_H
 #define CONSUL_GOSSIP_KEYS_H
 
@@ -10,20 +8,23 @@
 
 #include "util/err.h"
 
-/* A gossip key, as `consul keygen` makes it: so many random bytes in base64 (util/random.h). */
+/*
+ * A gossip key consists of this many random bytes, encoded in base64, like the keys from `consul keygen`
+ * (util/random.h).
+ */
 #define GOSSIP_KEY_BYTES 32
 
-/* One key in one pool: LAN or WAN. */
+/* Describes one key in one gossip pool (LAN or WAN). */
 struct keyring_entry {
-	size_t pool;   /* index in keyring.pools */
-	char *key;     /* secret */
-	int64_t holders; /* agents that have it */
-	int64_t users; /* agents that encrypt with it; -1: unknown (Consul before 1.8) */
+	size_t pool;   /* The index in keyring.pools. */
+	char *key;     /* The key, which is secret. */
+	int64_t holders; /* The number of agents that have the key. */
+	int64_t users; /* The number of agents that encrypt with the key, or -1 if unknown (before Consul 1.8). */
 };
 
 struct keyring_pool {
 	bool is_wan;
-	int64_t nodes; /* agents that answered */
+	int64_t nodes; /* The number of agents that responded. */
 };
 
 struct keyring {
@@ -35,12 +36,18 @@ struct keyring {
 
 #define KEYRING_INIT { 0 }
 
-/* The answer to GET /v1/operator/keyring. ERR_PROTOCOL does not quote it. */
+/*
+ * Decodes the response to GET /v1/operator/keyring. Fails with ERR_PROTOCOL, and never quotes the response in the
+ * error.
+ */
 int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, struct err *err)
     __attribute__((warn_unused_result));
-void keyring_release(struct keyring *ring); /* wipes */
+void keyring_release(struct keyring *ring); /* Also wipes the keys from memory. */
 
-/* The key in gossip.json, the file in the Secret of deploy; freed by free_secret. ERR_INVALID does not quote it. */
+/*
+ * Extracts the key from gossip.json, the file in the Secret that `deploy` creates. The caller frees *ret_key with
+ * free_secret. Fails with ERR_INVALID, and never quotes the file in the error.
+ */
 int keyring_decode_gossip(const char *text, char **ret_key, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,9 +1,9 @@
 /*
- * consul/agent/http.h - HTTP requests to the servers' agents, one or many at the same time, always through tunnels.
- * What may go by exec, too, has its own table: the questions of an observation in consul/agent/query.h, changes of the
- * membership in consul/agent/operation.h.
+ * consul/agent/http.h - sends HTTP requests to the servers' agents, one at a time or in parallel, always through
+ * tunnels. Requests that can also use exec are defined elsewhere: consul/agent/query.h has the queries that observe a
+ * cluster, and consul/agent/operation.h has the membership changes.
  *
- * RBAC: as kube/stream/tunnel.h.
+ * This requires the RBAC permissions listed in kube/stream/tunnel.h.
  */
 #ifndef CONSUL_AGENT_HTTP_H
 #define CONSUL_AGENT_HTTP_H
@@ -17,20 +17,23 @@
 #include "util/buf.h"
 #include "util/err.h"
 
-/* Every agent answers this at once, without a leader and for any token. */
+/* Every agent responds to this path immediately, for any token and even without a leader. */
 #define AGENT_ANY_PATH "/v1/status/leader"
 
-/* One request and its answer: struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = "/v1/acl/policies"). */
+/*
+ * Holds one request and its response. Initialize it as in this example:
+ *   struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = "/v1/acl/policies");
+ */
 struct agent_call {
-	/* in, borrowed */
-	const struct server *server; /* for agent_call_all */
+	/* These inputs are borrowed. */
+	const struct server *server; /* The target server, for agent_call_all. */
 	enum kube_method method;
-	const char *path;               /* "/v1/acl/bootstrap"; NULL: agent_call_all skips this call */
-	const char *body;               /* secret; NULL: none */
-	const char *token;              /* secret; "": send none; NULL: the token of access */
-	struct agent_endpoint endpoint; /* port 0: that of the server's settings */
+	const char *path;               /* For example "/v1/acl/bootstrap". If NULL, agent_call_all skips the call. */
+	const char *body;               /* The body (secret), or NULL. */
+	const char *token;              /* The token (secret). "" sends no token, and NULL uses the token in access. */
+	struct agent_endpoint endpoint; /* If the port is 0, the server's configured endpoint is used. */
 
-	/* in, optional: as in struct kube_tunnel_call */
+	/* These optional inputs have the same meaning as in struct kube_tunnel_call. */
 	size_t body_length;
 	int file;
 	uint64_t file_size;
@@ -39,13 +42,13 @@ struct agent_call {
 	int64_t idle_ms;
 	bool wants_certificate;
 
-	/* out */
-	long http_status;  /* 0: no answer, or not all of it */
-	struct buf answer; /* secret */
-	bool is_filtered;  /* ACLs hide a part of the list. Consul says so from 1.11 on, and only to a request with a token */
-	int64_t answered_at; /* by the agent's clock, in seconds since 1970; 0 if it is not known */
+	/* The remaining fields are outputs. */
+	long http_status;  /* 0 if the response is missing or incomplete. */
+	struct buf answer; /* The response body (secret). */
+	bool is_filtered;  /* Whether ACLs hide part of the list. Reported since Consul 1.11, and only if a token was sent. */
+	int64_t answered_at; /* The agent's time of the response, in seconds since 1970, or 0 if unknown. */
 	char *certificate;
-	struct err err;    /* of agent_call_all: there is no complete answer */
+	struct err err;    /* Set by agent_call_all if no complete response arrived. */
 };
 
 #define AGENT_CALL(...) { .answer = { .secret = true }, __VA_ARGS__ }
@@ -57,47 +60,58 @@ void agent_calls_release(struct agent_call *calls, size_t count);
 #define _cleanup_agent_call_ _cleanup_(agent_call_release)
 
 /*
- * Sends the request and blocks until the answer, until deadline_ms at most. Returns 0 for any HTTP status. Errors:
- * those of kube/stream/tunnel.h.
+ * Sends the request and blocks until the response arrives, or until deadline_ms. Returns 0 for any HTTP status. Fails
+ * with the errors listed in kube/stream/tunnel.h.
  */
 int agent_call(struct kube_client *client, const struct server *server, const struct access *access,
                struct agent_call *call, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * The same for all at the same time. Calls in a row to one server share a tunnel, with the token and endpoint of the
- * first. Each has its own err: this fails only when interrupted.
+ * Sends all calls in parallel, each as agent_call does. Consecutive calls to the same server share a tunnel, which uses
+ * the token and endpoint of the first of these calls. Each call has its own err, so the function fails only when
+ * interrupted.
  */
 int agent_call_all(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
 		   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* How much of an answer an err quotes. */
+/* An error message quotes at most this many bytes of a response. */
 #define AGENT_SHOWN_BYTES 300
 
-/* The answer as one printable line of at most that size. Only for answers without secrets. New string. */
+/*
+ * Returns the response as one printable line, shortened to AGENT_SHOWN_BYTES. Use it only for responses that contain no
+ * secrets. The caller frees the string.
+ */
 char *agent_message(const struct agent_call *call) __attribute__((warn_unused_result));
 
 /*
- * Explains in err an answer that is not a success: Consul did not do what ("reload"). ERR_FORBIDDEN names right, the ACL
- * permission that is needed ("agent:write"); else ERR_FAILED. Only for answers without secrets. Returns -1.
+ * Sets err for an unsuccessful response, and returns -1. `what` is the action that Consul did not perform ("reload").
+ * If ACLs denied the request, the error is ERR_FORBIDDEN, and its hint mentions `right`, the required ACL permission
+ * ("agent:write"). Otherwise the error is ERR_FAILED. Use this function only for responses that contain no secrets.
  */
 int agent_refused(const struct agent_call *call, const struct server *server, const char *what, const char *right,
                   struct err *err);
 
-/* The JSON of a call that has ended. Fails with the call's own err, or as agent_refused. The caller owns *ret_json. */
+/*
+ * Parses the JSON response of a finished call. Fails with the call's own err, or with the errors of agent_refused. The
+ * caller owns *ret_json.
+ */
 int agent_json(const struct agent_call *call, const char *what, const char *right, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * The certificate that the server's HTTPS port presents, leaf only, PEM; also where requests use plain HTTP. *ret_pem
- * is NULL if the container's settings name no HTTPS port. Blocks and fails as agent_call.
+ * Fetches the leaf certificate that the server's HTTPS port presents, in PEM format. This also works if requests use
+ * plain HTTP. *ret_pem is NULL if the container's settings have no HTTPS port. Blocks and fails as agent_call does.
  */
 int agent_certificate(struct kube_client *client, const struct server *server, int64_t deadline_ms, char **ret_pem,
                       struct err *err) __attribute__((warn_unused_result));
 
-/* ERR_UNREACHABLE if the server has no pod, or Consul's container is not known. */
+/* Fails with ERR_UNREACHABLE if the server has no pod, or if Consul's container is not known. */
 int agent_check_server(const struct server *server, struct err *err) __attribute__((warn_unused_result));
 
-/* A tunnel to the endpoint; token may be NULL. TLS is not verified: the tunnel ends at the pod's own loopback. */
+/*
+ * Returns the options for a tunnel to the endpoint. token may be NULL. The TLS certificate is not verified, because the
+ * tunnel connects to the pod's own loopback interface.
+ */
 struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, struct agent_endpoint endpoint,
 						const char *token);
 

@@ -1,5 +1,5 @@
 /*
- * consul/agent/pod_command.h - runs a script or a program in the containers of servers, one or many at the same time.
+ * consul/agent/pod_command.h - runs a script or a program in the containers of servers, one at a time or in parallel.
  *
  *	_cleanup_pod_command_ struct pod_command command = pod_script(server, "du -sk \"$1\"", path, NULL);
  *
@@ -9,8 +9,8 @@
  *	if (command.exit_code != 0)
  *		return err_set(err, ERR_FAILED, "pod %s: %s", server->name, command.last_error);
  *
- * The words appear in audit logs: a secret goes into input. stdin never ends, and a command may outlive its deadline.
- * Errors and RBAC: as kube/stream/exec.h.
+ * The command line appears in audit logs, so secrets must be passed in `input`. stdin is never closed, and a command
+ * may keep running after its deadline. See kube/stream/exec.h for the errors and the RBAC permissions.
  */
 #ifndef CONSUL_AGENT_POD_COMMAND_H
 #define CONSUL_AGENT_POD_COMMAND_H
@@ -26,44 +26,51 @@
 #include "util/str.h"
 
 struct pod_command {
-	/* in */
-	const struct server *server; /* borrowed; has a pod and a container. NULL: pod_run_all skips this command */
-	struct strv words;           /* more arguments may be added */
-	struct buf input;            /* stdin; secret; empty: none */
-	const char *purpose;         /* for exec_error_set, which then explains a failure; NULL: err is that of exec */
-	kube_sink *sink;             /* gets stdout; NULL: it is kept in output. Its own error is never explained */
+	/* These fields are inputs. */
+	const struct server *server; /* Borrowed. Must have a pod and a container. If NULL, pod_run_all skips the command. */
+	struct strv words;           /* The command line. Callers may append arguments. */
+	struct buf input;            /* The data for stdin (secret). May be empty. */
+	const char *purpose;         /* Used by exec_error_set to explain a failure. If NULL, err is the raw exec error. */
+	kube_sink *sink;             /* Receives stdout instead of `output`, if set. Its errors are passed on unchanged. */
 	void *sink_context;
-	int64_t idle_ms;             /* each piece for the sink moves the deadline that far ahead; 0: nothing does */
+	int64_t idle_ms;             /* Each chunk for the sink moves the deadline this far ahead. 0 keeps it fixed. */
 
-	/* out, also after a failure */
-	int exit_code; /* -1: unknown */
+	/* These outputs are set even after a failure. */
+	int exit_code; /* -1 if unknown. */
 	struct buf output;
 	struct buf error_output;
-	char *last_error; /* the last line of error_output, printable and short; "no output" */
-	struct err err;   /* of pod_run_all: the command did not end normally. A non-zero exit code is not an err */
+	char *last_error; /* The last line of error_output, printable and shortened, or "no output". */
+	struct err err;   /* Set by pod_run_all if the command did not exit normally. Not set for a non-zero exit code. */
 };
 
-/* sh runs script, and gives it the arguments as $1…. They end with NULL, and are copied. */
+/* Returns a command that runs script with sh. The NULL-terminated arguments are copied, and become $1, $2 and so on. */
 struct pod_command pod_script(const struct server *server, const char *script, ...) __attribute__((sentinel));
 
-/* The same for a program, which needs no shell. */
+/* Works like pod_script, but runs a program directly, so no shell is needed. */
 struct pod_command pod_program(const struct server *server, const char *program, ...) __attribute__((sentinel));
 
 void pod_command_release(struct pod_command *command);
 
 #define _cleanup_pod_command_ __attribute__((cleanup(pod_command_release)))
 
-/* Blocks until the command ends, until deadline_ms at most. Returns 0 for any exit code. A command runs only once. */
+/*
+ * Runs the command and blocks until it exits, or until deadline_ms. Returns 0 for any exit code. A command can be run
+ * only once.
+ */
 int pod_run(struct kube_client *client, struct pod_command *command, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same for all at the same time. Each has its own err: this fails only when interrupted. */
+/*
+ * Runs all commands in parallel, each as pod_run does. Each command has its own err, so the function fails only when
+ * interrupted.
+ */
 int pod_run_all(struct kube_client *client, struct pod_command *commands, size_t count, int64_t deadline_ms,
 		struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For a script that would leave a file behind if it were cut off. If the connection ends, containerd 2.1 kills the
- * command (SIGKILL), but not its children. Without the `exit` some shells would start no child.
+ * Wraps a script in a subshell so that it runs to completion. Use this for a script that would leave a file behind if
+ * it were interrupted. When the connection closes, containerd 2.1 kills the command (SIGKILL), but not its child
+ * processes. Without the `exit`, some shells would not start a child process.
  */
 #define POD_SCRIPT_TO_ITS_END(script) "(" script "); exit"
 

@@ -1,10 +1,13 @@
 /*
- * consul/agent/query.h - asks Consul servers about themselves, by tunnel or by exec.
+ * consul/agent/query.h - queries Consul servers for their own state, through a tunnel or exec.
  *
- * tunnel: the agent's own HTTP API through kube/stream/tunnel.h; needs neither a shell nor the CLI in the image.
- * exec:   the consul CLI in the container through kube/stream/exec.h, several commands in one exec; uses whatever
- *         address, CA and token the container's environment has.
- * With VIA_NONE (auto), exec is tried when the tunnel fails (forbidden, closed port, TLS).
+ * The tunnel reaches the agent's HTTP API through kube/stream/tunnel.h. It needs neither a shell nor the CLI in the
+ * image.
+ *
+ * Exec runs the consul CLI in the container through kube/stream/exec.h, with several commands in one exec session. It
+ * uses the address, CA and token from the container's environment.
+ *
+ * With VIA_NONE (auto), exec is tried if the tunnel fails, for example because of RBAC, a closed port or TLS.
  */
 #ifndef CONSUL_AGENT_QUERY_H
 #define CONSUL_AGENT_QUERY_H
@@ -18,50 +21,57 @@
 #include "kube/objects/objects.h"
 #include "kube/rest/client.h"
 
-/* One server, and its answers. */
+/* Describes one server to query, and receives its responses. */
 struct query_target {
-	/* in, borrowed */
+	/* These inputs are borrowed. */
 	const struct kube_pod *pod;
 	const struct kube_container *container;
 	const struct agent_settings *agent;
-	uint16_t plain_port; /* of an agent with HTTPS, on its loopback address, which agent does not show; 0: none */
-	bool wants_mesh;     /* view.mesh of a leader that has the service mesh */
-	bool expects_mesh;   /* that is certain enough to ask before the server has said so */
-	/* out: each plane is known or has an err */
+	/* A plain HTTP port on the loopback address of an HTTPS agent that is not listed in `agent`, or 0. */
+	uint16_t plain_port;
+	bool wants_mesh;     /* Whether to fill view.mesh for a leader that has the service mesh enabled. */
+	bool expects_mesh;   /* Whether the mesh is likely enough to be queried before the server confirms it. */
+	/* The view is the output. Each of its parts (members, peers, self) is either known or has an err. */
 	struct agent_view *view;
-	/* internal */
+	/* The remaining fields are internal. */
 	struct query_cache *cache;
-	bool in_one_trip; /* all questions at once, also those that may turn out to be needless */
+	bool in_one_trip; /* Whether to send all queries at once, including those that may not be needed. */
 };
 
 /*
- * Asks all targets at the same time for their members, raft configuration and own state, as access says (NULL: auto,
- * without a token). Blocks until every server has answered or failed, until deadline_ms at most. Fails only when
- * interrupted: the failure of a server is in its view.
+ * Queries all targets in parallel for their member list, Raft configuration and own state. access specifies the
+ * transport and the token. If access is NULL, the transport is chosen automatically and no token is sent. Blocks until
+ * every server has responded or failed, or until deadline_ms. Fails only when interrupted. The failure of a single
+ * server is stored in its view.
  *
- * Servers that are down get less time.
+ * Servers that are known to be down get a shorter timeout.
  *
- * The answers of a client agent that runs beside the server are dropped, and view.is_other_agent is set.
+ * If a client agent that runs next to the server responds instead, its responses are discarded and view.is_other_agent
+ * is set.
  *
- * A server that does not know the Secret's token is asked again with the recovery token, then without a token. Its view
- * then has the raft peers that the server itself reports, and peers_err says that it does not know the token.
+ * A server that does not know the Secret's token is queried again with the recovery token, and then without a token.
+ * Its view then contains the Raft peers that the server itself reports, and peers_err reports that the token is
+ * unknown.
  */
 int query_servers(struct kube_client *client, struct query_target *targets, size_t count, const struct access *access,
 		  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* The servers of one cluster, and what query_servers takes. */
+/* Holds the servers of one cluster, together with the other arguments of query_servers. */
 struct query_group {
 	struct query_target *targets;
 	size_t count;
 	const struct access *access;
 	int64_t deadline_ms;
-	int64_t again_ms; /* deadline of the second question to servers that do not know the token */
-	/* Puts the token into access, while the tunnels open. May block; fails only when interrupted. NULL: it is there. */
+	int64_t again_ms; /* The deadline for retrying servers that do not know the token. */
+	/*
+	 * Stores the token in access, and is called while the tunnels are opening. It may block, and must fail only
+	 * when interrupted. NULL if access already has the token.
+	 */
 	int (*find_token)(void *context, struct err *err);
 	void *context;
 };
 
-/* The same for several clusters at the same time. */
+/* Works like query_servers, but queries several clusters in parallel. */
 int query_groups(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
 	__attribute__((warn_unused_result));
 

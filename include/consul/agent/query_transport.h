@@ -1,7 +1,9 @@
 /*
- * consul/agent/query_transport.h - the questions to a server, and the two ways to ask them: tunnel and exec.
+ * consul/agent/query_transport.h - defines the queries to a server, and the two transports that send them: tunnel and
+ * exec.
  *
- * A question is one row: the HTTP path, the CLI command, a decoder for each, and where its error goes.
+ * Each query is a table row with the HTTP path, the CLI command, a decoder for each of the two, and the location of the
+ * query's error in the view.
  */
 #ifndef CONSUL_AGENT_QUERY_TRANSPORT_H
 #define CONSUL_AGENT_QUERY_TRANSPORT_H
@@ -18,78 +20,88 @@
 typedef int query_decode_fn(const char *text, size_t length, struct agent_view *view, struct err *err);
 
 struct query_question {
-	const char *name;          /* one word */
-	const char *path;          /* of the agent's HTTP API */
-	const char *command[6];    /* of the CLI, NULL-terminated */
+	const char *name;          /* A single word. */
+	const char *path;          /* The path in the agent's HTTP API. */
+	const char *command[6];    /* The CLI command, NULL-terminated. */
 	query_decode_fn *decode_json;
 	query_decode_fn *decode_text;
-	bool needs_leader;         /* without a leader Consul answers seconds later; `self` replaces it then */
-	size_t err_offset;         /* of the plane's err in struct agent_view */
-	size_t known_offset;       /* of the plane's "known" flag there */
+	bool needs_leader;         /* Without a leader, Consul responds only after seconds, so `self` is used instead. */
+	size_t err_offset;         /* The offset of the query's err in struct agent_view. */
+	size_t known_offset;       /* The offset of the query's "known" flag in struct agent_view. */
 };
 
 enum { QUERY_MEMBERS, QUERY_RAFT, QUERY_SELF, QUERY_QUESTIONS };
 extern const struct query_question query_questions[QUERY_QUESTIONS];
 
-/* For the leader only, through a tunnel, if its version supports it (query_has_autopilot). */
+/*
+ * This query is sent only to the leader, through a tunnel, and only if the leader's version supports it
+ * (query_has_autopilot).
+ */
 extern const struct query_question query_autopilot;
 bool query_has_autopilot(const struct agent_view *view);
 
-/* The same for a leader with the service mesh. Without the mesh the question makes Consul log an error. */
+/*
+ * This query is sent only to a leader that has the service mesh enabled, through a tunnel. Without the mesh, the query
+ * makes Consul log an error.
+ */
 extern const struct query_question query_mesh;
 bool query_has_mesh(const struct agent_view *view);
 
 struct err *query_question_err(const struct query_question *question, struct agent_view *view);
 bool query_question_is_known(const struct query_question *question, const struct agent_view *view);
 
-/* Gives each unknown plane without an err this one, so that a missing answer is never read as an empty one. */
+/*
+ * Copies reason to each part of the view that is unknown and has no err, so that a missing response is never mistaken
+ * for an empty one.
+ */
 void query_mark_unanswered(struct agent_view *view, const struct err *reason);
 
 /*
- * Whether the server says that it has no leader, and has told its peers: questions that need a leader can be
- * skipped.
+ * Returns whether the server reports that it has no leader, and has already reported its peers. In that case, the
+ * queries that need a leader can be skipped.
  */
 bool query_knows_no_leader(const struct agent_view *view);
 
-/* Decodes an HTTP answer into view, or sets the plane's err. */
+/* Decodes an HTTP response into view, or sets the query's err in view. */
 void query_take_http(const struct query_question *question, long http_status, const char *body, size_t length,
 		     struct agent_view *view);
 
-/* Whether Consul (not Kubernetes) refused to tell about itself. */
+/* Returns whether Consul's ACLs (not Kubernetes) denied the query for the server's own state. */
 bool query_is_refused(const struct agent_view *view);
 
-/* The same, because it does not know the token. */
+/* Returns whether Consul denied the query for the server's own state because it does not know the token. */
 bool query_token_is_unknown(const struct agent_view *view);
 
-/* In both ways token (NULL: none) is secret, and borrowed until the way is freed. */
+/* For both transports, token is secret and may be NULL. It is borrowed until the query is freed. */
 
-/* Called once, from loop_run, when all answers are in the view. */
+/* This callback is called once, from loop_run, when all responses are stored in the view. */
 typedef void query_done(void *context);
 
 /* ------------------------------------------------------------------------------------------ tunnel */
 struct query_tunnel;
 
-/* Opens the tunnel. The questions follow after query_tunnel_go. */
+/* Opens the tunnel. The queries are sent after query_tunnel_go is called. */
 struct query_tunnel *query_tunnel_start(struct kube_client *client, const struct query_target *target, int64_t deadline_ms,
 					query_done *done, void *context);
 void query_tunnel_go(struct query_tunnel *query, const char *token);
-void query_tunnel_free(struct query_tunnel *query); /* cancels what is under way. NULL is fine */
+void query_tunnel_free(struct query_tunnel *query); /* Cancels pending requests. Accepts NULL. */
 
 /* ------------------------------------------------------------------------------------------ exec */
 struct query_exec;
 struct query_exec *query_exec_start(struct kube_client *client, const struct query_target *target, const char *token,
 				    int64_t deadline_ms, query_done *done, void *context);
-void query_exec_free(struct query_exec *query); /* cancels what is under way. NULL is fine */
+void query_exec_free(struct query_exec *query); /* Cancels running commands. Accepts NULL. */
 
 /* --------------------------------------------------------------------------------------------- pure */
 
 /*
- * The shell script for exec: `sh -c SCRIPT BOUNDARY [token] [NAME=VALUE]…`. With "token" it reads the ACL token from
- * the first line of stdin. A new string, always the same: it is part of a URL, and appears in audit logs.
+ * Returns the shell script for exec, which is run as `sh -c SCRIPT BOUNDARY [token] [NAME=VALUE]…`. With the argument
+ * "token", the script reads the ACL token from the first line of stdin. The script's text never varies, because it is
+ * part of a URL and appears in audit logs. The caller frees the string.
  */
 char *query_exec_script(void) __attribute__((warn_unused_result));
 
-/* Decodes the script's output into view; questions without an answer get an err. */
+/* Decodes the script's output into view. Sets an err for each query that has no response. */
 void query_exec_take(const char *output, size_t length, const char *boundary, struct agent_view *view);
 
 #endif

@@ -40,7 +40,7 @@ static void take_failure(struct access *access, struct err *failure)
 	static const char other_via[] = "or give a token: --token-file FILE, or CONSUL_HTTP_TOKEN";
 	struct err *err = &access->err;
 
-	/* Other failures may pass: try again next time. */
+	/* Other failures may be temporary, so the next call reads the Secret again. */
 	access->looked = failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND;
 	err_move(err, failure);
 	if (access->looked)

@@ -1,4 +1,4 @@
-/* Autopilot's settings, read and changed; and answers to operations. */
+/* This file decodes and edits autopilot's settings, and checks the responses to operations. */
 #include <string.h>
 
 #include "consul/agent/operation.h"
@@ -37,7 +37,7 @@ int autopilot_decode_json(const char *text, size_t length, struct autopilot_stat
 	return read_json(json, ret, err);
 }
 
-/* "CleanupDeadServers = true"; other lines are skipped. */
+/* Parses a line such as "CleanupDeadServers = true". Lines in other formats are skipped. */
 static int read_line(char *line, struct autopilot_state *settings, struct err *err)
 {
 	char *equals = strstr(line, " = ");
@@ -80,7 +80,7 @@ int autopilot_decode_text(const char *text, size_t length, struct autopilot_stat
 
 /* ------------------------------------------------------------------------------------------- changing */
 
-/* Sets key to value (taken over) in the settings. *ret_body is NULL if that changes nothing. */
+/* Sets key to value in the settings, and takes ownership of value. *ret_body is NULL if key already has that value. */
 static int edit(const char *text, size_t length, const char *key, cJSON *value, char **ret_body, int64_t *ret_index,
                 struct err *err)
 {
@@ -97,7 +97,7 @@ static int edit(const char *text, size_t length, const char *key, cJSON *value, 
 	if (index < 0)
 		return err_set(err, ERR_INVALID, "the autopilot configuration has no ModifyIndex");
 	is_so = cJSON_Compare(json_get(json, key), wanted, true);
-	while (json_get(json, key)) /* there may be several */
+	while (json_get(json, key)) /* The key may occur more than once. */
 		json_set(json, key, NULL);
 	json_set(json, key, TAKE(wanted));
 	*ret_index = index;
@@ -123,7 +123,7 @@ int operation_edit_migration(const char *text, size_t length, const char *argume
 
 /* -------------------------------------------------------------------------------------------- answers */
 
-/* The operation was sent: if the answer is not JSON, the outcome is unknown. */
+/* The operation was already sent, so its outcome is unknown if the response is not JSON. */
 static int parse_answer(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
 	if (json_parse(text, length, ret_json, err) == 0)

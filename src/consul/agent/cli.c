@@ -6,8 +6,9 @@
 #include "util/str.h"
 
 /*
- * The first line of stdin is the token, or empty. $0 is the number of bytes that follow, because stdin does not end.
- * The CLI would prefer the token file to the token.
+ * This script runs a command with a token and input. The first line of stdin is the token, or is empty. $0 is the
+ * number of bytes that follow, which the script needs because stdin is never closed. The script unsets the token file
+ * because the CLI would prefer that file to the token.
  */
 static const char with_input[] = "IFS= read -r t || exit\n"
                                  "[ -z \"$t\" ] || { export CONSUL_HTTP_TOKEN=\"$t\"; unset CONSUL_HTTP_TOKEN_FILE; }\n"
@@ -15,7 +16,10 @@ static const char with_input[] = "IFS= read -r t || exit\n"
                                  "if [ \"$0\" = none ]; then exec \"$@\"; fi\n"
                                  "head -c \"$0\" | \"$@\"\n";
 
-/* Writes a file that exports the token of stdin and the variables in the arguments, and prints its path. */
+/*
+ * This script writes a file that exports the token from stdin and the variables in the arguments. It prints the file's
+ * path.
+ */
 static const char keep_environment[] = "IFS= read -r t || exit\n"
                                        "[ -z \"$t\" ] || export CONSUL_HTTP_TOKEN=\"$t\"\n"
                                        "unset t\n"

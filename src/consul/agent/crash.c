@@ -6,10 +6,10 @@
 #include "consul/agent/pod_command.h"
 #include "util/mem.h"
 
-/* The script prints this directly before the signal: after that the container may end at any time. */
+/* The script prints this word just before it sends the signal. After that, the container may stop at any time. */
 #define SAID "signal"
 
-/* The script's own exit codes. */
+/* These are the exit codes that crash_script defines. */
 enum {
 	EXIT_NO_PROCESS = 70,
 	EXIT_NOT_WRITTEN = 73,
@@ -19,11 +19,13 @@ enum {
 };
 
 /*
- * $1: the data directory, or empty; $2: a peers.json of one line, or empty. Needs only builtins, mv, rm and sleep.
+ * This script kills Consul's process. $1 is the data directory, or empty. $2 is a one-line peers.json, or empty. The
+ * script needs only shell builtins, mv, rm and sleep.
  *
- * `read` drops the NULs of a command line, so that it begins "consulagent-server"; a shell with 'consul agent' in its
- * arguments has a space there. If containers share process ids, the cgroup tells which container a process belongs to.
- * If there are two (Go forks for a moment to start a check), both are killed.
+ * `read` drops the NUL bytes of a command line, so Consul's command line starts with "consulagent-server". A shell that
+ * has 'consul agent' in its arguments does not match, because it has a space between the words. If containers share a
+ * process namespace, the cgroup identifies the container of a process. If two processes match (Go forks briefly to
+ * start a health check), both are killed.
  */
 static const char crash_script[] = POD_SCRIPT_TO_ITS_END(
     "umask 022; trap '' PIPE\n"
@@ -115,7 +117,10 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 	}
 }
 
-/* The script may end with its container: its last output says how far it came. */
+/*
+ * Returns whether the script sent the signal. The script may be killed together with its container, so its output shows
+ * how far it got.
+ */
 static bool has_crashed(const struct pod_command *command)
 {
 	enum err_kind kind = command->err.kind;
@@ -127,7 +132,7 @@ static bool has_crashed(const struct pod_command *command)
 
 /* -------------------------------------------------------------------------------------------- exec */
 
-/* The server of an order; NULL with err if exec is not possible. */
+/* Returns the server that runs in pod. Returns NULL and sets err if exec into that pod is not possible. */
 static const struct server *find_server(const struct cluster_state *seen, const char *pod, struct err *err)
 {
 	const struct server *server = cluster_state_server_by_name(seen, pod);

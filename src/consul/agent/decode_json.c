@@ -1,4 +1,4 @@
-/* The agent's HTTP API: JSON. */
+/* This file decodes the JSON responses of the agent's HTTP API. */
 #include "decode.h"
 
 #include "consul/model/parse.h"
@@ -7,7 +7,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* A member as the JSON has it. */
+/* Holds the fields of one member in the JSON response. */
 struct member_json {
 	char *name;
 	char *address;
@@ -67,14 +67,14 @@ static int decode_member(const cJSON *item, struct member *ret, struct err *err)
 	ret->version = parse_version(json.build);
 	ret->datacenter = parse_text_or_null(json.datacenter);
 	ret->protocol = decode_number(json.protocol);
-	/* For bootstrap_expect 1 there is a tag `bootstrap` instead of a number. */
+	/* A server with bootstrap_expect 1 has the tag `bootstrap` instead of the tag `expect`. */
 	ret->expect = str_equal(json.bootstrap, "1") ? 1 : decode_number(json.expect);
-	/* Up to 1.8 only the second name (Consul's agent/consul/server_serf.go). */
+	/* Up to Consul 1.8, only the tag `nonvoter` exists (Consul's agent/consul/server_serf.go). */
 	ret->read_replica = json_at(item, "Tags.read_replica") || json_at(item, "Tags.nonvoter");
 	return 0;
 }
 
-/* The items of list, an array of at most max. */
+/* Stores the length of list in *ret_count. Fails if list is not an array, or has more than max items. */
 static int count_items(const cJSON *list, size_t max, const char *what, size_t *ret_count, struct err *err)
 {
 	*ret_count = (size_t)cJSON_GetArraySize(list);
@@ -187,7 +187,7 @@ static uint64_t counter_at(const cJSON *json, const char *path)
 	return str_to_uint64(json_string_at(json, path), &number) == 0 ? number : 0;
 }
 
-/* The flag at the first of these paths that has one: 1 or 0; -1: none has. */
+/* Returns the boolean (1 or 0) at the first of the paths that has a boolean, or -1 if no path has one. */
 static int64_t flag_at(const cJSON *json, const char *path, const char *other, const char *third)
 {
 	const char *const paths[] = { path, other, third };
@@ -201,7 +201,7 @@ static int64_t flag_at(const cJSON *json, const char *path, const char *other, c
 	return -1;
 }
 
-/* verify_incoming is for RPC and HTTPS, verify_incoming_rpc for RPC alone. */
+/* verify_incoming applies to both RPC and HTTPS, whereas verify_incoming_rpc applies only to RPC. */
 static int64_t verifies_incoming(const cJSON *json)
 {
 	int64_t rpc =
@@ -211,7 +211,10 @@ static int64_t verifies_incoming(const cJSON *json)
 	return rpc > both ? rpc : both;
 }
 
-/* In ACLResolverSettings from Consul 1.10 on. */
+/*
+ * Returns whether the default ACL policy is "allow", or -1 if unknown. Since Consul 1.10, the policy is in
+ * ACLResolverSettings.
+ */
 static int64_t acls_allow(const cJSON *json)
 {
 	const char *policy = json_string_at(json, "DebugConfig.ACLResolverSettings.ACLDefaultPolicy");
@@ -221,7 +224,7 @@ static int64_t acls_allow(const cJSON *json)
 	return policy ? str_equal(policy, "allow") : -1;
 }
 
-/* Flat up to Consul 1.11, in TLS.InternalRPC from 1.12 on. */
+/* The TLS settings are directly in DebugConfig up to Consul 1.11, and in TLS.InternalRPC since 1.12. */
 static void fill_security(const cJSON *json, struct self *self)
 {
 	self->verifies_outgoing =
@@ -233,7 +236,7 @@ static void fill_security(const cJSON *json, struct self *self)
 	self->acls_allow = acls_allow(json);
 }
 
-/* The file or else the directory, of the settings of one port. */
+/* Returns the CA file from the TLS settings of one port, or the CA directory if no file is set. */
 static char *authorities_of(const cJSON *settings)
 {
 	char *file = parse_text_or_null(json_string_at(settings, "CAFile"));
@@ -241,7 +244,7 @@ static char *authorities_of(const cJSON *settings)
 	return file ? file : parse_text_or_null(json_string_at(settings, "CAPath"));
 }
 
-/* Up to Consul 1.11 all ports have the same files. */
+/* Up to Consul 1.11, all ports use the same certificate and CA files. */
 static void fill_files(const cJSON *config, struct self *self)
 {
 	static const char *const ports[TLS_PORTS] = { "TLS.InternalRPC", "TLS.HTTPS", "TLS.GRPC" };
@@ -258,7 +261,7 @@ static void fill_files(const cJSON *config, struct self *self)
 	}
 }
 
-/* Of "tcp://10.244.0.7:8300"; NULL for other addresses. */
+/* Returns the host and port of an address such as "tcp://10.244.0.7:8300", or NULL if it is not a TCP address. */
 static const char *tcp_address(const cJSON *item)
 {
 	static const char scheme[] = "tcp://";
@@ -293,7 +296,7 @@ static void fill_diagnostics(const cJSON *json, struct self *self)
 	const cJSON *config = json_get(json, "DebugConfig"), *telemetry = json_get(config, "Telemetry");
 	const char *retention = json_string_at(telemetry, "PrometheusOpts.Expiration");
 
-	/* Before Consul 1.9. */
+	/* Before Consul 1.9, the setting is named PrometheusRetentionTime. */
 	retention = retention ? retention : json_string_at(telemetry, "PrometheusRetentionTime");
 	self->has_metrics = parse_duration_ms(retention) > 0 && json_bool_at(telemetry, "DisableHostname", false) &&
 	                    str_equal(json_string_at(telemetry, "MetricsPrefix"), "consul");
@@ -328,7 +331,7 @@ static void fill_self(const cJSON *json, struct self *self)
 	self->last_contact_ms = parse_duration_ms(json_string_at(json, "Stats.raft.last_contact"));
 	self->gossip_known = json_string_at(json, "Stats.serf_lan.encrypted") != NULL;
 	self->gossip_encrypted = str_equal(json_string_at(json, "Stats.serf_lan.encrypted"), "true");
-	/* Up to Consul 0.9 the settings are in Config, later in DebugConfig. */
+	/* The settings are in Config up to Consul 0.9, and in DebugConfig in later versions. */
 	self->leave_on_terminate =
 	    flag_at(json, "DebugConfig.LeaveOnTerm", "Config.LeaveOnTerm", "Config.LeaveOnTerminate");
 	self->data_dir = parse_text_or_null(data_dir ? data_dir : json_string_at(json, "Config.DataDir"));
@@ -355,7 +358,7 @@ int decode_self_json(const char *text, size_t length, struct agent_view *view, s
 	view->self_known = true;
 	configuration = json_string_at(json, "Stats.raft.latest_configuration");
 	if (configuration && decode_latest_configuration(configuration, view, &unreadable) < 0)
-		return 0; /* documented: the peers stay unknown */
+		return 0; /* The peers remain unknown, as decode.h documents. */
 	return 0;
 }
 

@@ -1,4 +1,4 @@
-/* The CLI's output, by way of exec: tables and `consul info`. */
+/* This file decodes the CLI output that exec returns: tables and `consul info`. */
 #include "decode.h"
 
 #include <string.h>
@@ -13,17 +13,20 @@
  * (warnings of the image's entrypoint), and so are empty lines; lines end with "\n" or "\r\n".
  */
 #define COLUMNS_MAX ((size_t)32)
-#define SHOWN_BYTES 60 /* how much of a line an error shows */
+#define SHOWN_BYTES 60 /* The maximum length of a line quoted in an error. */
 
 struct columns {
-	const char *rest; /* unread text; borrowed */
+	const char *rest; /* The unread text (borrowed). */
 	size_t length;
 	struct strv headers;
-	size_t starts[COLUMNS_MAX]; /* byte offset of each header in its line */
-	struct strv cells;          /* of the current row, as many as headers */
+	size_t starts[COLUMNS_MAX]; /* The byte offset of each header in the header line. */
+	struct strv cells;          /* The cells of the current row, one for each header. */
 };
 
-/* The next line as a string, without its end, tabs as spaces; NULL at the end of the text. */
+/*
+ * Returns a copy of the next line, without its line ending and with tabs replaced by spaces. Returns NULL at the end of
+ * the text.
+ */
 static char *take_line(struct columns *columns)
 {
 	const char *end;
@@ -45,7 +48,10 @@ static char *take_line(struct columns *columns)
 	return line;
 }
 
-/* Splits at two or more spaces; starts (may be NULL) gets the offsets of the first COLUMNS_MAX cells. */
+/*
+ * Splits line into cells at every run of two or more spaces. If starts is not NULL, it receives the offsets of the
+ * first COLUMNS_MAX cells.
+ */
 static void split_cells(const char *line, struct strv *cells, size_t *starts)
 {
 	const char *at = line + strspn(line, " ");
@@ -70,7 +76,10 @@ static bool has_all(const struct strv *cells, const char *const *names)
 	return true;
 }
 
-/* Finds the header: the first line that has all names as cells. what names the table in errors ("members"). */
+/*
+ * Finds the header, which is the first line that contains all names as cells. `what` is the table's name in error
+ * messages ("members").
+ */
 static int columns_begin(struct columns *columns, const char *text, size_t length, const char *const *names,
                          const char *what, struct err *err)
 {
@@ -93,7 +102,10 @@ static int columns_begin(struct columns *columns, const char *text, size_t lengt
 	return err_set(err, ERR_INVALID, "no table of %s in the output, which begins with \"%s\"", what, shown);
 }
 
-/* Cuts by position, for rows with empty cells. False if the text crosses a column. */
+/*
+ * Splits line at the column offsets of the header, which is needed for rows with empty cells. Returns false if a cell's
+ * text crosses a column boundary.
+ */
 static bool cut_cells(struct columns *columns, const char *line)
 {
 	size_t length = strlen(line), count = columns->headers.count;
@@ -112,7 +124,7 @@ static bool cut_cells(struct columns *columns, const char *line)
 	return true;
 }
 
-/* Reads the next row. Returns 1, or 0 at the end. */
+/* Reads the next row. Returns 1 if there was a row, or 0 at the end of the table. */
 static int columns_next(struct columns *columns, struct err *err)
 {
 	char *line;
@@ -136,7 +148,7 @@ static int columns_next(struct columns *columns, struct err *err)
 	return 0;
 }
 
-/* NULL: there is no such column. */
+/* Returns the current row's cell in the column with this header, or NULL if there is no such column. */
 static const char *columns_cell(const struct columns *columns, const char *header)
 {
 	for (size_t i = 0; i < columns->cells.count && i < columns->headers.count; i++)
@@ -160,7 +172,7 @@ static bool is_blank(const char *text, size_t length)
 	return length == 0;
 }
 
-/* One "key=value" of -detailed. */
+/* Applies one "key=value" tag from the output of `consul members -detailed`. */
 static void apply_tag(struct member *member, const char *tag)
 {
 	const char *equals = strchr(tag, '=');
@@ -184,7 +196,7 @@ static void apply_tag(struct member *member, const char *tag)
 	else if (str_equal(key, "read_replica") || str_equal(key, "nonvoter"))
 		member->read_replica = true;
 	else if (str_equal(key, "bootstrap") && str_equal(equals + 1, "1"))
-		member->expect = 1; /* there is no tag `expect` then */
+		member->expect = 1; /* Such a server has no `expect` tag. */
 }
 
 static int read_member(const struct columns *table, struct member *ret, struct err *err)
@@ -211,11 +223,11 @@ static int read_member(const struct columns *table, struct member *ret, struct e
 	return 0;
 }
 
-/* Makes room for one more element; the array doubles. */
+/* Returns the array with space for one more element. The capacity doubles when the array is full. */
 static void *grow(void *array, size_t count, size_t size)
 {
 	if (count & (count - 1))
-		return array; /* doubled at powers of two only */
+		return array; /* The array is full only when count is a power of two. */
 	return xreallocarray(array, count ? count * 2 : 1, size);
 }
 
@@ -317,7 +329,10 @@ int decode_raft_text(const char *text, size_t length, struct agent_view *view, s
 
 /* ----------------------------------------------------------------------- latest_configuration */
 
-/* The text between label and until, and moves behind it; NULL if at does not begin with label. */
+/*
+ * Returns a copy of the text between label and until, and advances *at past until. Returns NULL if *at does not start
+ * with label, or if until is missing.
+ */
 static char *take_between(const char **at, const char *label, const char *until)
 {
 	const char *start, *end;
@@ -383,7 +398,7 @@ int decode_latest_configuration(const char *text, struct agent_view *view, struc
 
 /* ---------------------------------------------------------------------------------------- info */
 
-/* The state while the lines are read. */
+/* Holds the parser's state while the lines of `consul info` are read. */
 struct info {
 	struct agent_view *view;
 	char *section;
@@ -449,7 +464,10 @@ static void apply_info(struct info *info, const char *key, const char *value)
 	}
 }
 
-/* "raft:" begins a section, "\tterm = 2" is a value in it, which may be empty. Other lines are skipped. */
+/*
+ * A line such as "raft:" starts a section. A line such as "\tterm = 2" sets a value in that section, and the value may
+ * be empty. Other lines are skipped.
+ */
 static void apply_line(struct info *info, char *line)
 {
 	size_t length = strlen(line);
@@ -501,7 +519,7 @@ int decode_info_text(const char *text, size_t length, struct agent_view *view, s
 	self_take_last(&view->self, info.snapshot_index, info.snapshot_term);
 	view->self_known = true;
 	if (info.configuration && decode_latest_configuration(info.configuration, view, &unreadable) < 0)
-		return 0; /* documented: the peers stay unknown */
+		return 0; /* The peers remain unknown, as decode.h documents. */
 	return 0;
 }
 

@@ -3,10 +3,15 @@
 #include "kube/stream/exchange.h"
 #include "util/buf.h"
 
-/* RFC 1035, 4.1 and 4.2.2: over TCP, a message follows its length. Its fourth byte contains RA and RCODE. */
+/*
+ * Over TCP, each message is preceded by its length. The fourth byte of the message contains the RA flag and RCODE (RFC
+ * 1035, 4.1 and 4.2.2).
+ */
 enum { LENGTH_BYTES = 2, HEADER_BYTES = 12, LABEL_MAX = 63, QUESTION_MAX = 255, FLAG_RA = 0x80, RCODE_MASK = 0xf };
 
-/* Asks for SRV records, because they exist with both IPv4 and IPv6. Returns false if name is not a DNS name. */
+/*
+ * Appends a query for SRV records, because they exist with both IPv4 and IPv6. Returns false if name is not a DNS name.
+ */
 static bool add_question(const char *name, struct buf *out)
 {
 	static const unsigned char header[LENGTH_BYTES + HEADER_BYTES] = { 0, 0, 'k', 'c', 0, 0, 0, 1 };

@@ -44,7 +44,7 @@ static void add_pool(struct keyring *ring, const cJSON *json)
 		add_entry(ring, key, json_get(json, "PrimaryKeys"));
 }
 
-/* The keys of these objects are gossip keys. */
+/* Wipes the field names of the JSON objects, because the gossip keys are used as field names. */
 static void wipe_names(cJSON *json)
 {
 	for (; json; json = json->next) {

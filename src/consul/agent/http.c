@@ -4,9 +4,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* One call while it is under way. */
+/* Holds the state of one call while the call is in progress. */
 struct transfer {
-	struct kube_tunnel *tunnel; /* NULL: it shares that of an earlier call */
+	struct kube_tunnel *tunnel; /* NULL if the call shares the tunnel of an earlier call. */
 	struct kube_tunnel_call call;
 };
 

@@ -13,41 +13,47 @@
 #define PEER_PATH      "/v1/operator/raft/peer"
 #define RESPONSE_CODE  "Unexpected response code: "
 
-/* One operation: its request in the HTTP API, its CLI command, and the ACL permission that it needs. */
+/* Describes one operation: its HTTP API request, its CLI command, and the ACL permission that it requires. */
 struct operation_row {
-	const char *what;       /* a verb, as after "refuses to": "force-leave" */
-	const char *any_server; /* what an empty argument means; NULL: it must not be empty */
-	const char *right;      /* the ACL permission */
+	const char *what;       /* The verb that follows "refuses to" in errors, such as "force-leave". */
+	const char *any_server; /* Describes an empty argument in errors. NULL if the argument is required. */
+	const char *right;      /* The required ACL permission. */
 
 	enum kube_method method;
 	const char *path;
-	const char *before; /* before the argument in the URL: "?id="; NULL: the URL has no argument */
-	const char *after;  /* after the argument; NULL: nothing */
+	const char *before; /* The text before the argument in the URL ("?id="), or NULL if the URL has no argument. */
+	const char *after;  /* The text after the argument in the URL, or NULL. */
 
-	const char *command[5]; /* after "consul", NULL-terminated */
-	const char *flag;       /* directly before the argument: "-id="; "": nothing; NULL: no argument */
+	const char *command[5]; /* The words after "consul", NULL-terminated. */
+	const char *flag;       /* The prefix of the CLI argument ("-id=" or ""), or NULL if there is no argument. */
 
-	/* Without an argument in the URL: changes what GET answered, to be sent back with ?cas. */
+	/*
+	 * If set, the argument is not part of the URL. Instead, this function edits the settings that a GET request
+	 * returned, and the result is sent back with ?cas.
+	 */
 	int (*edit)(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
 	            struct err *err);
-	/* Checks an answer of status 200; ERR_PROTOCOL: the outcome is unknown. NULL: it means success. */
+	/*
+	 * Checks a response with status 200. ERR_PROTOCOL means that the outcome is unknown. If check is NULL, status
+	 * 200 means success.
+	 */
 	int (*check)(const char *text, size_t length, struct err *err);
 };
 
-/* One attempt to send an operation. */
+/* Holds the state of one attempt to send an operation. */
 struct attempt {
-	/* in, borrowed */
+	/* These inputs are borrowed. */
 	struct kube_client *client;
 	const struct server *server;
-	const char *token; /* secret; NULL: none */
+	const char *token; /* The ACL token (secret), or NULL. */
 	const struct operation_row *row;
 	const char *argument;
 	int64_t deadline_ms;
-	struct kube_tunnel *tunnel; /* while that way is tried */
-	/* out */
+	struct kube_tunnel *tunnel; /* Set only while the tunnel is being tried. */
+	/* The remaining fields are outputs. */
 	long http_status;
-	struct buf answer; /* the body, or what the CLI printed */
-	bool untouched;    /* it failed without effect: the other way may be tried */
+	struct buf answer; /* The response body, or the output of the CLI. */
+	bool untouched;    /* The attempt failed without any effect, so the other transport may be tried. */
 };
 
 static const struct operation_row rows[] = {
@@ -144,7 +150,7 @@ static const struct operation_row rows[] = {
 	},
 };
 
-/* A question, but sent in the same ways. */
+/* This request only reads, but it is sent like an operation, through a tunnel or exec. */
 static const struct operation_row get_autopilot = {
 	.what = "read autopilot's settings",
 	.right = "operator:read",
@@ -155,7 +161,10 @@ static const struct operation_row get_autopilot = {
 
 /* -------------------------------------------------------------------------------------------- errors */
 
-/* Marks an attempt that failed before the operation was sent: untouched, and with a kind that no outcome has. */
+/*
+ * Marks an attempt that failed before the operation was sent as untouched. Error kinds that would be mistaken for an
+ * outcome of the operation are changed to ERR_UNREACHABLE.
+ */
 static int not_sent(struct attempt *attempt, struct err *err)
 {
 	if (err->kind == ERR_INTERRUPTED)
@@ -166,7 +175,7 @@ static int not_sent(struct attempt *attempt, struct err *err)
 	return -1;
 }
 
-/* "force-leave consul-7", printable. */
+/* Returns a printable description of the operation, such as "force-leave consul-7". */
 static char *describe(const struct attempt *attempt)
 {
 	const struct operation_row *row = attempt->row;
@@ -184,7 +193,10 @@ static int fail_as_unsupported(const struct attempt *attempt, struct err *err)
 	               attempt->server->name, order);
 }
 
-/* Consul's errors have no codes; these messages are the same from 0.8 to 1.22. The first match counts. */
+/*
+ * Returns the error kind for an error message from Consul, whose errors have no codes. These messages are identical
+ * from Consul 0.8 to 1.22. The first match is used.
+ */
 static enum err_kind meaning_of(long http_status, const char *words)
 {
 	static const struct {
@@ -211,7 +223,10 @@ static enum err_kind meaning_of(long http_status, const char *words)
 	return http_status == 429 || http_status == 503 ? ERR_UNAVAILABLE : ERR_FAILED;
 }
 
-/* words: one line, may be "". http_status: 0 if unknown. */
+/*
+ * Sets err for an operation that Consul refused. words is Consul's message as one line, and may be "". http_status is 0
+ * if it is unknown.
+ */
 static int fail_as_refused(struct attempt *attempt, long http_status, const char *words, struct err *err)
 {
 	_cleanup_free_ char *order = describe(attempt), *shown = str_visible(words, AGENT_SHOWN_BYTES);
@@ -230,7 +245,7 @@ static int fail_as_refused(struct attempt *attempt, long http_status, const char
 
 /* ----------------------------------------------------------------------------------------- by tunnel */
 
-/* The answer is in attempt->answer. Fails if it is missing or incomplete. */
+/* Sends one request and stores the response in attempt->answer. Fails if the response is missing or incomplete. */
 static int request(struct attempt *attempt, enum kube_method method, const char *path, const char *body,
                    struct err *err)
 {
@@ -245,7 +260,7 @@ static int request(struct attempt *attempt, enum kube_method method, const char 
 	attempt->answer = call.body_out;
 	attempt->http_status = call.http_status;
 	err_release(&call.err);
-	if (status < 0 && err->kind == ERR_NOT_FOUND) /* from Kubernetes: the pod is gone */
+	if (status < 0 && err->kind == ERR_NOT_FOUND) /* This error is from Kubernetes: the pod was deleted. */
 		err->kind = ERR_UNREACHABLE;
 	return status;
 }
@@ -262,7 +277,10 @@ static int check_status(struct attempt *attempt, struct err *err)
 	return attempt->http_status == 200 ? 0 : fail_as_refused(attempt, attempt->http_status, words, err);
 }
 
-/* A request before the operation, in the same tunnel: if it fails, nothing was changed for sure. */
+/*
+ * Tests the tunnel with a harmless request before the operation is sent. If this request fails, it is certain that
+ * nothing was changed.
+ */
 static int check_tunnel(struct attempt *attempt, struct err *err)
 {
 	const char *name = attempt->server->name;
@@ -292,7 +310,10 @@ static void add_path(const struct attempt *attempt, struct buf *path)
 	buf_adds(path, row->after ? row->after : "");
 }
 
-/* Reads the settings and adds their index to path. *ret_body has the changed settings; NULL: nothing changes. */
+/*
+ * Reads the current settings and appends their index to path. *ret_body receives the changed settings, or NULL if
+ * nothing changes.
+ */
 static int edit(struct attempt *attempt, struct buf *path, char **ret_body, struct err *err)
 {
 	const struct buf *settings = &attempt->answer;
@@ -347,7 +368,10 @@ static int send_by_tunnel(struct attempt *attempt, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- by exec */
 
-/* The CLI would read an argument that begins with - as an option. */
+/*
+ * Appends the operation's argument to words. Rejects a plain argument that starts with "-", because the CLI would treat
+ * it as an option.
+ */
 static int add_argument(struct strv *words, struct attempt *attempt, struct err *err)
 {
 	const char *flag = attempt->row->flag, *argument = attempt->argument;
@@ -364,7 +388,10 @@ static int add_argument(struct strv *words, struct attempt *attempt, struct err 
 	return 0;
 }
 
-/* "…: Unexpected response code: 500 (WORDS)": the agent's answer. */
+/*
+ * Sets err and returns true if the CLI's message quotes a response from the agent: "…: Unexpected response code: 500
+ * (WORDS)".
+ */
 static bool take_response(struct attempt *attempt, const char *words, struct err *err)
 {
 	const char *code = strstr(words, RESPONSE_CODE);
@@ -384,7 +411,10 @@ static bool take_response(struct attempt *attempt, const char *words, struct err
 	return true;
 }
 
-/* "Put "http://127.0.0.1:8500/…": EOF": the CLI cannot talk to the agent, or the agent has ended. */
+/*
+ * Handles a connection error such as "Put "http://127.0.0.1:8500/…": EOF". Either the CLI cannot connect to the agent,
+ * or the agent has exited.
+ */
 static int take_connection(struct attempt *attempt, const char *words, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(words, AGENT_SHOWN_BYTES);
@@ -414,8 +444,8 @@ static int take_failure(struct attempt *attempt, int exit_code, const char *word
 }
 
 /*
- * Messages of the container runtime, the kubelet and the API server for a command that was not started. Other errors
- * may mean that a connection broke while the command ran.
+ * Returns whether cause is a message with which the container runtime, the kubelet or the API server reports that a
+ * command was not started. Other errors may mean that a connection broke while the command was running.
  */
 static bool was_not_started(const struct err *cause)
 {
@@ -429,8 +459,9 @@ static bool was_not_started(const struct err *cause)
 }
 
 /*
- * The command did not end normally. It did not start if the upgrade was refused (FORBIDDEN, NOT_FOUND) or the runtime
- * could not start it; for a timeout, its cause says so.
+ * Handles a command that did not exit normally. The command did not start if the connection upgrade was refused
+ * (ERR_FORBIDDEN, ERR_NOT_FOUND), or if the runtime could not start it. After a timeout, the error's cause shows
+ * whether the command started.
  */
 static int take_exec_error(struct attempt *attempt, struct err *cause)
 {
@@ -448,7 +479,7 @@ static int send_by_exec(struct attempt *attempt, struct err *err)
 	_cleanup_pod_command_ struct pod_command command =
 	    cli_command(attempt->server, attempt->token, attempt->row->command, NULL);
 
-	command.purpose = NULL; /* exec's own error tells whether the command has started */
+	command.purpose = NULL; /* Keep the original exec error, which shows whether the command started. */
 	if (add_argument(&command.words, attempt, err) < 0)
 		return -1;
 	if (pod_run(attempt->client, &command, attempt->deadline_ms, err) < 0)
@@ -473,14 +504,20 @@ static int try_via(struct attempt *attempt, enum agent_via via, struct err *err)
 
 	attempt->untouched = false;
 	status = via == VIA_EXEC ? send_by_exec(attempt, err) : send_by_tunnel(attempt, err);
-	/* A question changes nothing. Without a leader the other way would fail, too. */
+	/*
+	 * A GET request changes nothing, so the other transport may be tried. If there is no leader, however, the other
+	 * transport would also fail.
+	 */
 	if (status < 0 && attempt->row->method == KUBE_GET && err->kind != ERR_INTERRUPTED &&
 	    err->kind != ERR_UNAVAILABLE)
 		attempt->untouched = true;
 	return status;
 }
 
-/* Both ways failed without effect: one err with both messages, of the first one's kind. */
+/*
+ * Combines the errors after both transports failed without any effect. The result has both messages, and the kind of
+ * the first error.
+ */
 static int both_failed(enum agent_via first_via, struct err *first, struct err *second, struct err *err)
 {
 	const struct err *tunnel = first_via == VIA_TUNNEL ? first : second;
@@ -491,7 +528,10 @@ static int both_failed(enum agent_via first_via, struct err *first, struct err *
 	return err_move(err, first);
 }
 
-/* *ret_via is the way that was used last. */
+/*
+ * Sends the operation through one transport, and falls back to the other if that is allowed. *ret_via is the transport
+ * that was used last.
+ */
 static int send_either_way(struct attempt *attempt, enum agent_via wanted, enum agent_via *ret_via, struct err *err)
 {
 	enum agent_via via = wanted == VIA_NONE ? attempt->server->view.via : wanted;
@@ -512,7 +552,10 @@ static int send_either_way(struct attempt *attempt, enum agent_via wanted, enum 
 	return err_move(err, &second);
 }
 
-/* Servers shorten a path like "a/../b", which then means another request. The CLI does not escape its arguments. */
+/*
+ * Returns whether argument is safe to use in a URL path. HTTP servers normalize a path such as "a/../b", which would
+ * turn it into a different request. The CLI does not escape its arguments.
+ */
 static bool is_plain_path(const char *argument)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;
@@ -524,7 +567,7 @@ static bool is_plain_path(const char *argument)
 	return true;
 }
 
-/* Refuses what neither way can send. */
+/* Rejects an argument that cannot be sent through either the tunnel or exec. */
 static int check_argument(const struct operation_row *row, const char *argument, struct err *err)
 {
 	int64_t number;
@@ -543,8 +586,9 @@ static int check_argument(const struct operation_row *row, const char *argument,
 }
 
 /*
- * deploy creates the Secret before Consul knows its token (consul/security/acl.h), and Consul refuses every request
- * with an unknown token. The recovery token suffices to join and leave.
+ * Sends the operation. If Consul does not know the Secret's token, retries with the recovery token, and then without a
+ * token. This is needed because `deploy` creates the Secret before Consul knows the token (consul/security/acl.h), and
+ * Consul refuses every request with an unknown token. The recovery token is sufficient to join and leave.
  */
 static int send_by_access(struct attempt *attempt, const struct access *access, enum agent_via *ret_via,
                           struct err *err)

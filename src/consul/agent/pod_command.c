@@ -52,14 +52,14 @@ void pod_command_release(struct pod_command *command)
 	*command = (struct pod_command){ 0 };
 }
 
-/* A kube_sink. */
+/* Implements kube_sink by forwarding the data to the command's own sink. */
 static int pass_on(void *context, const void *data, size_t length, struct err *err)
 {
 	struct pod_command *command = context;
 
 	if (command->sink(command->sink_context, data, length, err) == 0)
 		return 0;
-	command->purpose = NULL; /* the pod is not the cause */
+	command->purpose = NULL; /* The sink failed, so the error must not blame the pod. */
 	return -1;
 }
 
@@ -77,7 +77,7 @@ static struct kube_exec exec_of(struct pod_command *command)
 	return exec;
 }
 
-/* Takes over all that exec owns. */
+/* Moves the results from exec to command, which takes ownership of them. */
 static void take_result(const struct kube_client *client, struct kube_exec *exec, struct pod_command *command)
 {
 	command->exit_code = exec->exit_code;

@@ -1,4 +1,4 @@
-/* The questions, how long to wait for each server, and which token it gets. */
+/* This file defines the queries, how long to wait for each server, and which token is sent to it. */
 #include "consul/agent/query.h"
 
 #include <assert.h>
@@ -14,9 +14,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define SHOWN_BYTES 200 /* how much of an agent's error an err quotes */
+#define SHOWN_BYTES 200 /* The maximum length of an agent's error quoted in an err. */
 
-/* raft comes before self: then self need not decode the peers. */
+/* The raft query comes before the self query, so that the peers do not have to be decoded from self. */
 const struct query_question query_questions[QUERY_QUESTIONS] = {
 	[QUERY_MEMBERS] = {
 	    .name = "members",
@@ -57,7 +57,7 @@ const struct query_question query_autopilot = {
 	.known_offset = offsetof(struct agent_view, autopilot.known),
 };
 
-/* It needs Consul 1.10. */
+/* The autopilot query requires Consul 1.10 or later. */
 enum { AUTOPILOT_MINOR = 10 };
 
 bool query_has_autopilot(const struct agent_view *view)
@@ -141,33 +141,36 @@ bool query_is_refused(const struct agent_view *view)
 /* ----------------------------------------------------------- all servers at the same time, each once */
 
 /*
- * Servers that are down cost little time. If Kubernetes reports a server's node as NotReady, waiting ends when the
- * servers on other nodes have answered; if most servers report it as failed, after 1.5 s. A slow cluster gets more
- * time. All other servers have until the deadline.
+ * Servers that are down must not delay the result for long. If Kubernetes reports a server's node as NotReady, the wait
+ * ends when the servers on the other nodes have responded. If most servers report a server as failed, the wait ends
+ * after 1.5 s. These limits are longer in a slow cluster. All other servers have until the deadline.
  *
- * If one server takes long, the others are asked again: their answers may be older than its failure.
+ * If one server takes a long time, the other servers are queried again, because their responses may predate that
+ * server's failure.
  *
- * AT_ONCE servers are asked at the same time, which limits memory and descriptors. One that takes longer than
- * ROOM_TICKS makes room for the next.
+ * At most AT_ONCE servers are queried at the same time, which limits the use of memory and file descriptors. A server
+ * that takes longer than ROOM_TICKS no longer counts toward this limit.
  *
- * Tunnels open while the token is read.
+ * The tunnels are opened while the token is being read.
  */
 
 /*
- * Time is counted in ticks of the loop: if this program did not run for a while, it reads the answers that arrived
- * before it stops waiting for a server.
+ * Time is counted in ticks of the event loop rather than by the clock. If the plugin was suspended for a while, it
+ * therefore reads the responses that have arrived before it gives up on a server.
  */
 #define TICK_MS ((int64_t)100)
 
 enum {
-	LOST_TICKS = 5,      /* for a server on a NotReady node; Kubernetes notices its return late */
-	ALL_LOST_TICKS = 30, /* the same if no server has answered: Kubernetes may be wrong */
-	FAILED_TICKS = 15,   /* for a server that most others report as failed */
-	OLD_TICKS = 20,      /* then answered servers are asked again */
-	SLOW_TIMES = 4,      /* each limit is at least this many times the slowest answer */
+	/* The wait for a server on a NotReady node. Kubernetes is slow to notice a node's recovery. */
+	LOST_TICKS = 5,
+	ALL_LOST_TICKS = 30, /* Replaces LOST_TICKS if no server has responded, because Kubernetes may be wrong. */
+	FAILED_TICKS = 15,   /* The wait for a server that most other servers report as failed. */
+	OLD_TICKS = 20,      /* After this time, servers that have responded are queried again. */
+	SLOW_TIMES = 4,      /* Each limit is at least this multiple of the slowest response time. */
 	ROOM_TICKS = 10,
 	AT_ONCE = 64,
-	FEW = 9, /* most servers that are asked in one round trip: it costs each of them more */
+	/* With more servers than this, queries are not sent in one round trip, which adds load to each server. */
+	FEW = 9,
 };
 
 enum asking_state { IS_WAITING, IS_ASKED, IS_DONE };
@@ -177,37 +180,37 @@ struct query_run {
 	struct query_target *target;
 	struct query_tunnel *tunnel;
 	struct query_exec *exec;
-	struct agent_view tunnel_view; /* the tunnel's result, while exec is tried */
-	struct agent_view old_view;    /* the first answer, while it is asked again */
+	struct agent_view tunnel_view; /* The tunnel's result, kept while exec is tried. */
+	struct agent_view old_view;    /* The first response, kept while the server is queried again. */
 	bool is_again;
 	enum asking_state state;
-	int started; /* tick */
+	int started; /* The tick at which the query started. */
 };
 
-/* One for each cluster. */
+/* Holds the state of the queries to one cluster. */
 struct round {
 	struct rounds *all;
 	struct kube_client *client;
 	enum agent_via via;
-	bool has_token; /* it is known, or that there is none */
+	bool has_token; /* Whether the token lookup has finished, even if it found no token. */
 	const char *token;
 	int64_t deadline_ms;
 	struct query_run *askings;
 	size_t count;
 	struct query_cache cache;
 	int ticks;
-	int last_done; /* tick */
-	int slowest;   /* ticks that the slowest answer took */
+	int last_done; /* The tick at which a query last finished. */
+	int slowest;   /* The slowest response time, in ticks. */
 };
 
 struct rounds {
 	struct round *items;
 	size_t count;
-	size_t left; /* servers of all clusters */
+	size_t left; /* The number of unfinished servers in all clusters. */
 	struct loop_timer *timer;
 };
 
-/* A server that does not answer again in time keeps its first answer: it may be slow. */
+/* Restores a server's first response if the repeated query timed out, because the server may just be slow. */
 static void take_old_back(struct query_run *run)
 {
 	struct agent_view *view = run->target->view;
@@ -257,8 +260,9 @@ static void drop_client(const struct query_target *target)
 }
 
 /*
- * After a timeout there is no time for exec, and the pod would hang again. Consul refuses our token either way; without
- * one, the container may have its own.
+ * Returns whether exec is worth trying after the tunnel failed. After a timeout, no time is left for exec, and the pod
+ * would hang again. If Consul refused the plugin's token, it would also refuse that token through exec. If the plugin
+ * has no token, exec may succeed because the container may have its own token.
  */
 static bool exec_may_do_better(const struct agent_view *view, const char *token)
 {
@@ -268,7 +272,10 @@ static bool exec_may_do_better(const struct agent_view *view, const char *token)
 	       view->self_err.kind != ERR_INTERRUPTED;
 }
 
-/* Both ways failed: one err with both messages, of the tunnel's kind. */
+/*
+ * Combines the errors after both the tunnel and exec failed. Each resulting error has both messages, and the kind of
+ * the tunnel's error.
+ */
 static void join_errors(struct agent_view *view, struct agent_view *tunnel_view)
 {
 	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
@@ -376,7 +383,10 @@ static size_t count_answers(const struct round *round)
 	return count;
 }
 
-/* All servers that have answered say so, and they are the majority. */
+/*
+ * Returns whether all servers that have responded report this server as failed or left, and those servers are a
+ * majority.
+ */
 static bool is_failed_for_most(const struct query_run *run)
 {
 	const struct round *round = run->round;
@@ -396,7 +406,7 @@ static bool is_failed_for_most(const struct query_run *run)
 	return saying > round->count / 2;
 }
 
-/* Why waiting for the server ends; NULL: it goes on. */
+/* Returns the reason to stop waiting for the server, or NULL to keep waiting. */
 static const char *why_given_up(const struct query_run *run)
 {
 	const struct round *round = run->round;
@@ -416,7 +426,7 @@ static void stop(struct query_run *run)
 	agent_view_release(&run->tunnel_view);
 }
 
-/* Drops its answers: they are older than its failure. */
+/* Stops waiting for the server. Its partial responses are discarded, because they predate its failure. */
 static void give_up(struct query_run *run, const char *why)
 {
 	struct agent_view *view = run->target->view;
@@ -442,7 +452,7 @@ static void start_again(struct query_run *run)
 	run->round->all->left++;
 }
 
-/* The last answer came long ago, and a server is still missing. */
+/* Returns whether the last response arrived long ago while a server has still not responded. */
 static bool are_answers_old(const struct round *round)
 {
 	if (!is_over(round, round->last_done, OLD_TICKS))
@@ -513,7 +523,7 @@ static int give_token(struct round *round, const struct query_group *group, stru
 	return 0;
 }
 
-/* interrupted: NULL if all are done. */
+/* Releases the round. interrupted is the error for the unfinished servers, or NULL if all servers have finished. */
 static void end_round(struct round *round, const struct err *interrupted)
 {
 	ARRAY_FOR_EACH (run, round->askings, round->count) {
@@ -526,7 +536,10 @@ static void end_round(struct round *round, const struct err *interrupted)
 	free(round->askings);
 }
 
-/* As query_groups, but each server is asked with one token only: the one that its group has after find_token. */
+/*
+ * Works like query_groups, but does not retry with other tokens. Each server is queried only with the token that its
+ * group has after find_token.
+ */
 static int query_all(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
 {
 	struct loop *loop = kube_client_loop(client);
@@ -557,8 +570,9 @@ bool query_token_is_unknown(const struct agent_view *view)
 }
 
 /*
- * The second answer replaces the first if it tells more. The recovery token may not read the raft configuration, so the
- * peers come from self; peers_err then says why the recovery token was used.
+ * Replaces the first response with the second if the server responded the second time. The recovery token is not
+ * allowed to read the Raft configuration, so the peers come from self. In that case, peers_err explains why the
+ * recovery token was used.
  */
 static void take_second(struct agent_view *view, struct agent_view *second)
 {
@@ -577,7 +591,10 @@ static void take_second(struct agent_view *view, struct agent_view *second)
 	agent_view_release(&worse);
 }
 
-/* Asks the servers that do not know the token again, with another token; NULL: none. */
+/*
+ * Repeats the queries to the servers that do not know the group's token. Uses `token` instead, or no token if it is
+ * NULL.
+ */
 static int ask_again(struct kube_client *client, const struct query_group *group, const char *token, struct err *err)
 {
 	struct query_target *targets = group->targets;
@@ -604,9 +621,10 @@ static int ask_again(struct kube_client *client, const struct query_group *group
 }
 
 /*
- * deploy creates the Secret before Consul knows its token (consul/security/acl.h), and Consul refuses every request
- * with an unknown token, even if ACLs allow requests without one. A server without a leader since its start knows only
- * its recovery token, which allows all questions but the raft configuration.
+ * Retries the servers that do not know the Secret's token, first with the recovery token and then without a token.
+ * `deploy` creates the Secret before Consul knows the token (consul/security/acl.h), and Consul refuses every request
+ * with an unknown token, even if ACLs allow requests without a token. A server that has had no leader since it started
+ * knows only its recovery token, which allows all queries except the one for the Raft configuration.
  */
 static int ask_doubtful(struct kube_client *client, const struct query_group *group, struct err *err)
 {

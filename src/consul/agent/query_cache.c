@@ -30,11 +30,13 @@ struct span {
 
 struct json_items {
 	char *text;
-	struct span *objects; /* in text; sorted */
+	struct span *objects; /* Sorted. The spans point into text. */
 	size_t count;
 };
 
-/* No object is the beginning of another. So an object is equal only to a text that begins with it, or is cut off in it.
+/*
+ * Compares only up to the length of the shorter span. No JSON object is a prefix of another object, so an object
+ * compares equal only to a text that starts with the object, or that ends in the middle of it.
  */
 static int compare_spans(const void *a, const void *b)
 {

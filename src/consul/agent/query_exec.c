@@ -1,6 +1,6 @@
 /*
- * Asks by exec: all questions in one shell script, or one exec for each where
- * the image has no shell.
+ * This file queries a server through exec. All queries run in one shell script. If the image has no shell, each query
+ * uses its own exec session.
  */
 #include "consul/agent/query_transport.h"
 
@@ -16,12 +16,13 @@
 #include "util/str.h"
 
 /*
- * The script uses curl or wget if the image has one, because each start of the CLI costs the server's container some 40
- * ms of CPU; else, and if that fails, the CLI. Address and token come from the container's environment, as for the CLI,
- * or the token from the first line of stdin. That token is in no argv: curl reads it from stdin, the CLI from its
- * environment, and wget is not used, since it can do neither. HTTPS is left to the CLI unless the certificate is not
- * verified. wget gets no timeout, on which some builds of busybox crash. Each answer ends with a line "BOUNDARY NAME
- * json|text STATUS".
+ * The script uses curl or wget if the image has one of them, because each start of the CLI costs about 40 ms of CPU
+ * time in the server's container. If neither exists, or if the request fails, the script uses the CLI. Like the CLI,
+ * the script takes the address and token from the container's environment. Alternatively, it reads the token from the
+ * first line of stdin. A token from stdin never appears in argv: curl reads it from stdin, the CLI reads it from its
+ * environment, and wget is not used because it can do neither. HTTPS requests use the CLI unless certificate
+ * verification is disabled. wget runs without a timeout, because some builds of busybox crash on that option. Each
+ * response ends with the line "BOUNDARY NAME json|text STATUS".
  */
 static const char script_head[] =
     "b=$0 k=$1\n"
@@ -47,7 +48,10 @@ static const char script_head[] =
     "o=$(\"$@\" 2>&1); s=$?; printf '%s\\n%s %s text %s\\n' \"$o\" \"$b\" \"$n\" \"$s\"\n"
     "}\n";
 
-/* Questions that need a leader come last, and are skipped if self (its answer is in o) says that there is none. */
+/*
+ * Queries that need a leader come last. They are skipped if the response to self, which is in $o, shows that there is
+ * no leader.
+ */
 static const char script_leader[] = "case $o in *'\"leader_addr\":\"\"'*|*'leader_addr = \n'*) l=no ;; *) l= ;; esac\n"
                                     "held() { printf 'No cluster leader\\n%s %s text 1\\n' \"$b\" \"$1\"; }\n";
 
@@ -63,11 +67,11 @@ struct query_exec {
 	const struct query_target *target;
 	int64_t deadline_ms;
 	char *boundary;
-	struct buf input;        /* the token as a line; empty: none */
-	struct strv environment; /* variables that the container lacks */
+	struct buf input;        /* The token as one line, or empty if there is no token. */
+	struct strv environment; /* Environment variables that the container does not set. */
 	struct strv argv;
-	struct kube_exec exec;                           /* of the script */
-	struct question_exec questions[QUERY_QUESTIONS]; /* without a shell: one exec each */
+	struct kube_exec exec;                           /* The exec session of the script. */
+	struct question_exec questions[QUERY_QUESTIONS]; /* One exec session for each query, if there is no shell. */
 	size_t left;
 	query_done *done;
 	void *context;
@@ -99,7 +103,7 @@ char *query_exec_script(void)
 	return buf_detach(&script);
 }
 
-/* The outcome of one CLI command. */
+/* Decodes the output of one CLI command into view, or sets the query's err if the command failed. */
 static void take_text(const struct query_question *question, const char *text, size_t length, int64_t status,
                       struct agent_view *view)
 {
@@ -129,7 +133,7 @@ static const struct query_question *question_named(const char *name)
 	return NULL;
 }
 
-/* line is what follows the boundary: " NAME json|text STATUS". */
+/* Decodes one response of the script. line is the text after the boundary: " NAME json|text STATUS". */
 static void take_answer(const char *line, const char *text, size_t length, struct agent_view *view)
 {
 	char name[16], form[8];
@@ -239,7 +243,7 @@ static void on_script_done(void *context, struct kube_exec *exec)
 		        exec->pod);
 	}
 	if (err_is_set(&exec->err)) {
-		/* Answers from before the failure are kept. */
+		/* Keep the responses that arrived before the failure. */
 		take_answers(buf_text(&exec->output), exec->output.len, query->boundary, query->target->view);
 		query_mark_unanswered(query->target->view, &exec->err);
 	} else {

@@ -1,9 +1,9 @@
 /*
- * Asks by tunnel, through the agent's HTTP API.
+ * This file queries a server through a tunnel to the agent's HTTP API.
  *
- * Clients use the HTTPS port, whose certificate expires. If the questions use plain HTTP, a handshake beside them shows
- * it. That saves a round trip, so it is also the shortcut for HTTPS servers with a plain port on their loopback
- * address.
+ * Clients use the HTTPS port, whose certificate can expire. If the queries use plain HTTP, a separate TLS handshake
+ * runs in parallel to fetch that certificate. This saves a round trip, so HTTPS servers that have a plain port on their
+ * loopback address are also queried like this. The code calls that case the "shortcut".
  */
 #include "consul/agent/query_transport.h"
 
@@ -14,16 +14,17 @@
 #include "util/mem.h"
 
 /*
- * How long to wait for the certificate, or for an answer that needs a leader, when all others are there. A server that
- * has not yet noticed the loss of its leader holds such a question for some 7 s, and still names the old leader.
+ * This is how long to wait for the certificate, or for a response that needs a leader, after all other responses have
+ * arrived. A server that has not yet noticed the loss of its leader blocks such a query for about 7 s, and still
+ * reports the old leader.
  */
 #define HELD_MS ((int64_t)2000)
 
 struct question_call {
 	struct query_tunnel *query;
-	const struct query_question *question; /* NULL: not asked */
+	const struct query_question *question; /* NULL if the query was not sent. */
 	struct kube_tunnel_call call;
-	bool answered; /* or given up */
+	bool answered; /* Also true if the query was abandoned. */
 };
 
 struct query_tunnel {
@@ -36,16 +37,17 @@ struct query_tunnel {
 
 	struct agent_endpoint endpoint;
 	bool is_shortcut;
-	bool has_spoken; /* the endpoint has answered with HTTP */
+	bool has_spoken; /* Whether the endpoint has returned an HTTP response. */
 	struct kube_tunnel *tunnel;
 	struct question_call calls[QUERY_QUESTIONS];
-	struct question_call autopilot; /* counts if the server is the leader */
-	struct question_call mesh;      /* the same */
+	struct question_call autopilot; /* The result is used only if the server is the leader. */
+	struct question_call mesh;      /* The result is used only if the server is the leader. */
 	struct kube_tunnel_call handshake;
 	bool is_shaking;
-	struct kube_tunnel *beside; /* for the handshake with a port that only the server itself has named */
+	/* A second tunnel, for a handshake with an HTTPS port that only the server itself reported. */
+	struct kube_tunnel *beside;
 	struct kube_tunnel_call beside_handshake;
-	struct loop_timer *held; /* of HELD_MS */
+	struct loop_timer *held; /* The timer for HELD_MS. */
 	bool is_held;
 };
 
@@ -78,7 +80,10 @@ static void shake_hands(struct query_tunnel *query, struct kube_tunnel *tunnel, 
 	kube_tunnel_start(tunnel, call, query->deadline_ms, on_handshake, query);
 }
 
-/* Questions that need a leader come last: a server may hold them, and with them all that follow on the connection. */
+/*
+ * Opens the tunnel and queues the queries. Queries that need a leader come last, because a server may block on them,
+ * which also blocks all later requests on the connection.
+ */
 static void open_tunnel(struct query_tunnel *query, struct agent_endpoint endpoint)
 {
 	const struct query_target *target = query->target;
@@ -113,7 +118,7 @@ static void close_tunnel(struct query_tunnel *query)
 	query->is_shaking = query->is_held = false;
 }
 
-/* What depends on the server's own state. */
+/* Sends the queries that depend on the state that the server has reported. */
 static void ask_more(struct query_tunnel *query)
 {
 	const struct agent_view *view = query->target->view;
@@ -135,7 +140,10 @@ static void ask_more(struct query_tunnel *query)
 
 /* ---------------------------------------------------------------------------------------------- ending */
 
-/* One of the two ports does not work. Only asking on the port of the clients shows what that means for them. */
+/*
+ * Returns whether only one of the plain port and the HTTPS port works. The queries must then be repeated on the HTTPS
+ * port, because only that shows how clients are affected.
+ */
 static bool has_shortcut_failed(const struct query_tunnel *query)
 {
 	return query->is_shortcut && query->has_spoken != query->target->view->certificate.known &&
@@ -146,7 +154,7 @@ static void finish(struct query_tunnel *query)
 {
 	struct agent_view *view = query->target->view;
 
-	close_tunnel(query); /* now, not when the last server has answered */
+	close_tunnel(query); /* Close it now instead of waiting for the other servers. */
 	if (has_shortcut_failed(query)) {
 		agent_view_release(view);
 		view->via = VIA_TUNNEL;
@@ -159,7 +167,7 @@ static void finish(struct query_tunnel *query)
 	query->done(query->context);
 }
 
-/* The other answers have to suffice. */
+/* Abandons the queries that have no response yet, and sets an error for each of them. */
 static void give_up_the_rest(struct query_tunnel *query, const char *why)
 {
 	ARRAY_FOR_EACH (asked, query->calls, QUERY_QUESTIONS) {
@@ -186,7 +194,7 @@ static bool is_answered(const struct query_tunnel *query, bool needing_a_leader)
 	return true;
 }
 
-/* After each answer: asks more, goes on waiting, or ends. */
+/* Runs after each response, and decides whether to send more queries, keep waiting, or finish. */
 static void proceed(struct query_tunnel *query)
 {
 	const struct agent_view *view = query->target->view;
@@ -211,7 +219,10 @@ static void proceed(struct query_tunnel *query)
 
 /* --------------------------------------------------------------------------------------------- answers */
 
-/* The same for all connections to one server; unknown if it cannot be read. */
+/*
+ * Stores the certificate, which is identical for all connections to one server. It remains unknown if it cannot be
+ * parsed.
+ */
 static void take_certificate(struct agent_view *view, const char *pem)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
@@ -220,21 +231,21 @@ static void take_certificate(struct agent_view *view, const char *pem)
 		certificate_release(&view->certificate);
 }
 
-/* A missing certificate is not an error of the server. */
+/* Handles the result of the TLS handshake. A missing certificate is not recorded as an error of the server. */
 static void on_handshake(void *context, struct kube_tunnel_call *call)
 {
 	struct query_tunnel *query = context;
 	struct agent_view *view = query->target->view;
 
 	if (query->beside && call == &query->handshake)
-		return; /* the server has named another port */
+		return; /* The server has reported a different HTTPS port. */
 	take_certificate(view, call->certificate);
 	view->certificate_beside = view->certificate.known;
 	query->is_shaking = false;
 	proceed(query);
 }
 
-/* A plane stays known if the question for another one fails. */
+/* Handles the response to one query. If that query failed, the results of the other queries remain valid. */
 static void on_answer(void *context, struct kube_tunnel_call *call)
 {
 	struct question_call *asked = context;
