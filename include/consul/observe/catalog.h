@@ -1,9 +1,12 @@
 /*
- * consul/observe/catalog.h - reads the entries of consul/model/catalog/catalog.h from the leader, then Kubernetes' pods and nodes in
- * pages, confirms what those lists lack (consul/observe/catalog_proof.h), and judges the entries. Blocks.
+ * consul/observe/catalog.h - reads the catalog entries (consul/model/catalog/catalog.h) from the leader, and decides
+ * which of them are dead. To do so, it lists the Kubernetes pods and nodes page by page, and confirms that objects
+ * missing from those lists do not exist (consul/observe/catalog_proof.h). All functions block.
  *
- * RBAC: as consul/agent/http.h; optional: list on pods in all namespaces, or in those that entries name; list on nodes and
- * ingresses; get on the ConfigMap kube-root-ca.crt. ACLs: read on all services and nodes; for tokens acl:read.
+ * RBAC: see consul/agent/http.h. Optional: list on pods in all namespaces, or in the namespaces that the entries refer
+ * to; list on nodes and ingresses; get on the ConfigMap kube-root-ca.crt.
+ *
+ * ACLs: read on all services and nodes. Reading tokens requires acl:read.
  */
 #ifndef CONSUL_OBSERVE_CATALOG_H
 #define CONSUL_OBSERVE_CATALOG_H
@@ -14,23 +17,25 @@
 struct catalog_request {
 	struct kube_client *client;
 	const struct access *access;
-	const struct cluster_state *state; /* a recent one */
-	bool with_nodes;                   /* and their instances and agents */
+	const struct cluster_state *state; /* A recently observed state. */
+	bool with_nodes;                   /* Whether to read nodes, with their instances and agents. */
 	bool with_tokens;
 	const struct user_word *word;
-	struct strv *unused; /* as for catalog_judge */
+	struct strv *unused; /* See catalog_judge. */
 	int64_t deadline_ms;
 
 	/*
-	 * Optional, sorted. The pods in it are not requested again if the list lacks them, so it must be empty or come from a read
-	 * that has just ended. The read replaces it with the pods that are confirmed to be gone.
+	 * This optional sorted list contains pods that are known to be deleted. If such a pod is missing from the pod
+	 * list, it is not requested again. The list must therefore be empty, or come from a read that has just
+	 * finished. catalog_read replaces the list with the pods that are confirmed to be deleted.
 	 */
 	struct strv *gone_pods;
 };
 
 /*
- * Fails without a leader, if Consul's lists cannot be read, and with ERR_TOO_LARGE. What Kubernetes does not list is in
- * ret_catalog->unchecked. The caller releases ret_catalog in either case.
+ * Reads the catalog. Fails if there is no leader or if Consul's lists cannot be read, and with ERR_TOO_LARGE if the
+ * lists are too large. Anything that could not be listed in Kubernetes is recorded in ret_catalog->unchecked. The
+ * caller releases ret_catalog, even after a failure.
  */
 int catalog_read(const struct catalog_request *request, struct catalog *ret_catalog, struct err *err)
 	__attribute__((warn_unused_result));

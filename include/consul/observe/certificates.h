@@ -1,8 +1,9 @@
 /*
- * certificates.h - which files with certificates a server uses, and their content in Secrets and ConfigMaps. The requests
- * run beside the questions to the servers, and so cost no round trip. The tls_files functions are pure.
+ * certificates.h - determines which certificate files a server uses, and reads their content from Secrets and
+ * ConfigMaps. The requests run in parallel with the queries to the servers, so they add no round trip. The tls_files
+ * functions send no requests.
  *
- * RBAC, optional: get on these Secrets and ConfigMaps.
+ * Optional RBAC: get on these Secrets and ConfigMaps.
  */
 #ifndef CONSUL_OBSERVE_CERTIFICATES_H
 #define CONSUL_OBSERVE_CERTIFICATES_H
@@ -10,21 +11,27 @@
 #include "consul/model/cluster_state.h"
 #include "kube/rest/batch.h"
 
-/* Paths in the container, borrowed; one of them may be NULL. */
+/* Holds the container paths of a certificate and its CAs. The paths are borrowed, and one of the two may be NULL. */
 struct tls_pair {
 	const char *leaf;
-	const char *authorities; /* a file or a directory */
-	unsigned int uses;       /* as in struct cert_in_use */
+	const char *authorities; /* A CA file or a directory of CAs. */
+	unsigned int uses;       /* See struct cert_in_use. */
 };
 
-/* As the server reports them, else as its configuration has them; each pair once. Returns how many there are. */
+/*
+ * Stores the server's distinct pairs of files in ret_pairs, and returns their number. Uses the paths that the server
+ * reports, or else the paths in its configuration.
+ */
 size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[static TLS_PORTS]);
 
-/* Sets cert_untrusted of the servers of the state's own set, by the present content of the pair's files. */
+/*
+ * Sets cert_untrusted for each server of the state's own StatefulSet whose loaded certificate is not trusted by the
+ * current CAs. leaf_pem and authorities_pem are the current content of the pair's files.
+ */
 void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
 			      const char *authorities_pem);
 
-/* A key of a Secret or ConfigMap. Borrowed. */
+/* Identifies a key in a Secret or ConfigMap. The strings are borrowed. */
 struct tls_source {
 	bool is_secret;
 	const char *name;
@@ -34,24 +41,25 @@ struct tls_source {
 #define TLS_SOURCES_MAX 8
 
 /*
- * The objects from which Kubernetes may have made the file at path: several for a projected volume. volumes: the JSON of the
- * pod's. Returns how many there are; 0: the file is on another kind of volume, or on none.
+ * Finds the objects from which Kubernetes may have created the file at path. A projected volume can have several such
+ * objects. volumes is the JSON of the pod's volumes. Returns the number of objects, which is 0 if the file is on
+ * another kind of volume or not on a volume.
  */
 size_t tls_files_sources(const struct kube_container *container, const cJSON *volumes, const char *path,
                          struct tls_source ret_sources[static TLS_SOURCES_MAX]);
 
 /*
- * Requests the objects that the batch does not have yet: some files are named only by the servers' answers. set is the JSON
- * of the StatefulSet. Never blocks.
+ * Requests the objects that are not yet in the batch. Some file paths are known only after the servers have responded.
+ * set is the JSON of the StatefulSet. Never blocks.
  */
 void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set);
 
-/* After the batch has ended: fills the state's diagnostics.certs, and the servers' part of inventory.ca. */
+/* Fills state->diagnostics.certs and the servers' part of inventory.ca. Call this after the batch has finished. */
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set);
 
 /*
- * After the batch has ended: ERR_INVALID says why a server that starts with these files would fail, or get no vote. What could
- * not be read passes.
+ * Fails with ERR_INVALID if a server that starts with these files would fail or would not become a voter. Files that
+ * could not be read pass the check. Call this after the batch has finished.
  */
 int certificates_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set, struct err *err)
 	__attribute__((warn_unused_result));

@@ -1,7 +1,7 @@
 /*
- * consul/observe/client_access.h - whether clients are served: fills diagnostics.clients of the state.
+ * consul/observe/client_access.h - checks whether the servers can serve clients, and fills state->diagnostics.clients.
  *
- * RBAC, optional: list on services; as kube/stream/tunnel.h for DNS.
+ * Optional RBAC: list on services. The DNS query needs the permissions listed in kube/stream/tunnel.h.
  */
 #ifndef CONSUL_OBSERVE_CLIENT_ACCESS_H
 #define CONSUL_OBSERVE_CLIENT_ACCESS_H
@@ -15,17 +15,20 @@
 #include "kube/rest/client.h"
 
 /*
- * Of the namespace's lists of Services and pods, and the labels of the pod template. pods NULL: not all are known, so a
- * Service that selects no server may be another program's. Pure.
+ * Records the Services that select the servers or seem intended to. services and pods are the lists of the namespace,
+ * and labels are the labels of the pod template. pods is NULL if not all pods are known. In that case, a Service that
+ * selects no server is ignored, because it may belong to another application. Sends no requests.
  */
 void client_access_take_services(const cJSON *services, const cJSON *pods, const cJSON *labels,
 				 struct cluster_state *state);
 
-/* Asks the leader's DNS for the service "consul", which always exists. Fails only when interrupted. */
+/* Queries the leader's DNS interface for the service "consul", which always exists. Fails only when interrupted. */
 int client_access_ask_dns(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Asks the leader which services with a critical check have no healthy instance. The same. */
+/*
+ * Queries the leader for the services that have a critical check and no healthy instance. Fails only when interrupted.
+ */
 int client_access_ask_checks(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

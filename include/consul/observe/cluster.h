@@ -1,13 +1,14 @@
 /*
- * consul/observe/cluster.h - the Consul cluster that a run works on. Every command goes through it: it finds the servers,
- * observes them, keeps their ACL token, holds their Lease, and says how a printed command reaches them. It knows no
- * terminal; cmd/common/connect.h makes it from the user's options.
+ * consul/observe/cluster.h - the handle for the Consul cluster that a command works on. Every command uses this handle
+ * to find and observe the servers, keep their ACL token, hold their Lease, and get the options with which a printed
+ * command reaches the servers. The module does not use the terminal. cmd/common/connect.h creates the handle from the
+ * user's options.
  *
- * Once the servers are found, the cluster stays with their StatefulSet.
+ * After the servers have been found, the handle always refers to their StatefulSet.
  *
- * Only one run changes a cluster at a time: the one that holds the Lease "SET-kubectl-consul" (kube/objects/lease.h). It is
- * renewed whenever the event loop runs, so during every wait and transfer. Call cluster_check_lease before each write all
- * the same.
+ * Only the command that holds the Lease "SET-kubectl-consul" (kube/objects/lease.h) may change a cluster. The Lease is
+ * renewed whenever the event loop runs, which includes every wait and transfer. Even so, call cluster_check_lease
+ * before each write.
  */
 #ifndef CONSUL_OBSERVE_CLUSTER_H
 #define CONSUL_OBSERVE_CLUSTER_H
@@ -21,109 +22,134 @@
 #include "kube/objects/lease.h"
 #include "kube/rest/client.h"
 
-/* One observation, unless the caller has a reason for another time. */
+/* This is the default timeout for one observation of the cluster. */
 #define CLUSTER_OBSERVE_MS ((int64_t)15 * 1000)
 
-/* cluster.idle_ms, unless the user has given a time. */
+/* This is the value of cluster.idle_ms unless the user has specified a timeout. */
 #define CLUSTER_IDLE_MS ((int64_t)5 * 60 * 1000)
 
 struct consul_cluster {
-	struct kube_client *client; /* borrowed */
-	const char *namespace_name; /* the same */
-	char *name;                 /* of the StatefulSet; NULL: the user named none, and it was not found yet */
-	struct access access;       /* one for the whole run, so that a token is read once */
-	struct kube_lease *lease;   /* NULL: not locked */
-	int64_t deadline_ms;        /* of what the run does now, monotonic: nothing here waits longer; 0: none */
-	int64_t idle_ms;            /* a transfer of data goes on until it has stood still that long; 0: until its deadline */
-	bool is_changing;           /* the run has begun to stop or add servers */
-	bool adds_servers;          /* the run's goal is a number of servers, which may be higher than the present one */
-	bool has_failing_store;     /* in the run's last observation a voter stored nothing */
-	cJSON *registrations;       /* secret; the copies of consul/run/registration_files.h; NULL: none */
+	struct kube_client *client; /* Borrowed. */
+	const char *namespace_name; /* Borrowed. */
+	char *name;                 /* The StatefulSet's name, or NULL if it was not specified and not found yet. */
+	struct access access;       /* Shared by the whole command, so that the token is read only once. */
+	struct kube_lease *lease;   /* NULL if the cluster is not locked. */
+	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
+	int64_t idle_ms;            /* A data transfer fails after stalling for this long. If 0, its deadline applies. */
+	bool is_changing;           /* Whether the command has started to stop or add servers. */
+	bool adds_servers;          /* Whether the goal is a number of servers, which may exceed the current number. */
+	bool has_failing_store;     /* Whether a voter failed to store Raft entries in the last observation. */
+	cJSON *registrations;       /* The file copies (secret) from consul/run/registration_files.h, or NULL. */
 };
 
-/* name may be NULL. Of like, which may be NULL, the way and the user's token count. Sends nothing. */
+/*
+ * Returns a new handle, without sending any request. name may be NULL. The transport (tunnel or exec) and the user's
+ * token are copied from `like`, which may also be NULL.
+ */
 struct consul_cluster cluster_make(struct kube_client *client, const char *namespace_name, const char *name,
 				   const struct access *like);
 
-/* Gives the Lease back first. */
+/* Releases the Lease, and then frees the handle's contents. */
 void cluster_release(struct consul_cluster *cluster);
 
-/* The name of the StatefulSet, or the default while it is not known. Borrowed. */
+/* Returns the name of the StatefulSet, or the default name if it is not known yet. The string is borrowed. */
 const char *cluster_name(const struct consul_cluster *cluster);
 
-/* For commands that the user is to run next. */
+/* Returns the target that printed commands use to refer to this cluster. */
 struct command_target cluster_target(const struct consul_cluster *cluster);
 
-/* The time that many milliseconds from now, or the cluster's deadline if that is earlier. */
+/* Returns the time that is `milliseconds` from now, or the cluster's deadline if that is earlier. */
 int64_t cluster_deadline(const struct consul_cluster *cluster, int64_t milliseconds);
 
-/* Waits, also for a login (kube_client_sleep), and renews the Lease meanwhile. Fails only when interrupted. */
+/*
+ * Sleeps, and renews the Lease in the meantime. Also waits for a login to finish (kube_client_sleep). Fails only when
+ * interrupted.
+ */
 int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------- observing */
 
 /*
- * observe (consul/observe/observe.h) within timeout_ms. wants: of enum observe_wants. What depends on the servers' answers gets
- * some seconds more, since a silent server may use up that time. ERR_TIMEOUT if the cluster's deadline cuts the questions
- * short: that says nothing about the servers. The caller releases ret_state (CLUSTER_STATE_INIT) in either case.
+ * Observes the cluster (consul/observe/observe.h) within timeout_ms. wants is a combination of enum observe_wants.
+ * Requests that depend on the servers' responses get a few more seconds, because an unresponsive server may use up
+ * timeout_ms. Fails with ERR_TIMEOUT if the cluster's deadline cuts the queries short, because the result would then
+ * prove nothing about the servers. ret_state must be initialized with CLUSTER_STATE_INIT, and the caller releases it
+ * even after a failure.
  */
 int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t timeout_ms, struct cluster_state *ret_state,
 		    struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For a state with OBSERVE_DIAGNOSTICS in which something is wrong: adds consul/observe/investigation.h, and the room in the
- * containers. Starts processes there. Fails only when interrupted.
+ * Investigates a state that was read with OBSERVE_DIAGNOSTICS and shows a problem. Adds the data described in
+ * consul/observe/investigation.h, and the resource usage in the containers. Starts processes in the containers. Fails
+ * only when interrupted.
  */
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* What would tell more about a fault of clients. */
+/* Selects the additional checks that could explain a problem with clients. */
 struct client_questions {
-	struct strv addresses; /* which pods have them */
-	struct strv machines;  /* whether a server can connect to these machines */
-	bool workloads;        /* why workloads are not ready, and whether the webhook rejects pods */
-	bool instances;        /* how many service instances are dead */
-	bool checks;           /* which services have no healthy instance */
+	struct strv addresses; /* Find the pods that have these addresses. */
+	struct strv machines;  /* Test whether a server can connect to these machines. */
+	bool workloads;        /* Find why workloads are not ready, and whether the webhook rejects pods. */
+	bool instances;        /* Count the dead service instances. */
+	bool checks;           /* Find the services that have no healthy instance. */
 };
 
-/* Adds the answers to such a state. Fails only when interrupted. */
+/*
+ * Runs the selected checks, and adds the results to a state that was read with OBSERVE_DIAGNOSTICS. Fails only when
+ * interrupted.
+ */
 int cluster_investigate_clients(struct consul_cluster *cluster, const struct client_questions *questions,
 				struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
-/* The object of the state's StatefulSet, Deployment or DaemonSet, as it is now; owned by the caller. */
+/* Reads the current StatefulSet, Deployment or DaemonSet that runs the servers in state. The caller owns *ret_json. */
 int cluster_read_workload(const struct consul_cluster *cluster, const struct cluster_state *state, int64_t deadline_ms,
 			  cJSON **ret_json, struct err *err) __attribute__((warn_unused_result));
 
-/* One of several clusters. */
+/* Holds one cluster and its result for cluster_observe_all. */
 struct cluster_observation {
 	struct consul_cluster *cluster;
 	struct cluster_state *state;
-	struct err err; /* why there is none; owned by the caller */
+	struct err err; /* Why the observation failed. The caller owns the error. */
 };
 
-/* The same for clusters of one client, whose servers are all asked at the same time. */
+/*
+ * Works like cluster_observe for several clusters that share one Kubernetes client. All servers are queried in
+ * parallel.
+ */
 void cluster_observe_all(struct cluster_observation *observations, size_t count, unsigned wants, int64_t timeout_ms);
 
 /* --------------------------------------------------------------------------------------------- locking */
 
-/* "SET-kubectl-consul". New string. */
+/* Returns the name of the Lease, "SET-kubectl-consul". The caller frees the string. */
 char *cluster_lease_name(const struct consul_cluster *cluster) __attribute__((warn_unused_result));
 
 /*
- * kube_lease_take, unless the cluster has the Lease already. Other users see holder: "alice@workstation (pid 1234, scale 5)".
- * After a failure, too, call cluster_unlock: a lost answer may have been a success.
+ * Acquires the Lease with kube_lease_take, unless the handle already has it. Other users see the text in holder, such
+ * as "alice@workstation (pid 1234, scale 5)". Call cluster_unlock even after a failure, because the request may have
+ * succeeded although its response was lost.
  */
 int cluster_lock(struct consul_cluster *cluster, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
 		 void *context, struct err *err) __attribute__((warn_unused_result));
 
-/* -1: the Lease is lost (kube_lease_keep). 0 also if the cluster is not locked. */
+/*
+ * Returns -1 if the Lease was lost (kube_lease_keep). Returns 0 if the Lease is still held, or if the cluster is not
+ * locked.
+ */
 int cluster_check_lease(const struct consul_cluster *cluster, struct err *err) __attribute__((warn_unused_result));
 
-/* Gives the Lease back, if any; also after Ctrl-C, so that the next run need not wait. Blocks for 3 s at most. */
+/*
+ * Releases the Lease, if it is held. This also works after Ctrl-C, so that the next command does not have to wait.
+ * Blocks for at most 3 s.
+ */
 void cluster_unlock(struct consul_cluster *cluster);
 
-/* Who holds the Lease, to show it; NULL: no user does, or it cannot be read in 3 s. Fails only when interrupted. */
+/*
+ * Reads who holds the Lease, for display. *ret_holder is NULL if nobody holds the Lease, or if it cannot be read within
+ * 3 s. Fails only when interrupted.
+ */
 int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
 	__attribute__((warn_unused_result));
 

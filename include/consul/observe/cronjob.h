@@ -1,4 +1,7 @@
-/* consul/observe/cronjob.h - reads the CronJob that saves a cluster's snapshots, and how its jobs have ended. Pure. */
+/*
+ * consul/observe/cronjob.h - interprets the CronJob that saves a cluster's snapshots, and the results of its jobs. This
+ * module sends no requests.
+ */
 #ifndef CONSUL_OBSERVE_CRONJOB_H
 #define CONSUL_OBSERVE_CRONJOB_H
 
@@ -15,7 +18,10 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
  */
 int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *pods);
 
-/* After cronjob_read, if the CronJobs could be listed: finds the copy that `uninstall` has kept of one. */
+/*
+ * Looks for the copy of the CronJob that `uninstall` saves in a ConfigMap, and sets state->schedule.was_removed. Call
+ * this after cronjob_read, and only if the CronJobs could be listed.
+ */
 void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state);
 
 #endif

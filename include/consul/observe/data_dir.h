@@ -1,14 +1,15 @@
 /*
- * consul/observe/data_dir.h - what is in a server's data directory, and why Consul does not start with it.
+ * consul/observe/data_dir.h - finds out what a server's data directory contains, and why Consul fails to start with it.
  *
- * For what the agent does not report, because it does not run, or refuses our token. Reads the data directory by exec in the
- * container; if the container does not run, reads the last lines of its log. Needs a shell in the image.
+ * This is needed when the agent cannot report these facts itself, because it is not running or refuses the plugin's
+ * token. The module reads the data directory through exec, which requires a shell in the image. If the container is not
+ * running, the module reads the last lines of its log.
  *
- * RBAC: get (and create) on pods/exec; get on pods/log for containers that do not run or do not answer.
+ * RBAC: get (and create) on pods/exec; get on pods/log for containers that are not running or not responding.
  *
- * Sources: Consul's agent/consul/server.go (data directory: node-id, raft/raft.db, raft/snapshots, raft/peers.json, which the
- * server reads and removes at its start if raft/peers.info exists, too), server_rejoin_age_max (1.15).
- * src/consul/observe/startup_log.c has the messages and what causes them.
+ * Sources: Consul's agent/consul/server.go, and the setting server_rejoin_age_max (1.15). The data directory contains
+ * node-id, raft/raft.db, raft/snapshots and raft/peers.json. At startup, the server reads and removes raft/peers.json
+ * if raft/peers.info also exists. src/consul/observe/startup_log.c lists the log messages and their causes.
  */
 #ifndef CONSUL_OBSERVE_DATA_DIR_H
 #define CONSUL_OBSERVE_DATA_DIR_H
@@ -23,51 +24,58 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Of one server. What is not known is NULL or false, and err says why. Owns its strings. */
+/*
+ * Describes the data directory of one server. Unknown values are NULL or false, and err contains the reason. The struct
+ * owns its strings.
+ */
 struct data_dir {
-	bool known;          /* its data directory was read; only then are the fields about it valid */
-	struct err err;      /* why not */
+	bool known;          /* Whether the directory was read. The fields about its content are valid only then. */
+	struct err err;      /* Why the directory could not be read. */
 	char *path;          /* "/consul/data" */
-	char *node_id;       /* of the file node-id, lower case; NULL: none */
+	char *node_id;       /* The content of the file node-id in lower case, or NULL. */
 	/*
-	 * There is a raft/raft.db that is not empty, or a snapshot. A new server that has never joined has a raft.db without
-	 * entries as well: only its agent reports that (self.last_log_index 0).
+	 * has_raft is true if there is a non-empty raft/raft.db, or a snapshot. A new server that has never joined also
+	 * has a raft.db, although without entries. Only the agent can report that case (self.last_log_index is 0).
 	 */
 	bool has_raft;
-	uint64_t raft_bytes; /* disk space of raft/, without the open segment of a write-ahead log; 0: not known */
-	bool writable;       /* raft/peers.json could be written */
-	bool peers_waiting;  /* raft/peers.json exists: the next start reads it */
+	uint64_t raft_bytes; /* The disk usage of raft/ without the write-ahead log's open segment, or 0 if unknown. */
+	bool writable;       /* Whether it is possible to write raft/peers.json. */
+	bool peers_waiting;  /* Whether raft/peers.json exists, which Consul would read at its next start. */
 
 	/*
-	 * If the container does not run (CrashLoopBackOff, an error, …): of its last run. If it runs, and the agent does not
-	 * answer: of this run, but never STARTUP_OTHER.
+	 * If the container is not running (for example, in CrashLoopBackOff), this is the error from its last run. If
+	 * the container is running but the agent does not respond, this is the error from the current run, and is never
+	 * STARTUP_OTHER.
 	 */
 	enum startup_error startup_error;
-	char *exit_message;    /* the line of the log with the reason, escaped; NULL: none, or it runs */
+	char *exit_message;    /* The escaped log line with the reason, or NULL if there is none or the server is running. */
 };
 
 #define DATA_DIR_INIT { 0 }
 void data_dir_release(struct data_dir *dir);
 
 /*
- * Reads the data of all servers at the same time. ret_dirs has as many elements (DATA_DIR_INIT) as the state has servers,
- * in the same order; the caller releases them in either case. Blocks, at the latest until deadline_ms. An element's err says
- * why that server failed; the function fails only when interrupted.
+ * Reads the data directories of all servers in parallel. ret_dirs must have one element (DATA_DIR_INIT) for each server
+ * in state, in the same order. The caller releases the elements, even after a failure. Blocks until deadline_ms at the
+ * latest. The error for a single server is stored in its element's err, and the function fails only when interrupted.
  */
 int data_dir_read(struct kube_client *client, const struct cluster_state *state, struct data_dir *ret_dirs,
 		  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Reads only the logs of containers that ended and do not run, into startup_error and exit_message of the state's servers. They stay
- * empty if the log cannot be read. Sends no request if all containers run. Blocks, at the latest until deadline_ms; fails only
- * when interrupted.
+ * Reads only the logs of containers that have exited, and fills startup_error and exit_message of the state's servers.
+ * These fields remain empty if the log cannot be read. Sends no request if all containers are running and ready. Blocks
+ * until deadline_ms at the latest, and fails only when interrupted.
  */
 int data_dir_read_exits(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- pure */
 
-/* Reads the output of the script. ERR_PROTOCOL: it is something else, and ret_dirs is unchanged. */
+/*
+ * Parses the output of the script that inspects the data directory. If the output has an unexpected format, fails with
+ * ERR_PROTOCOL and leaves ret_dirs unchanged.
+ */
 int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,9 +1,11 @@
 /*
- * consul/observe/helm_release.h - what Helm has deployed last, from the Secret in which it keeps the release.
+ * consul/observe/helm_release.h - reads the last release that Helm deployed, from the Secret in which Helm stores the
+ * release.
  *
- * RBAC: list on secrets. Without it, or with another storage driver, the release stays unknown.
+ * RBAC: list on secrets. Without this permission, or with another Helm storage driver, the release remains unknown.
  *
- * Source: Helm's pkg/storage/driver (secrets.go, util.go): the key "release" has JSON, compressed by gzip, in base64.
+ * Source: Helm's pkg/storage/driver (secrets.go, util.go). The key "release" contains JSON that is compressed with gzip
+ * and encoded in base64.
  */
 #ifndef CONSUL_OBSERVE_HELM_RELEASE_H
 #define CONSUL_OBSERVE_HELM_RELEASE_H
@@ -15,13 +17,16 @@
 #include "util/err.h"
 
 /*
- * Adds to state->owner what the release says, if there is one. Blocks for one request of up to a megabyte, until deadline_ms
- * at most; fails only when interrupted.
+ * Adds the information from the Helm release, if there is one, to state->owner. Blocks for one request of up to a
+ * megabyte, until deadline_ms at the latest. Fails only when interrupted.
  */
 int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same from the Secret. It may have the user's secrets: only the StatefulSet's spec is kept. Pure. */
+/*
+ * Adds the information from the release's Secret to owner. The release may contain the user's secrets, so only the
+ * StatefulSet's spec is kept. Sends no requests.
+ */
 int helm_release_decode(const cJSON *secret, const char *set_name, struct owner *owner, struct err *err)
     __attribute__((warn_unused_result));
 

@@ -1,11 +1,12 @@
 /*
- * consul/observe/investigation.h - fills diagnostics.investigation of a state in which something is wrong, and quotes
- * the containers that hold a server up. Commands get it through cluster_investigate.
+ * consul/observe/investigation.h - fills diagnostics.investigation for a state that shows a problem, and quotes the
+ * logs of the containers that keep a server from becoming ready. Commands use this module through cluster_investigate.
  *
- * Both functions block until deadline_ms at the latest, and fail only when interrupted.
+ * The functions block until deadline_ms at the latest, and fail only when interrupted.
  *
- * RBAC, optional: list on events, controllerrevisions and networkpolicies; get on pods/log, and on the pods' ConfigMaps and
- * Secrets, of which only the metadata is read; as kube/stream/exec.h for the connections.
+ * Optional RBAC: list on events, controllerrevisions and networkpolicies; get on pods/log; get on the pods' ConfigMaps
+ * and Secrets, of which only the metadata is read. The connection tests need the permissions listed in
+ * kube/stream/exec.h.
  */
 #ifndef CONSUL_OBSERVE_INVESTIGATION_H
 #define CONSUL_OBSERVE_INVESTIGATION_H
@@ -20,15 +21,17 @@ int investigate(struct kube_client *client, const struct access *access, struct 
 		struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Its part in the containers, if servers that answer do not reach each other: each connects to the others' ports, and resolves
- * the names of its retry_join. Needs a shell, and bash or nc.
+ * Runs connection tests in the containers if responding servers cannot reach each other. Each server connects to the
+ * ports of the other servers, and resolves the names in its retry_join. Requires a shell, and either bash or nc. This
+ * is one part of investigate().
  */
 int connection_tests_run(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Lets the leader connect to the gossip port of each named machine, and stores the results in the inventory. Without exec, or
- * without those programs, the machines stay untested. Fails only when interrupted.
+ * Tests the connection from the leader to the gossip port of each machine in names, and stores the results in the
+ * inventory. The machines are not tested if exec is unavailable, or if the container has neither bash nor nc. Fails
+ * only when interrupted.
  */
 int connection_tests_run_machines(struct kube_client *client, const struct access *access, const struct strv *names,
 				  struct cluster_state *state, int64_t deadline_ms, struct err *err)

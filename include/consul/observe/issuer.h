@@ -12,19 +12,22 @@
 #include "kube/rest/client.h"
 #include "util/str.h"
 
-/* Owns its strings, which are safe to print. */
+/* The struct owns its strings, which are safe to print. */
 struct issuer_status {
 	char *issuer;          /* "Issuer \"company\"" */
 	bool is_ready;         /* the issuer was read, and is ready */
 	bool is_self_signed;   /* the issuer has the type SelfSigned */
 	bool request_failed;   /* the newest request was denied or has failed; cert-manager retries only after a backoff */
 	struct strv problems;  /* sentences that quote cert-manager, the root cause first */
-	struct strv unchecked; /* what could not be read, and why */
+	struct strv unchecked; /* The objects that could not be read, each with the reason. */
 };
 
 void issuer_status_release(struct issuer_status *status);
 
-/* Reads only the issuer that certificate refers to. certificate is a Certificate object, which need not exist yet. */
+/*
+ * Reads only the issuer that `certificate` refers to. `certificate` is the JSON of a Certificate, which does not have
+ * to exist in the cluster yet.
+ */
 int issuer_read(struct kube_client *client, const char *namespace_name, const cJSON *certificate, int64_t deadline_ms,
 		struct issuer_status *ret_status, struct err *err) __attribute__((warn_unused_result));
 
@@ -33,7 +36,10 @@ int issuer_read_progress(struct kube_client *client, const char *namespace_name,
 			 int64_t deadline_ms, struct issuer_status *ret_status, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Replaces the assumed renewal time with cert-manager's own, if that is readable. Sends no request for an empty expiry. */
+/*
+ * Replaces the assumed renewal time in expiry with the time that cert-manager has scheduled, if that can be read. Sends
+ * no request if expiry has no certificate name.
+ */
 int issuer_read_schedule(struct kube_client *client, const char *namespace_name, int64_t deadline_ms,
 			 struct early_expiry *expiry, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,13 +1,16 @@
 /*
- * consul/observe/join_failure.h - finds out why running servers do not find each other. Asks only if they do not.
+ * consul/observe/join_failure.h - finds out why running servers fail to find each other. Requests are sent only in that
+ * case. The module checks for two causes.
  *
- * The Service that gives names to the StatefulSet's pods: without publishNotReadyAddresses, pods that are not ready have no
- * name. Often servers are ready only when there is a leader, and for that they have to find each other.
+ * The first cause is the Service that provides DNS names for the StatefulSet's pods. Without publishNotReadyAddresses,
+ * pods that are not ready have no DNS name. Servers often become ready only when there is a leader, but they must find
+ * each other to elect one.
  *
- * The gossip keys: a server that starts without data uses the key in its configuration. If the other servers have another key
- * now, it cannot join.
+ * The second cause is the gossip key. A server that starts without data uses the key in its configuration. If the other
+ * servers now use a different key, the server cannot join.
  *
- * RBAC: get on services; get (and create) on pods/portforward. ACL: keyring:read. Without them the result has less.
+ * RBAC: get on services; get (and create) on pods/portforward. ACL: keyring:read. Without these permissions, the
+ * corresponding checks are skipped.
  */
 #ifndef CONSUL_OBSERVE_JOIN_FAILURE_H
 #define CONSUL_OBSERVE_JOIN_FAILURE_H
@@ -19,12 +22,15 @@
 #include "util/err.h"
 
 /*
- * Fills hides_unready and other_key of the state. Blocks, at the latest until deadline_ms; fails only when interrupted.
+ * Sets state->hides_unready, and other_key for each server. Blocks until deadline_ms at the latest, and fails only when
+ * interrupted.
  */
 int join_failure_find(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* The gossip keys of the agents that this server reaches. The ring has no entries if it cannot be read. */
+/*
+ * Reads the gossip keys of the agents that this server can reach. ret_ring has no entries if the keys cannot be read.
+ */
 int join_failure_read_ring(struct kube_client *client, const struct access *access, const struct server *server,
 			   int64_t deadline_ms, struct keyring *ret_ring, struct err *err) __attribute__((warn_unused_result));
 

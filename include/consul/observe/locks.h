@@ -1,10 +1,10 @@
 /*
  * consul/observe/locks.h - finds the keys that sessions have locked.
  *
- * Consul has no index from a session to its keys, and a recursive listing of a large store can exhaust a server's memory. The
- * search therefore lists one folder at a time, prefers small folders, and stops at fixed limits.
+ * Consul has no index from a session to its keys, and a recursive listing of a large KV store can exhaust a server's
+ * memory. The search therefore lists one folder at a time, prefers small folders, and stops at fixed limits.
  *
- * RBAC: as consul/agent/http.h. ACLs: read on all keys.
+ * RBAC: see consul/agent/http.h. ACLs: read on all keys.
  */
 #ifndef CONSUL_OBSERVE_LOCKS_H
 #define CONSUL_OBSERVE_LOCKS_H

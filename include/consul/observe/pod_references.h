@@ -1,6 +1,6 @@
 /*
- * pod_references.h - whether the Secrets, ConfigMaps and the ServiceAccount of a pod template exist. The requests run
- * beside the caller's own.
+ * pod_references.h - checks whether the Secrets, ConfigMaps and ServiceAccount that a pod template uses exist. The
+ * requests run in parallel with the caller's own requests.
  */
 #ifndef CONSUL_OBSERVE_POD_REFERENCES_H
 #define CONSUL_OBSERVE_POD_REFERENCES_H
@@ -9,27 +9,28 @@
 #include "kube/objects/template.h"
 #include "kube/rest/batch.h"
 
-/* The caller sets the first four members, and zeros. */
+/* The caller sets the first four members, and zero-initializes the rest. */
 struct pod_references {
 	struct kube_client *client;
-	bool with_keys;              /* else only metadata is read, and no content of a Secret */
-	const struct strv *provided; /* not read: "secret/consul-tls"; may be NULL */
-	const struct kube_batch *beside; /* its calls are not repeated, and must end before finish; may be NULL */
+	bool with_keys;              /* Whether to check keys. If false, only metadata is read, never a Secret's content. */
+	const struct strv *provided; /* Objects to skip, such as "secret/consul-tls". May be NULL. */
+	/* A batch whose calls are reused, or NULL. It must finish before pod_references_finish. */
+	const struct kube_batch *beside;
 
 	struct kube_needs needs;
-	struct kube_batch batch; /* a call for each other need */
+	struct kube_batch batch; /* The calls for all remaining objects. */
 };
 
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
 			  int64_t deadline_ms);
 
-/* Waits for the answers, if any were asked for, and adds to state->blockers. Fails only when interrupted. */
+/* Waits for any pending responses, and adds the problems to state->blockers. Fails only when interrupted. */
 int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 void pod_references_release(struct pod_references *reading);
 
-/* Notes that a check was not possible. right: "list nodes". */
+/* Records that a check was not possible. `right` is the action that failed, such as "list nodes". */
 void pod_references_note_unchecked(struct start_blockers *blockers, const char *right, const struct err *why);
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * consul/observe/token_holders.h - asks Consul whether it knows the ACL tokens that the clients in the inventory hold.
+ * consul/observe/token_holders.h - checks whether Consul knows the ACL tokens that the clients in the inventory hold.
  *
- * The functions block. RBAC: as consul/agent/http.h, and get on the Secrets NAME-agent and NAME-dataplane. ACLs: acl:read.
+ * The functions block. RBAC: see consul/agent/http.h, plus get on the Secrets NAME-agent and NAME-dataplane. ACLs:
+ * acl:read.
  */
 #ifndef CONSUL_OBSERVE_TOKEN_HOLDERS_H
 #define CONSUL_OBSERVE_TOKEN_HOLDERS_H

@@ -12,15 +12,15 @@ enum list { LIST_SERVICES, LIST_CHECKS, LIST_SESSIONS, LISTS };
 
 static const struct {
 	const char *what;
-	const char *own_path;  /* at the agent itself; NULL: only the servers' data has it */
-	const char *node_path; /* before the name of the node */
+	const char *own_path;  /* The path of the agent's own list, or NULL if only the catalog has the list. */
+	const char *node_path; /* The catalog path, to which the node name is appended. */
 } lists[LISTS] = {
 	[LIST_SERVICES] = { "list services", "/v1/agent/services", "/v1/catalog/node/" },
 	[LIST_CHECKS] = { "list checks", "/v1/agent/checks", "/v1/health/node/" },
 	[LIST_SESSIONS] = { "list sessions", NULL, "/v1/session/node/" },
 };
 
-/* The server to ask for the catalog. NULL, with reason: none can be asked. */
+/* Returns the server to query for the catalog. Returns NULL and sets reason if no server can be queried. */
 static const struct server *find_source(const struct cluster_state *state, struct err *reason)
 {
 	const struct server *source = cluster_state_claimed_leader(state);
@@ -57,7 +57,10 @@ int applications_check_rights(struct kube_client *client, const struct access *a
 	return 0;
 }
 
-/* NULL if there is none. The first reason stays. */
+/*
+ * Returns the JSON response of call, or NULL if there is none. An error is stored in reason unless reason is already
+ * set.
+ */
 static cJSON *answer_of(const struct agent_call *call, const char *what, struct err *reason)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -93,7 +96,7 @@ static bool is_healthy(const cJSON *service, const cJSON *checks)
 	return true;
 }
 
-/* Returns false if the catalog has no such node. */
+/* Stores the responses to the calls in `own`. Returns false if the catalog has no such node. */
 static bool take_lists(const struct agent_call calls[LISTS], struct registrations *own)
 {
 	_cleanup_json_ cJSON *services = answer_of(&calls[LIST_SERVICES], lists[LIST_SERVICES].what, &own->err);
@@ -125,7 +128,10 @@ static bool take_lists(const struct agent_call calls[LISTS], struct registration
 	return !is_catalog || !cJSON_IsNull(services);
 }
 
-/* paths owns the path of the call. A stale read needs no leader. */
+/*
+ * Returns a call that reads one list of a node from the catalog. paths owns the call's path. The read allows stale
+ * data, so it works without a leader.
+ */
 static struct agent_call catalog_call(const struct server *asked, const char *node, enum list list, struct strv *paths)
 {
 	struct buf path = BUF_TEXT;
@@ -148,7 +154,10 @@ static struct agent_call call_for(const struct server *server, const struct serv
 	                    list, paths);
 }
 
-/* Finds the server to ask, and records in each owner why its lists will be incomplete. *ret_source may be NULL. */
+/*
+ * Finds the server to query. If the lists will be incomplete, records the reason in each of the owners. *ret_source is
+ * NULL if no server can be queried.
+ */
 static int begin_reading(struct kube_client *client, const struct access *access, const struct cluster_state *state,
                          struct registrations *const *owners, size_t count, int64_t deadline_ms,
                          const struct server **ret_source, struct err *err)
@@ -218,7 +227,10 @@ int applications_read_nodes(struct kube_client *client, const struct access *acc
 
 /* ------------------------------------------------------------------------------------------- proxies */
 
-/* The public list of services has no kinds, and before Consul 1.14 no filter. */
+/*
+ * This function uses an internal endpoint, because the public list of services does not show their kinds, and cannot be
+ * filtered before Consul 1.14.
+ */
 int applications_read_proxies(struct kube_client *client, const struct access *access, struct cluster_state *state,
                               int64_t deadline_ms, struct err *err)
 {

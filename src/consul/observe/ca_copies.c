@@ -59,7 +59,10 @@ void ca_copies_request(struct kube_batch *batch, const struct cluster_state *sta
 	}
 }
 
-/* Returns NULL if the object was not requested or could not be read. Other checks report a missing object. */
+/*
+ * Returns the object from batch, or NULL if the object was not requested or could not be read. Other checks report a
+ * missing object.
+ */
 static const cJSON *result_of(const struct kube_batch *batch, struct inventory *inventory, const char *namespace_name,
                               const char *kind, const char *name)
 {

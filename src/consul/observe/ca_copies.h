@@ -1,8 +1,8 @@
 /*
- * ca_copies.h - reads the Secrets and ConfigMaps from which clients get their CA and their certificates into inventory.ca.
- * What cannot be read becomes a gap of the inventory.
+ * ca_copies.h - reads the Secrets and ConfigMaps that hold the clients' CAs and certificates, and stores the results in
+ * inventory.ca. An object that cannot be read is recorded as a gap (something not checked) in the inventory.
  *
- * RBAC, optional: get on these Secrets and ConfigMaps.
+ * Optional RBAC: get on these Secrets and ConfigMaps.
  */
 #ifndef CONSUL_OBSERVE_CA_COPIES_H
 #define CONSUL_OBSERVE_CA_COPIES_H
@@ -11,12 +11,15 @@
 #include "kube/rest/batch.h"
 
 /*
- * Requests the objects of the agents and controllers in a list of the pods of the servers' namespace. The requests run beside
- * the questions to the servers, and so cost no round trip. Never blocks.
+ * Requests the Secrets and ConfigMaps that the agents and controllers in `pods` use. `pods` is the pod list of the
+ * servers' namespace. The requests run in parallel with the queries to the servers, so they add no round trip. Never
+ * blocks.
  */
 void ca_copies_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *pods);
 
-/* Takes the results, after the batch has ended and the inventory has its workloads. */
+/*
+ * Stores the results in the inventory. Call this after the batch has finished and the inventory's workloads are known.
+ */
 void ca_copies_take(const struct kube_batch *batch, struct cluster_state *state);
 
 /* Reads the remaining objects, after inventory_read_holders. Blocks, and fails only when it is interrupted. */

@@ -7,8 +7,6 @@
 #include "util/cidr.h"
 #include "util/json_stream.h"
 
-/* A page of large pods takes some 30 MiB. */
-
 /* ---------------------------------------------------------------------------------------------- Consul */
 
 static int read_list(const struct catalog_request *request, struct agent_call *call, struct json_stream *stream,
@@ -24,7 +22,10 @@ static int read_list(const struct catalog_request *request, struct agent_call *c
 	                                : agent_refused(call, leader, "send the list", right, err);
 }
 
-/* No public endpoint has all instances at once. */
+/*
+ * Reads the nodes with their instances from an internal endpoint, because no public endpoint returns all instances at
+ * once.
+ */
 static int read_nodes(const struct catalog_request *request, const struct server *leader, struct catalog *catalog,
                       struct err *err)
 {
@@ -51,8 +52,11 @@ static int read_nodes(const struct catalog_request *request, const struct server
 	return 0;
 }
 
-/* The servers ask the API server of their own cluster at that host. A restored method may still have another cluster's
- * CA. */
+/*
+ * Returns whether the auth method belongs to this Kubernetes cluster. With these hosts, the servers use the API server
+ * of their own cluster. The CA is also compared, because a method restored from a snapshot may still have another
+ * cluster's CA.
+ */
 static bool is_own_method(const cJSON *method, const char *authority)
 {
 	static const char *const hosts[] = { "https://kubernetes.default.svc", "https://kubernetes.default.svc:443",
@@ -161,7 +165,10 @@ static int read_pages(const struct catalog_request *request, enum kube_resource 
 	return kube_read_pages(request->client, path, request->deadline_ms, index_page, &reader, err);
 }
 
-/* A list has failed with err. 0: the run goes on without it. */
+/*
+ * Handles the error err from listing `what`. Returns 0 if the command can continue without the list, and records the
+ * list as not checked.
+ */
 static int go_without(struct catalog *catalog, const char *what, struct err *err)
 {
 	_cleanup_free_ char *text = NULL;
@@ -200,7 +207,7 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 	return 0;
 }
 
-/* Returns whether a synced instance names a pod, but has an IP address that no pod or node has. */
+/* Returns whether a synced instance refers to a pod, but has an IP address that belongs to no pod or node. */
 static bool needs_ingresses(const struct catalog *catalog, const struct pod_index *index)
 {
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
@@ -231,7 +238,10 @@ static int read_kubernetes(const struct catalog_request *request, struct catalog
 	return catalog_count_pods(request, catalog, index, err);
 }
 
-/* The agent gets our ACL token, so its pod must be in the servers' namespace. New string; NULL: none is. */
+/*
+ * Returns the name of the pod that runs the node's agent, or NULL if none is found. The plugin sends its ACL token to
+ * that agent, so only pods in the servers' namespace are considered. The caller frees the string.
+ */
 static char *find_agent_pod(const struct cluster_state *state, const struct pod_index *index,
                             const struct catalog_node *node)
 {
@@ -271,7 +281,10 @@ static void complete(const struct cluster_state *state, const struct pod_index *
 		strv_addf(&catalog->unchecked, "the address of pod %s: its status has none yet", index->starting);
 }
 
-/* The search for a filter takes further requests, so it runs only if a result depends on it. */
+/*
+ * Decides which entries are dead. Detecting a filtered pod list takes additional requests, so that check runs only if a
+ * result depends on the list being complete.
+ */
 static int judge_entries(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
                          struct err *err)
 {
@@ -324,7 +337,7 @@ int catalog_count_instances(struct kube_client *client, const struct access *acc
 	struct instance_counts *counts = &state->diagnostics.instances;
 	_cleanup_(catalog_release) struct catalog catalog = { 0 };
 
-	/* A missing leader has its finding. */
+	/* A missing leader is reported by another finding. */
 	if (!cluster_state_claimed_leader(state))
 		return 0;
 	if (catalog_read(&request, &catalog, &counts->err) < 0)

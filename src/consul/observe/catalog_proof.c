@@ -5,15 +5,15 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* Most namespaces that are searched for hidden pods. */
+/* This query limits the number of namespaces that are searched for hidden pods. */
 #define NAMESPACES_QUERY "limit=5000"
 
-/* The GETs for the missing objects of one resource. */
+/* Holds the state of the GET requests for the missing objects of one resource type. */
 struct lookup {
 	enum kube_resource resource;
 	struct catalog *catalog;
 	struct pod_index *index;
-	struct strv keys; /* "NAMESPACE/NAME" of a pod, "NAME" of a node; sorted, and each only once */
+	struct strv keys; /* "NAMESPACE/NAME" for pods, or "NAME" for nodes. Sorted, without duplicates. */
 };
 
 static void lookup_release(struct lookup *lookup)
@@ -21,7 +21,9 @@ static void lookup_release(struct lookup *lookup)
 	strv_release(&lookup->keys);
 }
 
-/* Takes ownership of evidence. Only the first evidence is reported. */
+/*
+ * Records that the lists are filtered, and takes ownership of evidence. Only the first piece of evidence is reported.
+ */
 static void mark_filtered(struct catalog *catalog, struct pod_index *index, char *evidence)
 {
 	if (!index->is_filtered)
@@ -31,7 +33,7 @@ static void mark_filtered(struct catalog *catalog, struct pod_index *index, char
 	free(evidence);
 }
 
-/* A timeout or a server error says nothing about a filter. */
+/* Returns whether the request was refused. A timeout or a server error is not evidence of a filter. */
 static bool is_refusal(const struct err *err)
 {
 	return err->kind == ERR_FORBIDDEN || err->kind == ERR_NOT_FOUND;
@@ -39,7 +41,7 @@ static bool is_refusal(const struct err *err)
 
 /* -------------------------------------------------------------------------------------- missing objects */
 
-/* Sets the keys to the distinct strings of all, and releases all. */
+/* Sets lookup->keys to the distinct strings in `all`, and releases `all`. */
 static void set_keys(struct lookup *lookup, struct strv *all)
 {
 	strv_sort(all);
@@ -49,7 +51,9 @@ static void set_keys(struct lookup *lookup, struct strv *all)
 	strv_release(all);
 }
 
-/* The chart's agents record their pod. Other agents are named after their host by default, which in a pod is the pod.
+/*
+ * Returns the name of the agent's pod. Agents from the Helm chart record their pod. Other agents use their host name as
+ * the node name by default, and the host name of a pod is the pod's name.
  */
 static const char *pod_of_agent(const struct catalog_node *node)
 {
@@ -183,7 +187,10 @@ int catalog_confirm_missing(const struct catalog_request *request, struct catalo
 
 /* ------------------------------------------------------------------------------------- counting pods */
 
-/* call has requested the first pod of the namespace, or the namespace itself if no pod was listed. */
+/*
+ * Returns whether the response confirms that the namespace has exactly `listed` pods. call requested the first pod of
+ * the namespace, or the namespace itself if no pod was listed.
+ */
 static bool confirms_count(const struct kube_call *call, const char *namespace_name, size_t listed)
 {
 	const bool has_more = !str_is_empty(json_string_at(call->json, "metadata.continue"));
@@ -203,7 +210,7 @@ int catalog_count_pods(const struct catalog_request *request, struct catalog *ca
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(request->client, request->deadline_ms);
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	/* Without the time of Consul's clock, the age of a token cannot be compared with the age of a pod. */
+	/* If the time on Consul's clock is unknown, the age of a token cannot be compared with the age of a pod. */
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		if (entry->namespace_name && !entry->pod && catalog->tokens_read_at > 0)
 			strv_add_once(&names, entry->namespace_name);
@@ -231,7 +238,10 @@ int catalog_count_pods(const struct catalog_request *request, struct catalog *ca
 
 /* ---------------------------------------------------------------------------------------- hidden pods */
 
-/* The list of namespaces may be forbidden or filtered as well, but every cluster has kube-system. */
+/*
+ * Finds the namespaces that have no listed pods. kube-system is always considered, because every cluster has it and the
+ * list of namespaces may also be forbidden or filtered.
+ */
 static void find_empty_namespaces(const struct pod_index *index, const cJSON *list, struct strv *ret_names)
 {
 	_cleanup_strv_ struct strv all = STRV_INIT, with_pods = STRV_INIT;

@@ -29,7 +29,10 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 	const struct self *self = &server->view.self;
 	size_t count = 0;
 
-	/* Only the HTTP API tells the data directory, and with it the rest of the configuration. */
+	/*
+	 * Only the HTTP API reports the full configuration. An unknown data directory means that the configuration was
+	 * not reported.
+	 */
 	if (!self->data_dir)
 		return add_pair(
 		    ret_pairs, 0,
@@ -40,7 +43,10 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 	return count;
 }
 
-/* A handshake shows no intermediates here, and shows the certificate of RPC only if HTTPS uses the same files. */
+/*
+ * The check is skipped in two cases. The certificate from the TLS handshake does not include intermediates, so chains
+ * are not checked. The handshake also shows the RPC certificate only if HTTPS uses the same files.
+ */
 void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
                               const char *authorities_pem)
 {
@@ -65,7 +71,7 @@ void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair
 	}
 }
 
-/* The key that the source puts into the file of this name; NULL: none. */
+/* Returns the key that the volume source stores in the given file, or NULL if there is none. */
 static const char *key_of(const cJSON *source, const char *file)
 {
 	const cJSON *items = json_get(source, "items");
@@ -78,7 +84,10 @@ static const char *key_of(const cJSON *source, const char *file)
 	return NULL;
 }
 
-/* holder: a volume, or a source of a projected one. */
+/*
+ * Appends the Secret or ConfigMap key that provides file, if any, and returns the new count. holder is a volume, or one
+ * source of a projected volume.
+ */
 static size_t add_source(const cJSON *holder, const char *file, struct tls_source *sources, size_t count)
 {
 	const cJSON *secret = json_get(holder, "secret"), *source = secret ? secret : json_get(holder, "configMap");
@@ -116,7 +125,7 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
 
 /* ------------------------------------------------------------------------------------------- reading */
 
-/* Requests the object, unless that has been done. */
+/* Returns the call that reads the object, and adds that call to the batch if it is not there yet. */
 static struct kube_call *object_of(struct kube_batch *batch, const struct cluster_state *state,
                                    const struct tls_source *source)
 {
@@ -127,7 +136,7 @@ static struct kube_call *object_of(struct kube_batch *batch, const struct cluste
 	return call ? call : kube_batch_get(batch, TAKE(path));
 }
 
-/* By the pod template: what a server finds that starts now. */
+/* Finds the sources of a file according to the pod template, which a server that starts now would use. */
 static size_t sources_of(const struct cluster_state *state, const cJSON *set, const char *path,
                          struct tls_source ret_sources[static TLS_SOURCES_MAX])
 {
@@ -146,7 +155,10 @@ static void request_file(struct kube_batch *batch, const struct cluster_state *s
 		object_of(batch, state, &sources[i]);
 }
 
-/* All servers of a StatefulSet mount the same objects: the one that tells most of its files. */
+/*
+ * Returns the server that reports the most about its files. One server is enough, because all servers of a StatefulSet
+ * mount the same objects.
+ */
 static const struct server *best_server(const struct cluster_state *state)
 {
 	const struct server *best = NULL;
@@ -169,7 +181,10 @@ static size_t pairs_of(const struct cluster_state *state, struct tls_pair ret_pa
 
 enum rpc_file { RPC_LEAF, RPC_KEY, RPC_AUTHORITIES, RPC_FILES };
 
-/* NULL: not known. The configuration that deploy made is not read, and Consul hides the path of its key. */
+/*
+ * Returns the path of an RPC file, or NULL if it is unknown. The paths for clusters created by `deploy` are hard-coded,
+ * because the plugin does not read that configuration, and Consul does not report the path of its private key.
+ */
 static const char *rpc_path(const struct cluster_state *state, enum rpc_file file)
 {
 	static const char *const ours[RPC_FILES] = { TLS_SECRET_DIRECTORY MANIFEST_KEY_CERTIFICATE,
@@ -188,7 +203,10 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 	return file == RPC_LEAF ? pairs[0].leaf : pairs[0].authorities;
 }
 
-/* Also for the usual Secret: to wait for its renewer would cost a round trip. */
+/*
+ * Returns the call for the ConfigMap that publishes the CA. The ConfigMap is also requested for the default Secret,
+ * because waiting to learn which tool renews the Secret would add a round trip.
+ */
 static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
 {
 	const char *secret = encryption_tls_secret(&state->set);
@@ -218,12 +236,12 @@ void certificates_request(struct kube_batch *batch, const struct cluster_state *
 	published_of(batch, state);
 }
 
-/* A file that was read, or not. */
+/* Holds the result of an attempt to read a file. */
 struct file {
 	struct buf text;
-	char *place;         /* NULL: it was not */
+	char *place;         /* Where the file was found, or NULL if it was not read. */
 	char *object;        /* "secret/consul-tls" */
-	const cJSON *source; /* that object; borrowed */
+	const cJSON *source; /* The JSON of that Secret or ConfigMap (borrowed). */
 	struct tls_source origin;
 };
 
@@ -257,7 +275,10 @@ static int read_key(const struct kube_call *call, const struct tls_source *sourc
 	return 0;
 }
 
-/* Why it cannot be read goes into the state's certs. */
+/*
+ * Reads the file at path from its Secret or ConfigMap. If that fails, the reason is stored in
+ * state->diagnostics.certs.err.
+ */
 static void read_file(struct kube_batch *batch, struct cluster_state *state, const cJSON *set, const char *path,
                       struct file *ret_file)
 {
@@ -276,7 +297,10 @@ static void read_file(struct kube_batch *batch, struct cluster_state *state, con
 		err_move(&state->diagnostics.certs.err, &failure);
 }
 
-/* Fails if all objects that may have the file were read, and none has it. */
+/*
+ * Reads one of the RPC files. Fails only if all objects that could contain the file were read, and none of them
+ * contains it.
+ */
 static int read_for_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set,
                           enum rpc_file which, struct file *ret_file, struct err *err)
 {
@@ -300,7 +324,10 @@ static const char *text_of(const struct file *file)
 	return file->place ? buf_text(&file->text) : NULL;
 }
 
-/* Before 1.10, Consul may also take the name from the certificate's subject. */
+/*
+ * Returns the name that the certificate must contain, or NULL if the name is not checked. Before 1.10, Consul may also
+ * accept the name in the certificate's subject.
+ */
 static char *demanded_name(const struct self *self, bool is_ours)
 {
 	const char *domain = self->network.dns_domain ? self->network.dns_domain : "consul";
@@ -347,7 +374,7 @@ static void take_renewer(struct kube_batch *batch, struct cluster_state *state)
 		certs->renewer = "another tool";
 }
 
-/* Returns when the CA of the bundle that verifies leaf expires, or 0 if a text is invalid. */
+/* Returns the expiry time of the CA in bundle that verifies leaf, or 0 if leaf or bundle is invalid. */
 static int64_t authority_expires_s(const char *leaf, const char *bundle)
 {
 	_cleanup_(certificate_chain_release) struct certificate_chain chain = { 0 };
@@ -356,7 +383,10 @@ static int64_t authority_expires_s(const char *leaf, const char *bundle)
 	return certificate_chain(leaf, bundle, &chain, &unreadable) == 0 ? chain.items[chain.count - 1].not_after : 0;
 }
 
-/* A CA that was renewed with the same key still verifies the new certificates, but only until it expires. */
+/*
+ * Compares the published CA with the servers' CA. If the CA was renewed with the same key, the old CA still verifies
+ * the new certificates, but only until the old CA expires.
+ */
 static void take_published(const cJSON *config_map, const char *leaf, const char *bundle, struct certificates *certs)
 {
 	const char *published = json_string_at(config_map, "data|" MANIFEST_KEY_AUTHORITY);
@@ -373,7 +403,9 @@ static void take_published(const cJSON *config_map, const char *leaf, const char
 		certs->published_expires_s = expires_s;
 }
 
-/* Checks what can go wrong when another tool renews the certificate for RPC. That includes cert-manager with a chart.
+/*
+ * Checks for problems that can occur when another tool renews the RPC certificate. This includes cert-manager used with
+ * a Helm chart.
  */
 static void take_renewal(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
 {
@@ -403,7 +435,10 @@ static bool all_present(const struct cluster_state *state, const char *path)
 	return true;
 }
 
-/* Keeps what the clients' copies of the CA are compared with. The files for RPC come first. */
+/*
+ * Saves the servers' certificate and CAs, so that the clients' copies of the CA can be compared with them. The RPC
+ * files are passed first, and only their CAs are saved.
+ */
 static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, const struct file *authorities)
 {
 	strv_add(&copies->certificates, text_of(leaf));
@@ -437,7 +472,7 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 			keep_for_clients(&state->inventory.ca, &leaf, &authorities);
 		has_all_leaves &= leaf.place || !pairs[i].leaf;
 	}
-	/* A client may need only the certificate that could not be read. */
+	/* An incomplete list is discarded, because a client may need only the certificate that could not be read. */
 	if (!has_all_leaves)
 		strv_release_secret(&state->inventory.ca.certificates);
 	ca_copies_read_change(&state->inventory.ca, published ? published->json : NULL);

@@ -7,7 +7,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* The controller makes a revision within this time after the change. */
+/* The StatefulSet controller creates a revision within this time after a change. */
 #define REVISION_S 5
 
 static int64_t time_at(const cJSON *json, const char *path)
@@ -17,7 +17,7 @@ static int64_t time_at(const cJSON *json, const char *path)
 	return clock_parse_rfc3339(json_string_at(json, path), &at) == 0 ? at : 0;
 }
 
-/* The latest entry of managedFields that has fields at this path; NULL: none. */
+/* Returns the latest entry of managedFields that has fields at this path, or NULL if there is none. */
 static const cJSON *last_writer(const cJSON *object, const char *path)
 {
 	const cJSON *entries = json_at(object, "metadata.managedFields"), *last = NULL;
@@ -47,7 +47,10 @@ void changes_take_object(const char *kind, const cJSON *object, struct investiga
 		};
 }
 
-/* Another StatefulSet with the same labels has its revisions in the list, too. */
+/*
+ * Returns whether the revision belongs to set. The list also contains the revisions of other StatefulSets with the same
+ * labels.
+ */
 static bool is_of_set(const cJSON *revision, const struct kube_statefulset *set)
 {
 	const cJSON *owners = json_at(revision, "metadata.ownerReferences");
@@ -69,7 +72,10 @@ static const cJSON *revision_before(const cJSON *items, const cJSON *newest, con
 	return before;
 }
 
-/* A template that comes back keeps its revision, and so the time of its first use. */
+/*
+ * Returns when the newest template was applied, or 0 if that is unknown. A template that is applied again reuses its
+ * old revision, whose creation time then shows only the first use.
+ */
 static int64_t applied_at(const cJSON *items, const cJSON *newest, const struct kube_statefulset *set)
 {
 	int64_t at = time_at(newest, "metadata.creationTimestamp");
@@ -80,7 +86,7 @@ static int64_t applied_at(const cJSON *items, const cJSON *newest, const struct 
 	return at;
 }
 
-/* Returns when the oldest revision after this one was created. */
+/* Returns the creation time of the oldest revision after revision from_number. */
 static int64_t first_change_at(const cJSON *items, int64_t from_number, const struct kube_statefulset *set)
 {
 	int64_t first = 0;
@@ -107,7 +113,10 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 	change->from_number = json_int_at(before, "revision", 0);
 	change->made.at = applied_at(items, newest, &state->set);
 	change->first_at = first_change_at(items, change->from_number, &state->set);
-	/* A manager's time is that of its last change to any field, and one that only removes fields has no entry. */
+	/*
+	 * The manager is reported only if its time matches the revision. A manager's time is the time of its last
+	 * change to any field, and a manager that only removes fields has no entry.
+	 */
 	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
 		change->made.manager = manager_of(writer);
 	template_differences(json_at(before, "data.spec.template"), json_at(newest, "data.spec.template"), change);

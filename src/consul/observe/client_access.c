@@ -19,7 +19,10 @@ static bool selects_any(const cJSON *selector, const cJSON *pods)
 	return false;
 }
 
-/* It has one of Consul's ports, and Consul's name or one of the servers' labels. */
+/*
+ * Returns whether the Service seems intended for the servers. Such a Service has one of Consul's ports, and either a
+ * name related to Consul or one of the servers' labels in its selector.
+ */
 static bool seems_meant(const cJSON *service, const cJSON *labels, const char *set_name)
 {
 	const cJSON *ports = json_at(service, "spec.ports"), *selector = json_at(service, "spec.selector");
@@ -73,7 +76,7 @@ void client_access_take_services(const cJSON *services, const cJSON *pods, const
 		const char *name = json_string_at(service, "metadata.name");
 		bool selects_servers = kube_labels_match(selector, labels);
 
-		/* Without a selector the user writes the endpoints. */
+		/* The endpoints of a Service without a selector are managed by the user. */
 		if (!name || !selector || !selector->child)
 			continue;
 		if (selects_servers || (pods && !selects_any(selector, pods) &&

@@ -16,18 +16,24 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* For the causes of a problem, and for what the user waits for: without it a command only says less. */
+/*
+ * This short timeout applies to optional requests that keep the user waiting, such as the search for a problem's cause.
+ * If such a request times out, the command only reports fewer details.
+ */
 #define BRIEF_MS ((int64_t)3 * 1000)
 #define RENEW_MS ((int64_t)10 * 1000)
-/* For what may decide the verdict. An exec takes seconds on a busy node. */
+/* This timeout applies to requests that may decide the verdict. An exec takes several seconds on a busy node. */
 #define DIAGNOSTICS_MS ((int64_t)12 * 1000)
-/* A lookup that gets no answer takes 4 s of it. */
+/* A DNS lookup that gets no response uses 4 s of this timeout. */
 #define INVESTIGATION_MS ((int64_t)9 * 1000)
-/* The consul command starts three times, in a container that has too much to do. */
+/* This timeout is long because the consul command starts three times, in an overloaded container. */
 #define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
-/* The API server reads all Secrets and all pods of the Kubernetes cluster to select some. */
+/*
+ * This timeout is long because the API server reads all Secrets and pods in the Kubernetes cluster to select the
+ * matching ones.
+ */
 #define HOLDERS_MS ((int64_t)120 * 1000)
-/* Two times that differ by less are the same deadline. */
+/* Two times that differ by less than this are treated as the same deadline. */
 #define SLACK_MS ((int64_t)50)
 
 struct consul_cluster cluster_make(struct kube_client *client, const char *namespace_name, const char *name,
@@ -76,7 +82,7 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
                             struct err *err)
 {
 	static const struct {
-		unsigned wants; /* 0: always */
+		unsigned wants; /* 0 if the reader always runs. */
 		int64_t grace_ms;
 		int (*read)(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		            int64_t deadline_ms, struct err *err);
@@ -97,7 +103,10 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
 	return 0;
 }
 
-/* The cluster's deadline has ended the questions sooner than a server may take: its silence then says nothing. */
+/*
+ * Returns whether the cluster's deadline ended the queries before the servers had their normal time to respond. In that
+ * case, a missing response proves nothing about a server.
+ */
 static bool was_cut_short(const struct consul_cluster *cluster, int64_t begun_ms, int64_t grace_ms,
                           const struct cluster_state *state)
 {
@@ -124,13 +133,16 @@ static int read_usage(struct consul_cluster *cluster, struct cluster_state *stat
 	                              cluster_deadline(cluster, DIAGNOSTICS_MS), err);
 }
 
-/* A health check leaves time for its other questions. */
+/*
+ * Returns the deadline for reading the holders of CAs and tokens. It is shorter for `health --deep`, which needs time
+ * for its other queries.
+ */
 static int64_t holders_deadline(const struct consul_cluster *cluster, unsigned wants)
 {
 	return cluster_deadline(cluster, wants & OBSERVE_DEEP ? DIAGNOSTICS_MS : HOLDERS_MS);
 }
 
-/* The observation began at begun_ms, and had grace_ms. */
+/* Adds the diagnostics that `wants` selects. The observation started at begun_ms, and its timeout was grace_ms. */
 static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64_t begun_ms, int64_t grace_ms,
                            struct cluster_state *state, struct err *err)
 {
@@ -197,7 +209,10 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
 	                               cluster_deadline(cluster, DIAGNOSTICS_MS), err);
 }
 
-/* Findings need the owner's number, or the chart's version for a command. Most releases are spared the request. */
+/*
+ * Returns whether the Helm release must be read. Findings need it for the owner's replica count, or for the chart
+ * version in a printed command. For most releases, the request can be skipped.
+ */
 static bool needs_release(const struct cluster_state *state)
 {
 	return !state->owner.has_replicas || state->set.replicas < 3 || state->set.partition > 0 ||
@@ -212,7 +227,7 @@ static int ask_owner(struct consul_cluster *cluster, unsigned wants, struct clus
 	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(state))) &&
 	    helm_release_read(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;
-	/* min_quorum fits a StatefulSet that has never changed. */
+	/* If the StatefulSet has never changed, min_quorum still matches it and does not need to be read. */
 	if (for_findings && state->set.generation > 1 && leader)
 		return autopilot_read(cluster->client, leader, &cluster->access, cluster_deadline(cluster, BRIEF_MS),
 		                      &state->autopilot, err);

@@ -1,4 +1,7 @@
-/* Tries, from inside the servers' containers, what their agents must do to reach each other. */
+/*
+ * This file tests the connections and DNS lookups that the servers need in order to reach each other. The tests run
+ * inside the servers' containers.
+ */
 #include "consul/observe/investigation.h"
 
 #include <inttypes.h>
@@ -11,22 +14,23 @@
 #include "consul/observe/diagnostics.h"
 #include "util/mem.h"
 
-#define SERVERS_MAX ((size_t)9) /* each tries all others at the same time */
+#define SERVERS_MAX ((size_t)9) /* Each server tests all other servers in parallel. */
 #define NAMES_MAX   ((size_t)9)
-/* Each test is a process in the server's container. */
+/* The number of machines is limited because each test starts a process in the server's container. */
 #define MACHINES_MAX ((size_t)16)
-/* A server that has just started is still looking for the others. */
+/* A server younger than this is not tested, because it is still looking for the other servers. */
 #define STARTING_S ((int64_t)10)
 
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
-/* Exit codes of timeout, in coreutils and in busybox; of getent for a name that it does not find. */
+/* `timeout` exits with 124 in coreutils and with 143 in busybox. getent exits with 2 if it does not find the name. */
 enum { EXIT_TIMEOUT = 124, EXIT_TERMINATED = 143, EXIT_NO_SUCH_NAME = 2, EXIT_NO_PROGRAM = 127 };
 
 /*
- * Arguments: triples of "connect" or "lookup", host and port. Prints "NUMBER EXIT_CODE WORDS" for each, in any order.
- * Consul logs nothing for a connection that ends before its first byte. Without getent, busybox's ping resolves a name:
- * its nslookup ignores the search list. The nc of Alpine has -z and prints no reason: timeout's exit code tells it.
+ * The script's arguments are triples of "connect" or "lookup", a host and a port. It prints "NUMBER EXIT_CODE WORDS"
+ * for each triple, in any order. Consul logs nothing for a connection that closes before the first byte. If getent is
+ * missing, the script resolves names with busybox's ping, because busybox's nslookup ignores the search list. Alpine's
+ * nc has the option -z and prints no error message, so the exit code of `timeout` shows why it failed.
  */
 static const char script[] =
     "has() { command -v \"$1\" >/dev/null; }\n"
@@ -38,7 +42,7 @@ static const char script[] =
     "set -f; n=0; while [ $# -gt 2 ]; do\n"
     "{ w=$(\"$1\" \"$2\" \"$3\" 2>&1 >/dev/null); echo $n $? $w; } & n=$((n + 1)); shift 3; done; wait\n";
 
-/* What one server is to try. Its connections to itself show whether the container's programs work. */
+/* Holds the tests that one server runs. The server's connections to itself show whether the container's tools work. */
 struct trial {
 	struct connection_test *tests;
 	size_t count;
@@ -71,7 +75,7 @@ static void add_test(struct trial *trial, const struct server *from, const struc
 	if (to ? !parse_is_ip(host) || port <= 0
 	       : parse_is_ip(host) || !strchr(NAME_LETTERS, *host) || !*host ||
 	             host[strspn(host, NAME_LETTERS ".-_")]) {
-		free(host); /* also "provider=k8s …" */
+		free(host); /* This also skips cloud auto-join entries such as "provider=k8s …". */
 		return;
 	}
 	*ARRAY_PUSH(trial->tests, trial->count) = (struct connection_test){ .from = xstrdup(from->name),
@@ -80,7 +84,10 @@ static void add_test(struct trial *trial, const struct server *from, const struc
 		                                                            .port = port > 0 ? port : PORT_SERF_LAN };
 }
 
-/* Through exec a server tells only the address of its gossip. */
+/*
+ * Adds tests for the RPC and gossip ports of `to`. If that server was queried through exec, only its gossip address is
+ * known.
+ */
 static void add_connections(struct trial *trial, const struct server *from, const struct server *to)
 {
 	const struct agent_network *network = &to->view.self.network;
@@ -119,7 +126,7 @@ static struct pod_command prepare(const struct cluster_state *state, const struc
 
 /* -------------------------------------------------------------------------------------------- results */
 
-/* False: the result says nothing. */
+/* Stores the result in test. Returns false if the test could not run. */
 static bool take_result(int64_t code, const char *words, struct connection_test *test)
 {
 	const char *reason = strrchr(words, ':');

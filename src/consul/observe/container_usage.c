@@ -1,4 +1,7 @@
-/* What only a process in the container can tell. */
+/*
+ * This file reads the data that only a process inside the container can see: disk, memory and CPU usage, connections,
+ * and certificate files.
+ */
 #include "consul/observe/diagnostics.h"
 
 #include <arpa/inet.h>
@@ -13,15 +16,17 @@
 #include "util/mem.h"
 
 #define FILE_MARK "\n=file\n"
-/* cgroup v1 has a number near 2^63 for "no limit". */
+/* cgroup v1 uses a number near 2^63 to mean "no limit". */
 #define NO_LIMIT ((uint64_t)1 << 60)
 
 /*
- * $1: the data directory; then files or directories with certificates. Of those it prints only the certificates: a file
- * may have a key as well. The kernel can drop the cache of files, so only the rest of the memory counts: anon and shmem
- * with cgroup v2, total_rss and total_shmem with v1. The counters of the CPU limit are read again after a second
- * if it was ever reached, and after two if it is reached now. For each port it prints the address with the most
- * established connections. Builtins only, but for df, sleep, cat and awk.
+ * $1 is the data directory. The remaining arguments are files or directories with certificates. The script prints only
+ * the certificates in them, because a file may also contain a private key.
+ *
+ * The kernel can drop the file cache, so only the other memory is counted: anon and shmem with cgroup v2, and total_rss
+ * and total_shmem with v1. If the container has ever been throttled, the CPU counters are read again after one second.
+ * If it is being throttled now, they are also read after two seconds. For each port, the script prints the address with
+ * the most established connections. Apart from df, sleep, cat and awk, the script uses only shell builtins.
  */
 static const char script[] =
     "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }\n"
@@ -40,7 +45,10 @@ static const char script[] =
     "c=; while read -r l || [ -n \"$l\" ]; do case $l in -----BEGIN\\ CERT*) c=1 ;; esac\n"
     "[ -z \"$c\" ] || printf '%s\\n' \"$l\"; case $l in -----END*) c= ;; esac; done <\"$f\"; done; done\n";
 
-/* The number in the line "KEY NUMBER". */
+/*
+ * Reads the number from the line "KEY NUMBER". Returns false if there is no such line, or if the number is invalid or
+ * means "no limit".
+ */
 static bool number_of(const struct strv *lines, const char *key, uint64_t *ret_number)
 {
 	size_t length = strlen(key);
@@ -72,7 +80,10 @@ void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnos
 	diagnostics->memory = (struct usage){ .used = used, .size = limit };
 }
 
-/* The kernel prints an address as words of 32 bits, which are little-endian on amd64 and arm64. NULL: it is none. */
+/*
+ * Converts an address from /proc/net/tcp to text, or returns NULL if hex is not an address. The kernel prints an
+ * address as 32-bit words, which are little-endian on amd64 and arm64.
+ */
 static char *address_of(const char *hex)
 {
 	static const char ipv4_in_ipv6[] = "0000000000000000FFFF0000";
@@ -98,7 +109,7 @@ void diagnostics_take_connections(const char *text, int64_t port, struct server_
 	const int64_t count = line ? strtoll(line + strlen(key), &rest, 10) : 0;
 	_cleanup_free_ char *address = count > 0 && count < INT32_MAX && *rest == ' ' ? address_of(rest + 1) : NULL;
 
-	/* Consul counts the connections to both ports together. */
+	/* Consul counts a client's connections to the HTTP and HTTPS ports together. */
 	if (address && str_equal(address, diagnostics->busiest_client)) {
 		diagnostics->its_connections += count;
 	} else if (address && count > diagnostics->its_connections) {
@@ -107,7 +118,7 @@ void diagnostics_take_connections(const char *text, int64_t port, struct server_
 	}
 }
 
-/* The certificates that one server is asked for. */
+/* Lists the certificate files to read from one server. */
 struct wanted_files {
 	struct tls_pair pairs[TLS_PORTS];
 	size_t count;
@@ -132,7 +143,7 @@ static void split_output(const char *text, struct strv *ret_parts)
 	strv_add(ret_parts, text);
 }
 
-/* False: a file could not be read. */
+/* Adds the pair's certificates to certs. Returns false if one of the files could not be read. */
 static bool take_pair(const struct server *server, const struct tls_pair *pair, const char *leaf_text,
                       const char *authorities_text, struct certificates *certs)
 {
@@ -145,7 +156,7 @@ static bool take_pair(const struct server *server, const struct tls_pair *pair, 
 	return (!leaf || *leaf_text) && (!authorities || *authorities_text);
 }
 
-/* True: it gave all files. */
+/* Stores the script's results for one server. Returns true if all requested files were read. */
 static bool take(struct server *server, const struct wanted_files *files, struct pod_command *command,
                  struct certificates *certs)
 {

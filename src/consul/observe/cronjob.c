@@ -9,7 +9,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* A pod may wait so long for a node, or for the volume of a new claim. */
+/* It is normal for a pod to wait this long for a node, or for the volume of a new PVC. */
 #define PENDING_S ((int64_t)5 * 60)
 
 static int64_t time_at(const cJSON *json, const char *path)
@@ -20,7 +20,7 @@ static int64_t time_at(const cJSON *json, const char *path)
 	return text && clock_parse_rfc3339(text, &time) == 0 ? time : 0;
 }
 
-/* NULL unless it has this status. */
+/* Returns the object's condition with this type and status, or NULL if there is none. */
 static const cJSON *condition_of(const cJSON *object, const char *type, const char *status)
 {
 	const cJSON *conditions = json_at(object, "status.conditions");
@@ -45,7 +45,7 @@ static const char *message_or_reason(const cJSON *json)
 	return str_is_empty(message) ? json_string_at(json, "reason") : message;
 }
 
-/* Why one of these containers has failed, or cannot start; NULL: none has. */
+/* Returns the reason why one of these containers has failed or cannot start, or NULL if there is no such container. */
 static const char *container_trouble(const cJSON *statuses)
 {
 	JSON_FOR_EACH (status, statuses) {
@@ -63,7 +63,7 @@ static const char *container_trouble(const cJSON *statuses)
 
 static const char *pod_trouble(const cJSON *pod, int64_t now_s)
 {
-	const char *words = json_string_at(pod, "status.message"); /* of an eviction */
+	const char *words = json_string_at(pod, "status.message"); /* Set if the pod was evicted. */
 
 	if (!words)
 		words = container_trouble(json_at(pod, "status.initContainerStatuses"));
@@ -99,7 +99,10 @@ static const char *pod_warnings(const cJSON *pod)
 	return message + (*message == '\n');
 }
 
-/* Returns the first line without HELD and the time as a new string, or NULL. *ret_saved_at is 0 if there is no time. */
+/*
+ * Returns the first line of the pod's message, without the HELD prefix and the time, or NULL if there is no such line.
+ * The caller frees the string. *ret_saved_at receives the time, or 0 if the line has none.
+ */
 static char *pod_summary(const cJSON *pod, int64_t *ret_saved_at)
 {
 	const char *message = pod_message(pod);
@@ -142,7 +145,10 @@ int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *
 	return has_last_success ? newest : 0;
 }
 
-/* What the pod has reported is obsolete after a release, and when holds are disabled. */
+/*
+ * Records how many snapshots the pod reported as held, and why. The report is obsolete if the user has since released
+ * the held snapshots, or if holds are disabled.
+ */
 static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_state *schedule)
 {
 	static const char annotation[] = "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED;
@@ -163,7 +169,10 @@ static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_s
 		schedule->held_because = redact_quote(space + 1);
 }
 
-/* A job that only runs changes nothing: the one before it still counts. */
+/*
+ * Records the job's result if it is the newest one. A job that is still running without problems is ignored, so the
+ * result of the previous job remains in effect.
+ */
 static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods, struct cluster_state *state)
 {
 	struct schedule_state *schedule = &state->schedule;

@@ -12,16 +12,17 @@
 #include "util/str.h"
 
 #define NODE_ID_LENGTH 36
-/* After a panic, the reason comes before the traces of all goroutines. */
+/* Many log lines are needed because, after a panic, the reason is followed by the stack traces of all goroutines. */
 #define LOG_LINES 400
 
-/* The script's own exit codes. */
+/* These are the exit codes that inspect_script defines. */
 enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
 
 /*
- * $1: the data directory. Uses builtins, and du if it exists. To a shell, a raft directory that it may not read has no
- * files: the script must not report that as a server without data. The last segment of a write-ahead log does not
- * count: it has its whole size before its first entry.
+ * This script inspects the data directory, which is passed as $1. It uses shell builtins, and du if that is available.
+ * An unreadable raft directory looks empty to a shell, and the script must not report that as a server without data.
+ * The last segment of a write-ahead log is not counted, because it is allocated at its full size before the first entry
+ * is written.
  */
 static const char inspect_script[] =
     "cd \"$1\" || exit 66\n"
@@ -49,7 +50,10 @@ void data_dir_release(struct data_dir *dir)
 
 /* -------------------------------------------------------------------------------------- decoding */
 
-/* The rest of the next line, which must begin with key; moves *text past it. NULL, with err: it does not. */
+/*
+ * Returns the rest of the next line, which must start with key, and advances *text past the line. Returns NULL and sets
+ * err if the line does not start with key.
+ */
 static char *take_value(const char **text, const char *end, const char *key, struct err *err)
 {
 	const char *line = *text, *line_end = memchr(line, '\n', (size_t)(end - line));
@@ -76,7 +80,7 @@ static int take_flag(const char **text, const char *end, const char *key, bool *
 	return 0;
 }
 
-/* Lower case, as in Consul; NULL: Consul would not accept it. */
+/* Returns a copy of the node ID in lower case, as Consul uses it. Returns NULL if Consul would not accept the ID. */
 static char *node_id_of(const char *text)
 {
 	_cleanup_free_ char *id = NULL;
@@ -118,11 +122,11 @@ int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, 
 
 /* ----------------------------------------------------------------------------------------- asking the servers */
 
-/* One server, and the request for its log. */
+/* Holds one server and the request for its log. */
 struct inspection {
 	const struct server *server;
 	struct data_dir *dir;
-	struct kube_batch log; /* a second call asks for the other one of the present and the previous container */
+	struct kube_batch log; /* If the first request fails, a second one tries the other log (current or previous). */
 };
 
 static bool runs(const struct server *server)
@@ -162,7 +166,10 @@ static int take_command(struct pod_command *command, struct data_dir *dir, struc
 
 /* --------------------------------------------------------------------------------------------- logs */
 
-/* A container that has just ended has a log. One that waits for its next start has only the log of the previous run. */
+/*
+ * Returns whether the exit is in the previous container's log. A container that has just exited still has its own log.
+ * A container that is waiting to restart has only the log of the previous run.
+ */
 static bool is_exit_in_previous(const struct server *server)
 {
 	return !server->container->terminated_reason;
@@ -179,7 +186,10 @@ static void start_log(struct inspection *inspection, bool previous)
 	               (struct kube_call){ .wants_text = true });
 }
 
-/* If the server runs but does not answer, only known troubles count: STARTUP_TOO_OLD is in the log for a minute. */
+/*
+ * Parses the log. If the server is running but does not respond, only recognized errors are kept. For example,
+ * STARTUP_TOO_OLD is in the log for a minute while the server is still running.
+ */
 static void take_log(struct inspection *inspection, const char *text)
 {
 	struct data_dir *dir = inspection->dir;
@@ -204,7 +214,7 @@ static void on_log_done(void *context, struct kube_call *call)
 		start_log(inspection, !is_exit_in_previous(server));
 		return;
 	}
-	/* No error so far: only the log was wanted. */
+	/* If dir->err is not set, only the log was requested, and there is no error to add a hint to. */
 	if (runs(server) || !err_is_set(&inspection->dir->err))
 		return;
 	err_hint(&inspection->dir->err, "its log cannot be read either: %s%s", call->err.message,
@@ -213,7 +223,7 @@ static void on_log_done(void *context, struct kube_call *call)
 
 /* -------------------------------------------------------------------------------------------- all */
 
-/* Starts to read the log if that is needed, and sets the command if it can run. */
+/* Starts reading the log if that is needed. Sets *ret_command if the container is running. */
 static void start(struct inspection *inspection, struct pod_command *ret_command)
 {
 	const struct server *server = inspection->server;
@@ -242,7 +252,9 @@ static void start(struct inspection *inspection, struct pod_command *ret_command
 		start_log(inspection, is_exit_in_previous(server));
 }
 
-/* The container ended; or it runs again but is not ready, and may end for the same reason. A lost node gives no logs.
+/*
+ * Returns whether the container has exited. This includes a container that is running again but is not ready, because
+ * it may exit again for the same reason. Pods on an unreachable node are excluded, because their logs cannot be read.
  */
 static bool has_ended(const struct server *server)
 {

@@ -1,4 +1,4 @@
-/* Further questions to the agents. */
+/* This file sends the follow-up queries to the agents. */
 #include "consul/observe/diagnostics.h"
 
 #include <string.h>
@@ -21,7 +21,7 @@ bool diagnostics_can_read(const struct server *server)
 
 /* ------------------------------------------------------------------------------------------ questions */
 
-/* Fails without an answer of status 200. */
+/* Fails unless the call received a response with status 200. */
 static int check_answer(struct agent_call *call, struct err *err)
 {
 	_cleanup_free_ char *words = NULL;
@@ -33,7 +33,10 @@ static int check_answer(struct agent_call *call, struct err *err)
 	return err_set_cause(err, agent_status_cause(call->http_status), NULL);
 }
 
-/* agent_call_all for one server that has answered. The CLI has no such questions. */
+/*
+ * Calls agent_call_all for one server that has already responded. If the server was reached through exec, every call
+ * gets an error, because the CLI has no equivalent commands.
+ */
 static int ask_one(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
                    int64_t deadline_ms, struct err *err)
 {
@@ -46,7 +49,7 @@ static int ask_one(struct kube_client *client, const struct access *access, stru
 	return 0;
 }
 
-/* The leader, else any server that tells its state; NULL: none does. */
+/* Returns the leader, or else any server that reported its state. Returns NULL if no server did. */
 static const struct server *find_speaker(const struct cluster_state *state)
 {
 	const struct server *speaker = cluster_state_claimed_leader(state);
@@ -65,7 +68,10 @@ static bool says_connection_limit(const struct err *err)
 	                        err_with_cause(err, ERR_CAUSE_TOO_MANY) || strstr(err->message, "response code: 429"));
 }
 
-/* On the HTTPS port Consul closes such a connection without a word. */
+/*
+ * Returns whether err may be caused by the connection limit. On the HTTPS port, Consul closes a connection over the
+ * limit without sending a response.
+ */
 static bool may_be_at_limit(const struct err *err)
 {
 	return says_connection_limit(err) ||
@@ -79,8 +85,10 @@ static bool any_plane(const struct agent_view *view, bool (*has)(const struct er
 	return has(&view->self_err) || has(&view->members_err) || has(&view->peers_err);
 }
 
-/* Sets at_connection_limit. Where the answers leave a doubt, the HTTP port tells: both ports count the same
- * connections. */
+/*
+ * Sets at_connection_limit for each server. If the errors are ambiguous, a request to the plain HTTP port decides,
+ * because both ports share the same connection limit.
+ */
 static int find_connection_limit(struct kube_client *client, const struct access *access, struct cluster_state *state,
                                  int64_t deadline_ms, struct err *err)
 {
@@ -108,10 +116,10 @@ static int find_connection_limit(struct kube_client *client, const struct access
 	return status;
 }
 
-/* One server, as it is asked through its own address. */
+/* Holds the state of one server while it is queried again through its pod's IP address. */
 struct exec_retry {
 	struct server *server;
-	struct agent_settings agent; /* borrows from the server's */
+	struct agent_settings agent; /* A shallow copy of the server's settings. */
 	struct agent_view view;
 };
 
@@ -121,7 +129,10 @@ static void retry_by_exec(struct exec_retry *retry)
 	bool at_connection_limit = view->at_connection_limit;
 
 	if (retry->view.self_known) {
-		/* Where Consul only closed the connection, it was for the limit if another address is served. */
+		/*
+		 * If Consul closed the first connection without a response but serves another client address, the cause
+		 * was the connection limit.
+		 */
 		at_connection_limit = at_connection_limit || !view->self_known;
 		agent_view_release(view);
 		*view = retry->view;
@@ -136,7 +147,7 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 {
 	_cleanup_free_ struct exec_retry *retries = xcalloc(state->server_count + 1, sizeof(*retries));
 	_cleanup_free_ struct query_target *targets = xcalloc(state->server_count + 1, sizeof(*targets));
-	struct access by_exec = *access; /* borrows */
+	struct access by_exec = *access; /* A shallow copy. */
 	size_t count = 0;
 	int status = 0;
 
@@ -150,7 +161,7 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 			continue;
 		*retry = (struct exec_retry){ .server = server, .agent = server->agent, .view = AGENT_VIEW_INIT };
 		retry->agent.on_pod_address = retry->agent.cli_needs_address = true;
-		/* Beside HTTPS, plain HTTP often listens on the loopback address only. */
+		/* If HTTPS is enabled, plain HTTP often listens only on the loopback address. */
 		retry->agent.prefers_https = true;
 		targets[count++] = (struct query_target){ .pod = &server->pod,
 			                                  .container = server->container,
@@ -227,7 +238,7 @@ bool diagnostics_may_stall(const struct cluster_state *state)
 			return false;
 		ahead += self->last_log_index > committed;
 	}
-	/* An entry of this term that a majority has stored is committed with the leader's next step. */
+	/* If a majority has stored an entry of the current term, the leader is about to commit it. */
 	return ahead <= voters / 2;
 }
 
@@ -279,7 +290,10 @@ bool diagnostics_is_behind(const struct cluster_state *state, const struct serve
 	return false;
 }
 
-/* Servers answer at different moments, so a healthy one is often behind: its next answer has more. */
+/*
+ * Polls the server until its log grows, or until until_ms. The servers respond at different moments, so even a healthy
+ * server often appears to be behind. Its next response then shows more entries.
+ */
 static int watch_store(struct kube_client *client, const struct access *access, struct server *server, int64_t until_ms,
                        int64_t deadline_ms, struct err *err)
 {
@@ -323,7 +337,10 @@ static bool is_secondary(const struct self *self)
 	return self->primary_datacenter && self->datacenter && !str_equal(self->primary_datacenter, self->datacenter);
 }
 
-/* A server that once ran with another datacenter's name stays in the WAN pool with that name, too. */
+/*
+ * Returns whether a WAN member is one of this datacenter's own servers. A server that once ran with a different
+ * datacenter name also remains in the WAN pool under that name.
+ */
 static bool is_own_server(const struct agent_view *lan, const struct member *of_wan)
 {
 	ARRAY_FOR_EACH (member, lan->members, lan->member_count)
@@ -346,13 +363,16 @@ void diagnostics_take_wan(const struct agent_view *view, const char *text, size_
 		    !has_live_server(&wan, datacenter) && !is_own_server(view, &wan.members[i]))
 			strv_add_once(&federation->lost, datacenter);
 	}
-	/* Others may leave for good; the primary datacenter is needed also if it has left, or was forgotten. */
+	/*
+	 * Other datacenters may leave permanently. The primary datacenter is required, even if it has left or is no
+	 * longer listed.
+	 */
 	if (is_secondary(self) && !has_live_server(&wan, self->primary_datacenter))
 		strv_add_once(&federation->lost, self->primary_datacenter);
 	strv_sort(&federation->lost);
 }
 
-/* Go's time for "never" is in the year 1. */
+/* Returns the time at path, or 0 if it is not set. Go represents "never" as a time in the year 1. */
 static int64_t time_at(const cJSON *json, const char *path)
 {
 	int64_t at;
@@ -386,7 +406,7 @@ int diagnostics_ask_federation(struct kube_client *client, const struct access *
 
 	if (!self || (!is_secondary(self) && !(self->wan_failed > 0 && self->datacenters > 1)))
 		return 0;
-	/* Only the leader replicates. Without ACLs the question makes Consul log an error. */
+	/* Only the leader replicates ACLs. If ACLs are disabled, this query makes Consul log an error. */
 	if (is_secondary(self) && self->acls_enabled == 1 && self->role == RAFT_LEADER)
 		replication->path = "/v1/acl/replication";
 	status = ask_one(client, access, calls, ARRAY_SIZE(calls), deadline_ms, err);
@@ -400,7 +420,10 @@ int diagnostics_ask_federation(struct kube_client *client, const struct access *
 
 /* --------------------------------------------------------------------------------------- service mesh */
 
-/* Consul renews the intermediate authority by itself after half of its life, which may be a few days. */
+/*
+ * Returns whether less than a quarter of the certificate's lifetime remains. Consul automatically renews the
+ * intermediate CA after half of its lifetime, which may be only a few days.
+ */
 static bool is_overdue(const char *pem, int64_t now_s)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;

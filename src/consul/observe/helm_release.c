@@ -14,7 +14,7 @@
 #include "util/str.h"
 #include "util/yaml.h"
 
-/* A Secret has a megabyte at most; the release of HashiCorp's chart unpacks to a few. */
+/* A Secret holds at most one megabyte. The release of HashiCorp's chart unpacks to a few megabytes. */
 #define PACKED_MAX  ((size_t)2 * 1024 * 1024)
 #define RELEASE_MAX ((size_t)32 * 1024 * 1024)
 #define GZIP_WINDOW (16 + MAX_WBITS)
@@ -51,7 +51,10 @@ static int unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
 	return json_parse(buf_text(&text), text.len, ret_release, err);
 }
 
-/* NULL: the document is another object. */
+/*
+ * Returns the replicas and updateStrategy of the StatefulSet in this YAML document, or NULL if the document is another
+ * object.
+ */
 static cJSON *spec_in(const char *document, size_t length, const char *set_name)
 {
 	_cleanup_secret_ char *text = xstrndup(document, length);
@@ -81,10 +84,13 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	}
 	if (!owner->spec)
 		return err_set(err, ERR_NOT_FOUND, "the release has no StatefulSet \"%s\"", set_name);
-	/* Helm 4 keeps to the method of the last revision, which Helm 3 may have made. */
+	/* Helm 4 keeps the apply method of the previous revision, which may have been created by Helm 3. */
 	if (owner->kind == OWNER_HELM)
 		owner->applies = str_equal(json_string_at(release, "apply_method"), "ssa");
-	/* As a part of another chart it has other names for its values. */
+	/*
+	 * If Consul's chart is a subchart of another chart, its values have different names, so the version is not
+	 * recorded.
+	 */
 	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
 		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));
 	owner->has_expect = json_int_at(release, "config.server.bootstrapExpect", 0) > 0;
@@ -95,7 +101,7 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	return 0;
 }
 
-/* After an upgrade that was interrupted, several revisions have the status "deployed". */
+/* Returns the newest revision. After an interrupted upgrade, several revisions have the status "deployed". */
 static const cJSON *newest_of(const cJSON *list)
 {
 	const cJSON *newest = NULL;

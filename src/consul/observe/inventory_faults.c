@@ -1,4 +1,6 @@
-/* The third step of consul/observe/inventory.h: the events, pods and logs that explain a fault. */
+/*
+ * This file implements step 3 of consul/observe/inventory.h. It reads the events, pods and logs that explain a problem.
+ */
 #include "consul/observe/inventory.h"
 
 #include "consul/model/inventory/collect.h"
@@ -9,9 +11,12 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-/* At most this many workloads are investigated, and this many rejected workloads are confirmed. */
+/*
+ * At most this many workloads are investigated. The same limit applies to confirming the workloads that the webhook
+ * rejected.
+ */
 #define WORKLOADS_MAX ((size_t)8)
-/* For each address, the API server goes through all its pods. */
+/* The number of searches is limited because the API server scans all pods for each address. */
 #define SEARCHES_MAX ((size_t)8)
 
 #define JOB_LINES 100
@@ -40,7 +45,10 @@ static int read_logs(struct kube_batch *batch, struct cluster_state *state, stru
 
 /* ------------------------------------------------------------------------------ workloads that are not ready */
 
-/* One workload, by name, because collecting pods reorders the inventory. */
+/*
+ * Identifies one workload under investigation. It stores the name instead of a pointer, because collecting pods
+ * reorders the inventory.
+ */
 struct suspect {
 	const char *namespace_name, *name;
 	struct kube_call *events, *pods, *pod;
@@ -56,7 +64,10 @@ static bool has_failed_client(const struct cluster_state *state)
 	return false;
 }
 
-/* A failed member can be judged only if the pods of all agents are known. */
+/*
+ * Returns whether the workload must be investigated. This includes agents whose pods are unknown, because a failed
+ * member can be assessed only if the pods of all agents are known.
+ */
 static bool needs_investigation(const struct cluster_state *state, const struct inventory_workload *workload)
 {
 	return inventory_is_unready(workload) ||
@@ -140,7 +151,10 @@ static struct kube_call *request_job_log(struct kube_batch *batch, const struct 
 
 /* --------------------------------------------------------------------------------------------- the webhook */
 
-/* Events of all namespaces can be numerous, so a plain check reads them only if the injector is not ready. */
+/*
+ * Requests the events about pods that the webhook rejected. There can be many events across all namespaces, so without
+ * --deep, other namespaces are read only if the injector is not ready.
+ */
 static struct kube_call *request_rejections(struct kube_batch *batch, const struct cluster_state *state)
 {
 	const struct inventory_workload *injector = inventory_first(&state->inventory, COMPONENT_INJECTOR);
@@ -161,7 +175,9 @@ static void request_rejected(struct kube_batch *batch, const struct rejections *
 	}
 }
 
-/* An event outlives the fault, so it counts only while the workload still cannot create a pod. */
+/*
+ * An event remains after the problem is fixed, so a rejection is recorded only if the workload is still missing pods.
+ */
 static void take_rejected(struct rejections *rejections, struct kube_call *const *calls, struct cluster_state *state)
 {
 	struct inventory_webhook *webhook = inventory_own_webhook(&state->inventory, state->namespace_name);
@@ -208,7 +224,10 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 
 /* ---------------------------------------------------------------------------------------- pods by address */
 
-/* namespace_name is NULL for all namespaces. resourceVersion=0 lets the API server respond from its cache. */
+/*
+ * Returns the path that lists the pods whose field has this value. namespace_name is NULL for all namespaces.
+ * resourceVersion=0 lets the API server respond from its cache.
+ */
 static char *search_path(const char *namespace_name, const char *field, const char *value)
 {
 	_cleanup_buf_ struct buf query = BUF_TEXT;
@@ -218,7 +237,10 @@ static char *search_path(const char *namespace_name, const char *field, const ch
 	return kube_list_path(KUBE_PODS, namespace_name, buf_text(&query));
 }
 
-/* A pod that has replaced the pod of a failed member can have the member's name, but has another address. */
+/*
+ * Requests the pods that have the name of a failed member. A pod that replaced the failed member's pod can have the
+ * same name, but has a different address.
+ */
 static void request_namesakes(struct kube_batch *batch, const char *namespace_name, const struct strv *addresses,
                               const struct cluster_state *state)
 {

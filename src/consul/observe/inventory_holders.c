@@ -1,4 +1,7 @@
-/* The second step of consul/observe/inventory.h: the holders of the CA and of tokens, in all namespaces. */
+/*
+ * This file implements step 2 of consul/observe/inventory.h. It finds the objects and workloads that hold the CA or a
+ * token, in all namespaces.
+ */
 #include "consul/observe/inventory.h"
 
 #include "consul/agent/query_transport.h"
@@ -104,7 +107,7 @@ static int read_namespaces(const struct holders_run *run, struct err *err)
 	return 0;
 }
 
-/* Reading pods can add workloads, which moves the array. */
+/* Reading pods can add workloads and reallocate the array, so the loop uses an index. */
 static int read_pods_of_controllers(const struct holders_run *run, struct err *err)
 {
 	const struct inventory *inventory = &run->collector->state->inventory;

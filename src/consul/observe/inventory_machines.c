@@ -1,4 +1,4 @@
-/* The part of consul/observe/inventory.h that reads the record of the machines. */
+/* This file implements the part of consul/observe/inventory.h that reads the ConfigMap with the list of machines. */
 #include "consul/observe/inventory.h"
 
 #include "consul/model/tls/encryption.h"

@@ -9,11 +9,16 @@
 /* resourceVersion=0 lets the API server select the Deployments from its cache. */
 #define CHART_QUERY "resourceVersion=0&labelSelector=" COLLECT_CHART_SELECTOR
 
-/* The agents' namespaces are not known yet when the policies are requested, and another round trip would be too slow.
+/*
+ * The NetworkPolicies of all namespaces are listed, up to this limit. The agents' namespaces are not yet known at that
+ * point, and another round trip would be too slow.
  */
 #define POLICIES_QUERY "limit=500"
 
-/* The injector needs gRPC. `deploy --mesh` declares the port, and the user's own settings can open one. */
+/*
+ * Returns whether the servers may have a gRPC port, which the injector needs. `deploy --mesh` declares the port, and
+ * the user's own settings can also open one.
+ */
 static bool may_serve_grpc(const struct inventory_run *run)
 {
 	const struct kube_container *container = run->state->agent.container;
@@ -59,7 +64,7 @@ static struct kube_call *list_controllers(struct inventory_run *run, enum kube_r
 	    &run->batch, kube_list_path(resource, namespace_name, resource == KUBE_DEPLOYMENTS ? CHART_QUERY : NULL));
 }
 
-/* A user who may not list a resource in all namespaces can often list it in the servers' namespace. */
+/* Repeats a forbidden cluster-wide list in the servers' namespace, where the user often has the permission. */
 static void on_call_done(void *context, struct kube_call *call)
 {
 	struct inventory_run *run = context;
@@ -77,8 +82,9 @@ static void on_call_done(void *context, struct kube_call *call)
 }
 
 /*
- * A workload whose pods cannot be created leaves no sign. The clients that `client` prints always have a Service, but
- * the clients of other servers are unknown, so those are always searched.
+ * A workload whose pods cannot be created does not show up in the pod list. The manifests that `client` prints always
+ * include a Service, which reveals them. Nothing is known about the clients of servers that were not created by
+ * `deploy`, so the search always runs for those servers.
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services)
 {
@@ -124,7 +130,10 @@ static bool has_agents_in(const struct inventory *inventory, const char *namespa
 	return false;
 }
 
-/* A part of a namespace's policies could deny what the whole allows, so an incomplete list is not used. */
+/*
+ * Stores the NetworkPolicies of the agents' namespaces. An incomplete list is not used, because a subset of a
+ * namespace's policies could deny traffic that the full set allows.
+ */
 static void take_policies(struct kube_call *call, struct cluster_state *state)
 {
 	struct network_policies *policies = &state->diagnostics.policies;
@@ -149,7 +158,10 @@ static void take_policies(struct kube_call *call, struct cluster_state *state)
 	}
 }
 
-/* Without a sign of a client, a missing permission is not worth a note in every check. */
+/*
+ * Records the lists that could not be read. If there is no sign of a client, a missing permission is not reported,
+ * because the note would appear in every health check.
+ */
 static void note_gaps(const struct inventory_run *run)
 {
 	struct inventory *inventory = &run->state->inventory;

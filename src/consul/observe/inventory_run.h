@@ -1,6 +1,6 @@
 /*
- * inventory_run.h - the first step of consul/observe/inventory.h. Its requests run while the servers are queried, so they
- * add no round trip unless only the servers' responses reveal a client.
+ * inventory_run.h - implements step 1 of consul/observe/inventory.h. The requests run while the servers are queried, so
+ * they add no round trip, unless a client is discovered only through the servers' responses.
  */
 #ifndef CONSUL_OBSERVE_INVENTORY_RUN_H
 #define CONSUL_OBSERVE_INVENTORY_RUN_H
@@ -12,18 +12,21 @@
 struct inventory_run {
 	struct kube_batch batch;
 	struct cluster_state *state;
-	const cJSON *set; /* the servers' workload */
-	bool wants_policies; /* also read the NetworkPolicies of the agents in other namespaces */
-	bool is_thorough; /* search even without a sign of a client, and report what a role hides in other namespaces */
+	const cJSON *set; /* The servers' workload. */
+	bool wants_policies; /* Whether to also read the NetworkPolicies of agents in other namespaces. */
+	bool is_thorough; /* Whether to search even without a sign of a client, and to report namespaces that RBAC hides. */
 
-	struct kube_call *daemon_sets, *deployments, *webhooks, *home; /* NULL until they are requested */
+	struct kube_call *daemon_sets, *deployments, *webhooks, *home; /* NULL until requested. */
 	struct kube_call *policies;
-	const cJSON *services; /* the list of the namespace, borrowed; or NULL */
+	const cJSON *services; /* The Services of the servers' namespace (borrowed), or NULL. */
 	bool has_signs;
-	struct err narrowed; /* why only the servers' namespace was searched */
+	struct err narrowed; /* Why only the servers' namespace was searched. */
 };
 
-/* Starts the requests, once, if the lists of the namespace or the members suggest a client. services may be NULL. */
+/*
+ * Starts the requests if the namespace's pods and Services, or the member list, suggest that there is a client.
+ * Repeated calls do not start the requests again. services may be NULL.
+ */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services);
 
 /* Waits for the requests until until_ms, and fills the inventory. Fails only when interrupted. */

@@ -1,4 +1,4 @@
-/* The requests to Kubernetes run while the servers try their connections. */
+/* The requests to Kubernetes run while the servers test their connections. */
 #include "consul/observe/investigation.h"
 
 #include <stdlib.h>
@@ -14,21 +14,24 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* After a panic, the reason comes before the traces of all goroutines. */
+/* Many log lines are needed because, after a panic, the reason is followed by the stack traces of all goroutines. */
 #define LOG_LINES 2000
-/* A container that fails at each start may not have said why yet. */
+/* A container that fails at every start may not have logged the reason yet if it is younger than this. */
 #define JUST_STARTED_S ((int64_t)10)
 
 struct investigation_run {
 	struct cluster_state *state;
 	struct kube_batch batch;
-	struct kube_call *warnings, *claim_events, *set, *revisions; /* NULL: not wanted */
+	struct kube_call *warnings, *claim_events, *set, *revisions; /* NULL if not requested. */
 	struct kube_call *own_logs[DIAGNOSTICS_SERVERS_MAX], *other_logs[DIAGNOSTICS_SERVERS_MAX];
 };
 
 /* --------------------------------------------------------------------------------------------- events */
 
-/* The server that an event is about; NULL: none. A StatefulSet's event names the pod that it cannot create. */
+/*
+ * Returns the server that an event is about, or NULL. The event of a StatefulSet mentions the pod that could not be
+ * created in its message.
+ */
 static const struct server *server_of_event(const cJSON *event, const struct cluster_state *state)
 {
 	const char *uid = json_string_at(event, "involvedObject.uid"), *message = json_string_at(event, "message");
@@ -87,7 +90,10 @@ static void take_events(const struct kube_call *call, struct cluster_state *stat
 		      compare_events);
 }
 
-/* Events outlive their pod, so they show whether a fault began before the pod was replaced. */
+/*
+ * Records the events of the servers' previous pods. Events outlive their pod, so they show whether a problem started
+ * before the pod was replaced.
+ */
 static void take_former_events(const struct kube_call *call, struct cluster_state *state)
 {
 	struct investigation *investigation = &state->diagnostics.investigation;
@@ -141,7 +147,9 @@ static void start_logs(struct investigation_run *run, size_t index)
 	struct server *server = &run->state->servers[index];
 	const struct kube_container *own = server->container, *other = kube_pod_unready_container(&server->pod, own);
 	const int64_t just_now = run->state->taken_at - JUST_STARTED_S;
-	/* If its recent log could not be read, its node may be lost. */
+	/*
+	 * If the server's recent log could not be read, its node may be unreachable, so the log is not requested again.
+	 */
 	const bool is_silent =
 	    own && own->running && !agent_view_answered(&server->view) && server->diagnostics.log.known;
 
@@ -189,7 +197,7 @@ static void start(struct investigation_run *run)
 	const char *namespace_name = state->namespace_name;
 
 	run->warnings = start_list(run, KUBE_EVENTS, "fieldSelector=type%3DWarning&limit=500");
-	/* That no volume or provisioner is there for a claim is no warning to Kubernetes. */
+	/* If a PVC has no volume or provisioner, Kubernetes reports this in a Normal event, not in a Warning. */
 	if (has_unbound_claim(state))
 		run->claim_events =
 		    start_list(run, KUBE_EVENTS,

@@ -41,7 +41,7 @@ static const cJSON *find_condition(const cJSON *object, const char *type, const 
 	return NULL;
 }
 
-/* Returns "" for a missing field. */
+/* Returns the string at path, or "" if the field is missing. */
 static const char *text_at(const cJSON *object, const char *path)
 {
 	const char *text = json_string_at(object, path);
@@ -58,7 +58,10 @@ static const char *message_of(const cJSON *condition)
 
 /* ----------------------------------------------------------------------------------------- the issuer */
 
-/* Returns NULL for an external issuer, whose resource is not known. */
+/*
+ * Requests the certificate's issuer. Returns NULL for an external issuer or an unknown kind, because the resource type
+ * is not known.
+ */
 static const struct kube_call *request_issuer(struct kube_batch *batch, const char *namespace_name,
                                               const cJSON *certificate, struct issuer_status *status)
 {
@@ -125,7 +128,10 @@ static int64_t revision_of(const cJSON *request)
 	return text && str_to_int64(text, &revision) == 0 ? revision : 0;
 }
 
-/* Requests of a deleted Certificate with the same name may still exist, and have another owner. */
+/*
+ * Returns the certificate's newest CertificateRequest. The owner is compared because requests of a deleted Certificate
+ * with the same name may still exist.
+ */
 static const cJSON *newest_request(const cJSON *list, const cJSON *certificate)
 {
 	const cJSON *newest = NULL;
@@ -164,7 +170,10 @@ static void take_request(const cJSON *request, struct issuer_status *status)
 		add_sentence(&status->problems, "CertificateRequest \"%s\" has not been approved yet", name);
 }
 
-/* The Certificate repeats the reason of a failed request. Otherwise it only says that its Secret does not exist. */
+/*
+ * Records a failure from the Certificate's status, which repeats the reason of a failed request. Without a failure, the
+ * status only reports that the Secret does not exist.
+ */
 static void take_certificate(const cJSON *certificate, struct issuer_status *status)
 {
 	const cJSON *failed = find_condition(certificate, "Issuing", "False");

@@ -19,7 +19,7 @@ static bool knows_leader(const struct server *server)
 
 /* ---------------------------------------------------------------------------------------- the Service */
 
-/* A server runs but is not ready, and none knows a leader. */
+/* Returns whether a server is running but not ready while no server knows a leader. */
 static bool may_miss_names(const struct cluster_state *state)
 {
 	bool is_unready = false;
@@ -52,7 +52,10 @@ static int check_service(struct kube_client *client, struct cluster_state *state
 
 /* --------------------------------------------------------------------------------------- gossip keys */
 
-/* The server that the others should have joined: one that knows a leader, else the first that reports its members. */
+/*
+ * Returns the server that the other servers should have joined. This is a server that knows a leader, or else the first
+ * server that reports its members.
+ */
 static const struct server *find_cluster(const struct cluster_state *state)
 {
 	const struct server *found = NULL;
@@ -74,7 +77,7 @@ int join_failure_read_ring(struct kube_client *client, const struct access *acce
 	_cleanup_err_ struct err failure = ERR_INIT;
 	int status;
 
-	/* Without a key the question makes Consul log an error. */
+	/* If gossip encryption is disabled, this query makes Consul log an error. */
 	if (server->view.self.gossip_known && !server->view.self.gossip_encrypted)
 		return 0;
 	status = agent_call(client, server, access, &call, deadline_ms, &failure);

@@ -19,11 +19,11 @@ enum {
 	KEY_SHOWN_BYTES = 200,
 };
 
-/* A key, or a folder, which is a prefix that is empty or ends with a slash. */
+/* Represents a key or a folder. A folder is a key prefix that is empty or ends with a slash. */
 struct entry {
 	char *path;
-	size_t folder_length; /* of the folder that listed it */
-	double crowd;         /* the product of the sizes of all folders above it; the smallest is visited first */
+	size_t folder_length; /* The length of the parent folder's path. */
+	double crowd;         /* The product of the sizes of all parent folders. The smallest value is visited first. */
 	bool is_done;
 };
 
@@ -39,7 +39,7 @@ struct search {
 	struct registrations *const *owners;
 	size_t owner_count;
 
-	struct entries folders, keys; /* those that remain to be visited */
+	struct entries folders, keys; /* The folders and keys that have not been visited yet. */
 	size_t value_bytes;
 	struct strv skipped; /* folders that were not searched completely */
 	struct err reason;   /* the first failure */
@@ -193,7 +193,10 @@ static void take_lock(const struct search *search, const cJSON *pair)
 			strv_take(&search->owners[i]->locked_keys, str_visible(key, KEY_SHOWN_BYTES));
 }
 
-/* A key that was deleted since the listing fails the transaction with status 409. The next round reads the others. */
+/*
+ * If a key was deleted after it was listed, the transaction fails with status 409. The next round then reads the
+ * remaining keys.
+ */
 static void take_transaction(struct search *search, struct entry *keys, size_t count, const struct agent_call *call)
 {
 	_cleanup_json_secret_ cJSON *answer = NULL;
@@ -246,7 +249,7 @@ static int read_keys(struct search *search, int64_t deadline_ms, struct err *err
 
 /* ------------------------------------------------------------------------------------------ the search */
 
-/* Consul before 1.11 hides keys without saying so. */
+/* Checks that the token may read all keys, because Consul before 1.11 does not report that ACLs hide some keys. */
 static int check_rights(struct search *search, int64_t deadline_ms, struct err *err)
 {
 	struct acl_right right = { "key", "", "read", false };
@@ -282,7 +285,10 @@ static int visit_all(struct search *search, int64_t deadline_ms, struct err *err
 	return 0;
 }
 
-/* A folder that was not listed is named by its parent, because its siblings can be numerous. */
+/*
+ * Returns a description of what the search missed, or NULL if it was complete. A folder that was not listed is reported
+ * by its parent's name, because the parent can have many such subfolders.
+ */
 static char *describe_gap(struct search *search)
 {
 	_cleanup_strv_ struct strv outermost = STRV_INIT;

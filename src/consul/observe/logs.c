@@ -5,14 +5,19 @@
 #include "util/json.h"
 
 #define LOG_LINES 500
-/* A server that starts or stops causes elections and lost gossip for this long. */
+/* After a server starts or stops, elections and lost gossip messages are normal for this long. */
 #define SETTLE_S ((int64_t)15)
-/* Consul logs some hundred lines in its first seconds, and the kubelet sends each line by itself. */
+/*
+ * This much of the start of the log is skipped. Consul logs a few hundred lines in its first seconds, and the kubelet
+ * sends each line separately.
+ */
 #define START_S ((int64_t)10)
-/* An error that lasts is in the log again within this time: the leader repeats a write every ten seconds. */
+/*
+ * A persistent error appears in the log again within this time, because the leader repeats a write every ten seconds.
+ */
 #define REPEATS_S ((int64_t)15)
 
-/* The recent log, without the agent's start once there is enough after it. */
+/* Returns the API path of the recent log. The agent's startup is omitted if the log covers enough time after it. */
 static char *log_path(const struct kube_pod *pod, const struct kube_container *container, int64_t now_s)
 {
 	struct kube_log_query query = { .container = container->name, .timestamps = true, .tail_lines = LOG_LINES };
@@ -25,7 +30,7 @@ static char *log_path(const struct kube_pod *pod, const struct kube_container *c
 	return kube_log_path(pod->namespace_name, pod->name, &query);
 }
 
-/* NULL: it was not requested. */
+/* Returns the call for the server's log, or NULL if the log was not requested. */
 static struct kube_call *log_of(const struct kube_batch *batch, const struct server *server, int64_t now_s)
 {
 	_cleanup_free_ char *path =
@@ -48,7 +53,10 @@ void recent_logs_request(struct kube_batch *batch, const struct cluster_state *s
 	}
 }
 
-/* Since when no server has started. One that is away now is the cause of what the others say. */
+/*
+ * Returns the time from which log errors cannot be explained by a server's start. Returns INT64_MAX if a server is down
+ * now, because that explains the errors of the other servers.
+ */
 static int64_t settled_at(const struct cluster_state *state)
 {
 	int64_t latest = 0;
@@ -62,7 +70,10 @@ static int64_t settled_at(const struct cluster_state *state)
 	return latest + SETTLE_S;
 }
 
-/* Of the servers' pods, of the first list of members, and of pods with an agent, which may be unable to join. */
+/*
+ * Collects the addresses of all known agents. These are the servers' pods, the members in the first usable member list,
+ * and the pods that run an agent, which may have been unable to join.
+ */
 static void list_agents(const struct cluster_state *state, const cJSON *pods, struct strv *ret_addresses)
 {
 	const cJSON *items = json_get(pods, "items");
@@ -100,7 +111,10 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 
 /* --------------------------------------------------------------------------------------------- clients */
 
-/* Returns whether the log is read for errors that repeat. Otherwise, it is read for the reason of a failed start. */
+/*
+ * Returns whether the pod is working. The log of a working pod is searched for repeated errors. The log of any other
+ * pod is searched for the reason why it failed to start.
+ */
 static bool is_working(const struct client_pod *pod)
 {
 	return pod->agent ? pod->agent->running : pod->pod.ready;
@@ -117,7 +131,7 @@ static const struct kube_container *container_to_read(const struct client_pod *p
 	return pod->pod.ready ? pod->pod.containers : kube_pod_unready_container(&pod->pod, NULL);
 }
 
-/* Returns NULL if there is no log to read, or if it was read. */
+/* Returns the API path of the pod's log, or NULL if there is no log or it has already been read. */
 static char *client_log_path(const struct client_pod *pod, int64_t now_s)
 {
 	const struct kube_container *container = container_to_read(pod);

@@ -1,6 +1,6 @@
 /*
- * The questions to the servers start as soon as the StatefulSet and its pods are known; claims and budgets arrive
- * meanwhile.
+ * The queries to the servers start as soon as the StatefulSet and its pods are known. The PVCs and PodDisruptionBudgets
+ * are read in the meantime.
  */
 #include "consul/observe/observe.h"
 
@@ -40,45 +40,56 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Connections opened before it is known how many servers there are: most clusters have three, few more than seven. */
+/*
+ * This many connections are opened before the number of servers is known. Most clusters have three servers, and few
+ * have more than seven.
+ */
 #define WARM_CONNECTIONS 3
 #define FAR_CONNECTIONS  7
 
-/* All pods of the namespace are listed together with the StatefulSet, unless there are more: kubectl's page. */
+/*
+ * The pods of the namespace are listed together with the StatefulSet, up to this limit, which is kubectl's page size.
+ */
 #define PODS_AT_ONCE "500"
 
-/* With more claims than this, they are not known. */
+/* If the namespace has more PVCs than this, the PVCs are treated as unknown. */
 #define CLAIMS_AT_ONCE "5000"
 
-/* How long logs and certificates may take longer than the servers. */
+/* After the servers have responded, the observation waits at most this long for logs and certificates. */
 #define DIAGNOSTICS_MS ((int64_t)3000)
 
-/* Of several clusters: what is read after the servers were asked. */
+/* When several clusters are observed, this time is reserved for the requests that follow the queries to the servers. */
 #define REST_MS ((int64_t)1000)
 
-/* The CronJobs for snapshots, their jobs and pods, of all clusters in the namespace. */
+/* This query selects the snapshot CronJobs of all clusters in the namespace, and their jobs and pods. */
 #define SCHEDULES "labelSelector=app.kubernetes.io/component=snapshot"
 
-/* One request returns the copies of removed schedules and the records of machines. */
+/*
+ * This selector returns, in one request, the ConfigMaps with copies of removed schedules and with the lists of
+ * machines.
+ */
 #define RECORDS "app.kubernetes.io/component in (snapshot," MACHINES_COMPONENT ")"
 
 struct observe_run {
 	struct kube_client *client;
 	const struct observe_options *options;
 	const char *name;
-	enum kube_workload workload; /* of that name */
+	enum kube_workload workload; /* The kind of the workload with that name. */
 	struct kube_batch batch;
-	struct kube_call *set, *pods, *claims, *budgets;                      /* of the batch */
-	struct kube_call *config, *schedules, *records, *services, *policies; /* NULL: not wanted */
-	struct kube_call *jobs, *job_pods;                                    /* NULL: the namespace has no schedule */
-	bool old_policy;                                                      /* budgets are of policy/v1beta1 */
-	struct kube_batch diagnostics;                                        /* logs and certificates */
+	struct kube_call *set, *pods, *claims, *budgets;                      /* Calls in the batch. */
+	struct kube_call *config, *schedules, *records, *services, *policies; /* NULL if not requested. */
+	/* NULL if the namespace has no snapshot CronJob. */
+	struct kube_call *jobs, *job_pods;
+	/* Whether the budgets use policy/v1beta1. */
+	bool old_policy;
+	/* The requests for logs and certificates. */
+	struct kube_batch diagnostics;
 	struct inventory_run inventory;
 	struct config_maps maps;
 	struct pod_references needs;
-	struct workload other; /* of find_set */
+	struct workload other; /* The workload that find_set found under another name. */
 	struct cluster_state *state;
-	struct err *err; /* set: the cluster cannot be observed */
+	struct err *err; /* Set if the cluster cannot be observed. */
 };
 
 static struct kube_call *start_list(struct observe_run *run, enum kube_resource resource, const char *query)
@@ -123,7 +134,10 @@ static void start_set(struct observe_run *run)
 	    kube_batch_get(&run->batch, observe_workload_path(run->workload, run->options->namespace_name, run->name));
 }
 
-/* The ConfigMap of a cluster that deploy made. Whether this is one is known only with the StatefulSet. */
+/*
+ * Requests the ConfigMap that `deploy` creates for the servers. It is requested before the StatefulSet shows whether
+ * `deploy` created this cluster.
+ */
 static void start_config(struct observe_run *run)
 {
 	_cleanup_free_ char *name = xasprintf("%s-server", run->name);
@@ -170,7 +184,10 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }
 
-/* A pod of a Deployment or DaemonSet that has ended does not count: another pod has replaced it. */
+/*
+ * Returns whether the pod belongs to the workload. A terminated pod of a Deployment or DaemonSet is ignored, because
+ * another pod has replaced it.
+ */
 static bool belongs_to(const struct kube_pod *pod, const struct kube_statefulset *set)
 {
 	bool has_ended = str_equal(pod->phase, "Failed") || str_equal(pod->phase, "Succeeded");
@@ -188,7 +205,10 @@ static struct server *add_server(struct cluster_state *state)
 	return server;
 }
 
-/* The pods of state->set (other NULL), or of another StatefulSet of the cluster. */
+/*
+ * Adds a server for each pod of `other`, which is another StatefulSet of the cluster, or of state->set if `other` is
+ * NULL.
+ */
 static int take_pods(const cJSON *list, struct cluster_state *state, const struct kube_statefulset *other,
                      struct err *err)
 {
@@ -216,7 +236,10 @@ static int take_pods(const cJSON *list, struct cluster_state *state, const struc
 		server->ordinal = other || set->workload != KUBE_STATEFULSET ? -1 : kube_ordinal(set->name, pod.name);
 		server->has_pod = true;
 		server->pod = pod;
-		/* Not needed any more; it takes some MiB of a large cluster while the servers are asked. */
+		/*
+		 * These fields are no longer needed. In a large cluster, they would use several MiB while the servers
+		 * are queried.
+		 */
 		json_set(item, "spec", NULL);
 		json_set(item, "status", NULL);
 	}
@@ -232,7 +255,7 @@ static int add_missing(struct cluster_state *state, const struct kube_statefulse
 		               "StatefulSet \"%s\" is scaled to %" PRId64 " servers; the maximum is %d", set->name,
 		               set->replicas, OBSERVE_SERVERS_MAX);
 	if (set->workload != KUBE_STATEFULSET)
-		return 0; /* their pods have no names until they exist */
+		return 0; /* The pod names of other workloads are not known in advance. */
 	for (int64_t ordinal = set->ordinal_start; ordinal < set->ordinal_start + set->replicas; ordinal++) {
 		_cleanup_free_ char *name = xasprintf("%s-%" PRId64, set->name, ordinal);
 
@@ -277,7 +300,10 @@ static bool mounts(const cJSON *pod, const char *claim_name)
 	return false;
 }
 
-/* Another pod than the servers' that mounts the claim, for example for a backup. NULL: there is none. */
+/*
+ * Returns the name of a pod that mounts the PVC but is not a server, such as a backup pod. Returns NULL if there is
+ * none.
+ */
 static const char *find_user(const cJSON *pods, const struct cluster_state *state, const char *claim_name)
 {
 	const cJSON *items = json_get(pods, "items"), *item;
@@ -310,7 +336,7 @@ static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *
 	       !find_user(pods, state, claim->name);
 }
 
-/* call has listed the claims of the namespace, and pods its pods. */
+/* Stores the servers' PVCs in state. call contains the PVCs of the namespace, and pods is the list of its pods. */
 static void take_claims(struct kube_call *call, const cJSON *pods, struct cluster_state *state)
 {
 	const cJSON *items, *item;
@@ -387,7 +413,10 @@ static void add_missing_maps(const struct agent_settings *agent, struct strv *na
 		strv_add_once(names, agent->missing.items[i]);
 }
 
-/* Adds the ConfigMaps that may have more configuration to names. */
+/*
+ * Parses the agent settings of the StatefulSet and its pods. Adds to names the unread ConfigMaps that may contain more
+ * configuration.
+ */
 static void read_settings(struct cluster_state *state, const cJSON *config_maps, struct strv *names)
 {
 	agent_settings_release(&state->agent);
@@ -405,7 +434,10 @@ static void read_settings(struct cluster_state *state, const cJSON *config_maps,
 	}
 }
 
-/* Reads ConfigMaps if they may have more, but not for a set that deploy made, whose pods have enough. */
+/*
+ * Parses the agent settings, and reads any ConfigMaps that may contain more configuration. The ConfigMaps are not
+ * needed for a StatefulSet created by `deploy`, whose pod spec contains the relevant settings.
+ */
 static int read_agents(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, rest = STRV_INIT;
@@ -431,7 +463,10 @@ static enum answer answer_of(const struct server *server)
 	return server->view.self.is_server ? ANSWER_SERVER : ANSWER_CLIENT;
 }
 
-/* The agents' answers count; if no agent answered, their configuration does. */
+/*
+ * Returns whether the workload runs client agents instead of servers. This is decided by the agents' responses, or by
+ * their configuration if no agent responded.
+ */
 static bool are_clients(const struct cluster_state *state)
 {
 	size_t clients = 0;
@@ -446,7 +481,10 @@ static bool are_clients(const struct cluster_state *state)
 	return clients > 0 || (state->agent.kind == AGENT_CLIENT && !discover_is_labelled(&state->set));
 }
 
-/* Returns why -server, which is in the pod template, does not reach Consul, as a new string; or NULL. */
+/*
+ * Returns an explanation if the pod template contains -server, but the flag does not reach Consul. Otherwise returns
+ * NULL. The caller frees the string.
+ */
 static char *find_lost_server_flag(const struct cluster_state *state)
 {
 	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
@@ -481,7 +519,7 @@ static int refuse_clients(const struct cluster_state *state, struct err *err)
 
 /* ------------------------------------------------------------------------------------------ asking the servers */
 
-/* -1, with the reason: the server cannot be asked now. */
+/* Returns -1 and sets err to the reason if the server cannot be queried now. */
 static int cannot_ask(const struct server *server, struct err *err)
 {
 	if (!server->has_pod)
@@ -501,13 +539,19 @@ static int cannot_ask(const struct server *server, struct err *err)
 	return 0;
 }
 
-/* With TLS, the servers of deploy keep their plain port on the loopback address. */
+/*
+ * Returns the server's plain HTTP port, or 0 if it is unknown. With TLS, servers created by `deploy` still listen for
+ * plain HTTP on the loopback address.
+ */
 static uint16_t plain_port_of(const struct cluster_state *state, const struct server *server)
 {
 	return str_equal(cluster_state_set_of(state, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
 }
 
-/* The servers of deploy declare a port for gRPC only with the mesh. */
+/*
+ * Returns whether the server probably has the service mesh enabled. Servers created by `deploy` declare a gRPC port
+ * only if the mesh is enabled.
+ */
 static bool expects_mesh(const struct cluster_state *state, const struct server *server)
 {
 	for (size_t i = 0; plain_port_of(state, server) && i < server->container->port_count; i++)
@@ -517,7 +561,10 @@ static bool expects_mesh(const struct cluster_state *state, const struct server 
 	return server->agent.has_mesh;
 }
 
-/* The servers from index first on that can be asked; the views of the others get the reason. A new array. */
+/*
+ * Returns a target for each server that can be queried, starting at index `first`. For the other servers, the reason is
+ * stored in their views. The caller frees the array.
+ */
 static struct query_target *targets_of(const struct observe_run *run, size_t first, size_t *ret_count)
 {
 	struct cluster_state *state = run->state;
@@ -578,7 +625,7 @@ static int query_autopilot(struct observe_run *run, struct cluster_state *state,
 
 /* ---------------------------------------------------------------------------------- finding the pods */
 
-/* For a namespace that has more pods than one list. */
+/* Lists only the pods of set. This is needed if the pods of the namespace do not fit in one page. */
 static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, struct kube_call **ret_call,
                         struct err *err)
 {
@@ -587,7 +634,10 @@ static int list_pods_of(struct observe_run *run, const struct kube_statefulset *
 	return kube_batch_wait_for(&run->batch, *ret_call, err) < 0 ? -1 : err_move(err, &(*ret_call)->err);
 }
 
-/* ret_other: the workload that runs the servers, if no StatefulSet has the wanted name; else empty. */
+/*
+ * Finds the servers' workload. If no StatefulSet has the requested name, ret_other receives the workload that runs the
+ * servers. Otherwise ret_other remains empty.
+ */
 static int find_set(struct observe_run *run, struct workload *ret_other, struct err *err)
 {
 	const struct observe_options *options = run->options;
@@ -617,7 +667,10 @@ static int find_set(struct observe_run *run, struct workload *ret_other, struct 
 
 static int observe_pods(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	/* Kubernetes' timestamps are by the API server's clock; this machine's may be hours wrong. */
+	/*
+	 * Use the API server's time, because Kubernetes' timestamps come from that clock, and the local clock may be
+	 * wrong by hours.
+	 */
 	state->taken_at = run->set->answered_at;
 	if (state->taken_at <= 0)
 		state->taken_at = clock_wall_s();
@@ -666,7 +719,10 @@ static int add_other_servers(struct observe_run *run, struct cluster_state *stat
 	return query_servers(run->client, targets, count, run->options->access, run->options->deadline_ms, err);
 }
 
-/* Without the right to list StatefulSets, the state has only the servers of one. */
+/*
+ * Adds the servers in the cluster's other StatefulSets. Without permission to list StatefulSets, they can be found only
+ * through their pods.
+ */
 static int observe_others(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	_cleanup_free_ char *path = kube_list_path(KUBE_STATEFULSETS, run->options->namespace_name, NULL);
@@ -716,7 +772,10 @@ static void start_diagnostics(struct observe_run *run, struct cluster_state *sta
 		ca_copies_request(&run->diagnostics, state, run->pods->json);
 }
 
-/* The servers' answers may have led to other StatefulSets, and may name other files. */
+/*
+ * Waits for the logs and certificates, and stores them. The requests are updated first, because the servers' responses
+ * may have revealed other StatefulSets or other certificate files.
+ */
 static int finish_diagnostics(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	start_diagnostics(run, state);
@@ -730,7 +789,10 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	                            clock_monotonic_ms() + DIAGNOSTICS_MS, &state->diagnostics.certs.early_expiry, err);
 }
 
-/* A plan cannot rely on the signs of clients that `health` sees in the list of Services. */
+/*
+ * Starts reading the inventory. `health` can use its list of Services to decide whether to search for clients. A plan
+ * cannot rely on such signs, so it always searches.
+ */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {
 	const unsigned wants = run->options->wants;
@@ -747,14 +809,14 @@ static void begin_inventory(struct observe_run *run, struct cluster_state *state
 	inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
 }
 
-/* The members and the Services may have revealed a client since begin_inventory. */
+/* Starts the inventory requests if the member list or the Services have revealed a client since begin_inventory. */
 static void continue_inventory(struct observe_run *run)
 {
 	if (run->inventory.state)
 		inventory_run_request(&run->inventory, run->pods->json, run->services ? run->services->json : NULL);
 }
 
-/* Everything that the tunnels to the servers need. */
+/* Reads everything that is needed to open the tunnels to the servers. */
 static int prepare(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
 	if (find_set(run, &run->other, err) < 0 || observe_pods(run, state, err) < 0)
@@ -769,7 +831,10 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 	return 0;
 }
 
-/* Of all clusters. A silent server of one must not use up the time that the others need after this. */
+/*
+ * Queries the servers of all clusters. An unresponsive server in one cluster must not use up the time that the other
+ * clusters need afterward.
+ */
 static int ask_all(struct kube_client *client, struct observe_run *all, size_t count, struct err *err)
 {
 	struct query_group *groups = xcalloc(count, sizeof(*groups));

@@ -6,12 +6,12 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* One budget, and the pods that it selects. */
+/* Holds one PodDisruptionBudget and the number of pods that it selects. */
 struct candidate {
 	struct kube_budget budget;
 	size_t servers;
 	size_t others;
-	bool crowds; /* selects a pod that another budget selects as well */
+	bool crowds; /* Whether it selects a server pod that another budget also selects. */
 };
 
 struct candidates {
@@ -45,7 +45,7 @@ static int decode(const struct pdb_input *input, struct candidates *candidates, 
 	return 0;
 }
 
-/* Counts one pod; name NULL: the pod template. */
+/* Counts one pod for each budget that selects it. name is NULL if the labels come from the pod template. */
 static void count_pod(struct candidates *candidates, const char *name, bool is_server, const cJSON *labels,
                       struct pdb_state *pdb)
 {
@@ -82,7 +82,10 @@ static void count_pods(const struct pdb_input *input, const struct cluster_state
 		count_pod(candidates, NULL, true, input->template_labels, pdb);
 }
 
-/* The servers' budget is the one that selects most of them, and then the fewest other pods. */
+/*
+ * The servers' budget is the budget that selects the most servers. In a tie, it is the budget that selects the fewest
+ * other pods.
+ */
 static bool is_better(const struct candidate *a, const struct candidate *b, const char *set_name)
 {
 	if (a->servers != b->servers)

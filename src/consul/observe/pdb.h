@@ -1,9 +1,9 @@
 /*
- * consul/observe/pdb.h - which PodDisruptionBudgets select the servers' pods. Pure.
+ * consul/observe/pdb.h - finds the PodDisruptionBudgets that select the servers' pods. This module sends no requests.
  *
- * Kubernetes evicts no pod that more than one budget selects (the eviction API answers 500). Source: kubernetes
- * pkg/registry/core/pod/storage/eviction.go; policy/v1: an empty selector selects every pod of the namespace, in
- * policy/v1beta1 none.
+ * Kubernetes never evicts a pod that more than one budget selects (the eviction API returns 500). Source:
+ * pkg/registry/core/pod/storage/eviction.go in Kubernetes. An empty selector selects every pod of the namespace in
+ * policy/v1, but no pod in policy/v1beta1.
  */
 #ifndef CONSUL_OBSERVE_PDB_H
 #define CONSUL_OBSERVE_PDB_H
@@ -12,15 +12,15 @@
 
 #include "consul/model/cluster_state.h"
 
-/* What was read: Lists as the API server sent them. */
+/* Holds the lists as the API server returned them. */
 struct pdb_input {
 	const cJSON *budgets;
-	bool old_policy;       /* they have policy/v1beta1 */
-	const cJSON *pods;     /* of the namespace, or only of the StatefulSet */
-	const cJSON *template_labels; /* used if no server has a pod */
+	bool old_policy;       /* Whether the budgets use policy/v1beta1. */
+	const cJSON *pods;     /* The pods of the namespace, or only of the StatefulSet. */
+	const cJSON *template_labels; /* Used if no server has a pod. */
 };
 
-/* Fills state->budget, after its servers. state->budget.err says why it cannot. */
+/* Fills state->budget, or sets state->budget.err if that fails. The state's servers must already be known. */
 void pdb_find(const struct pdb_input *input, struct cluster_state *state);
 
 #endif

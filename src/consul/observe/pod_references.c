@@ -15,7 +15,10 @@ static enum kube_resource resource_of(const struct kube_need *need)
 	return str_equal(need->kind, "configmap") ? KUBE_CONFIGMAPS : KUBE_SERVICE_ACCOUNTS;
 }
 
-/* Requests the object, unless that has been done. NULL: it is provided. */
+/*
+ * Returns the call that reads the object, and starts that call if it does not exist yet. Returns NULL if the object is
+ * in reading->provided.
+ */
 static const struct kube_call *call_of(struct pod_references *reading, const char *namespace_name,
                                        const struct kube_need *need)
 {

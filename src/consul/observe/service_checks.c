@@ -1,4 +1,4 @@
-/* Which services have no healthy instance, and what their checks say. */
+/* This file finds the services that have no healthy instance, and the output of their checks. */
 #include "consul/observe/client_access.h"
 
 #include "consul/agent/http.h"
@@ -8,7 +8,10 @@
 
 #define SERVICES_MAX ((size_t)8)
 
-/* A service in maintenance is critical on purpose. NULL: the check says nothing against a service. */
+/*
+ * Returns the name of the service if the check is a critical service check, and otherwise NULL. Maintenance checks are
+ * ignored, because they are critical on purpose.
+ */
 static const char *failing_service(const cJSON *check)
 {
 	const char *id = json_string_at(check, "CheckID"), *name = json_string_at(check, "ServiceName");
@@ -18,7 +21,7 @@ static const char *failing_service(const cJSON *check)
 	return str_equal(json_string_at(check, "Status"), "critical") ? name : NULL;
 }
 
-/* NULL: there is none. */
+/* Returns the JSON of a successful response, or NULL. */
 static cJSON *answer_of(const struct agent_call *call)
 {
 	return call->http_status == 200 ? json_parse_or_null(buf_text(&call->answer), call->answer.len) : NULL;
@@ -33,7 +36,10 @@ static void take_outputs(const cJSON *checks, struct client_access *clients)
 				replace_string(&service->output, redact_quote(json_string_at(check, "Output")));
 }
 
-/* Instances with a warning are still in DNS. */
+/*
+ * Returns whether the instance has a critical check. Warnings are ignored, because such instances are still returned by
+ * DNS.
+ */
 static bool is_critical(const cJSON *instance)
 {
 	JSON_FOR_EACH (check, json_get(instance, "Checks"))
@@ -57,7 +63,10 @@ static void take_instances(const struct agent_call *call, const char *name, stru
 		    (struct unhealthy_service){ .name = xstrdup(name), .instances = count };
 }
 
-/* While a check's status stays the same, only its agent has its latest output. */
+/*
+ * Reads the instances of the failing services. The servers' own checks are also read, because only a check's agent has
+ * the latest output as long as the check's status does not change.
+ */
 static int ask_services(struct kube_client *client, const struct access *access, struct cluster_state *state,
                         const cJSON *critical, int64_t deadline_ms, struct err *err)
 {

@@ -1,61 +1,75 @@
 /*
- * Finds out why Consul ended, from the last lines of its log.
+ * This file determines why Consul exited, from the last lines of its log.
  *
- * Tested with 1.8.7 (Consul ends with code 1 within a second, unless stated otherwise):
+ * The following messages were reproduced with Consul 1.8.7. Each message is followed by its cause. Unless stated
+ * otherwise, Consul exits with code 1 within a second.
  *
- *     Failed to start Raft: invalid database                    raft.db is garbage, or all zeros
- *     Failed to start Raft: file size too small                 raft.db has a single page
- *     panic: invalid page type: 0: 0                            pages of raft.db are zeros (code 2, a trace of boltdb)
- *     panic: runtime error: index out of range […]              pages of raft.db are garbage (the same)
- *     fatal error: fault, [signal SIGBUS: …                     raft.db was cut to a quarter (the same)
+ *     Failed to start Raft: invalid database
+ *         raft.db contains garbage or only zeros.
+ *     Failed to start Raft: file size too small
+ *         raft.db has a single page.
+ *     panic: invalid page type: 0: 0
+ *         Some pages of raft.db contain zeros (exit code 2, with a stack trace from boltdb).
+ *     panic: runtime error: index out of range […]
+ *         Some pages of raft.db contain garbage (exit code 2, with a stack trace from boltdb).
+ *     fatal error: fault, [signal SIGBUS: …
+ *         raft.db was truncated to a quarter of its size (exit code 2, with a stack trace from boltdb).
  *     Failed to start Raft: failed to load any existing snapshots
- *                                                               state.bin of the only snapshot is cut, empty, garbage
+ *         state.bin of the only snapshot is truncated, is empty, or contains garbage.
  *     Failed to start Raft: recovery failed: failed to restore any of the available snapshots
- *                                                               the same, with a raft/peers.json
+ *         state.bin is damaged in one of those ways, and there is a raft/peers.json.
  *     Failed to start Raft: recovery failed to parse peers.json: …
- *                                                               it is not JSON, is empty, has no voter, id or address,
- *                                                               has an id twice, or the format of raft protocol 2
+ *         peers.json is not JSON, is empty, has no voter, ID or address, has a duplicate ID, or uses the
+ *         format of Raft protocol 2.
  *     Failed to start Raft: recovery failed: refused to recover cluster with no initial state, …
- *                                                               a valid peers.json, but no raft data
+ *         peers.json is valid, but there is no Raft data.
  *
- * Consul keeps a bad peers.json, so every start fails. Consul starts, without a message or with a warning, if raft.db
- * is empty (it then has the last snapshot, or nothing), if raft.db was cut after its used pages, if a snapshot's
- * meta.json is missing or broken ("failed to read metadata"; it ignores that snapshot), and if there is a peers.json
- * but no peers.info (it deletes peers.json).
+ * Consul does not delete an invalid peers.json, so every start fails. In the following cases Consul starts, either
+ * silently or with a warning:
+ * - raft.db is empty. Consul then has the data of the last snapshot, or no data.
+ * - raft.db was truncated after its used pages.
+ * - A snapshot's meta.json is missing or damaged ("failed to read metadata"). Consul ignores that snapshot.
+ * - There is a peers.json but no peers.info. Consul deletes peers.json.
  *
- * Not tested, from users' logs of 1.15 and later, which repeat it for a minute before the process ends:
+ * The next message was not reproduced. It comes from users' logs of Consul 1.15 and later, which repeat the message for
+ * a minute before the process exits:
  *
  *     startup error: error="refusing to rejoin cluster because server has been offline for more than the configured
  *     server_rejoin_age_max (168h0m0s) - consider wiping your data dir"
  *
- * Data of a newer Consul on an older one, from Consul's source (agent/consul/fsm/fsm.go). The first two appear
- * when the server restores a snapshot, and the general message about snapshots follows; the third when it applies its
- * log:
+ * The next messages appear when an older Consul reads the data of a newer version. They come from Consul's source
+ * (agent/consul/fsm/fsm.go). The first two appear when the server restores a snapshot, and are followed by the general
+ * message about snapshots. The third appears when the server applies its log:
  *
  *     Unrecognized msg type 31
  *     msg type <65> is a Consul Enterprise log entry. Consul CE cannot restore it
  *     panic: failed to apply request: []byte{0x1f, …
  *
- * From Consul 1.8.7 with data of 1.14.11 that has a config entry of kind mesh; the same message about a snapshot is
- * from the source:
+ * Consul 1.8.7 printed the next message for data from 1.14.11 that has a config entry of kind mesh. The equivalent
+ * message for a snapshot comes from the source:
  *
  *     panic: failed to decode request: invalid config entry kind: mesh
  *
- * From users' logs: raft's store lacks an entry, usually after a full disk. Consul prints this when it starts, or a
- * moment later:
+ * The next message comes from users' logs. It means that an entry is missing from Raft's store, usually after the disk
+ * was full. Consul prints it at startup, or a moment later:
  *
  *     panic: log not found
  *
- * From the sources of raft (api.go), raft-wal (types) and bolt (errors.go), not tested: "WAL is corrupt", "failed to
- * get last log at index", "failed to get log at index", "failed to find last log", "failed to load current term",
- * "checksum error", "version mismatch". From raft-wal's Open (wal.go), after "fail to open write-ahead-log: ":
+ * These messages come from the sources of raft (api.go), raft-wal (types) and bolt (errors.go), and were not
+ * reproduced: "WAL is corrupt", "failed to get last log at index", "failed to get log at index", "failed to find last
+ * log", "failed to load current term", "checksum error" and "version mismatch". The following messages come from
+ * raft-wal's Open (wal.go), and have the prefix "fail to open write-ahead-log: ":
  *
- *     open /consul/data/raft/wal/….wal: no such file or directory   a sealed segment is missing
- *     unsealed segment is not at tail                               the list of segments is damaged
- *     segment with BasedIndex=1 uses an unknown codec               the same: Consul has only one codec
- *     open /consul/data/raft/wal/….wal: file exists                 wal-meta.db is lost
+ *     open /consul/data/raft/wal/….wal: no such file or directory
+ *         A sealed (completed) segment is missing.
+ *     unsealed segment is not at tail
+ *         The list of segments is damaged.
+ *     segment with BasedIndex=1 uses an unknown codec
+ *         The list of segments is damaged, because Consul has only one codec.
+ *     open /consul/data/raft/wal/….wal: file exists
+ *         wal-meta.db was lost.
  *
- * With a segment that was cut, raft panics: "failed to read segment index".
+ * If a segment was truncated, raft panics with "failed to read segment index".
  */
 #include "consul/observe/data_dir.h"
 
@@ -67,31 +81,37 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define WORDS_BYTES 300 /* how much of a line is shown */
+#define WORDS_BYTES 300 /* The maximum length of a quoted line. */
 
-/* Errors before Consul runs. After that, it reports many errors that do not end it. */
+/*
+ * These strings mark errors during startup. They are ignored once Consul is running, because it then logs many errors
+ * that are not fatal.
+ */
 static const char *const log_errors[] = {
 	"[ERROR]",   "[ERR]",      "\"@level\":\"error\"", "==> CRITICAL", "==> Error",
 	"==> error", "==> failed", "==> data_dir",         NULL,
 };
 
-/* Another process ended it (consul/agent/crash.h); the traces of all goroutines follow. */
+/*
+ * This line means that another process killed Consul (consul/agent/crash.h). The stack traces of all goroutines follow
+ * it.
+ */
 #define QUIT "SIGQUIT: quit"
 
-/* Go's messages before the traces. The goroutine that caused the panic comes first. */
+/* Go prints these messages before the stack traces. The first trace belongs to the goroutine that caused the panic. */
 static const char *const panics[] = { "panic: ", "fatal error: ", "unexpected fault address", NULL };
 
 #define ENTRY_BYTES   ": []byte{0x"
 #define UNKNOWN_ENTRY "panic: failed to apply request" ENTRY_BYTES
 
-/* Packages of the store, in such a trace. */
+/* These package names in a stack trace show that the panic came from the Raft store. */
 static const char *const stores[] = { "boltdb/bolt.", "/bbolt.", "raft-boltdb", "raft-wal", NULL };
 
 struct reading {
 	struct data_dir *dir;
 	bool has_run;
-	bool in_panic;     /* traces follow up to the end */
-	size_t goroutines; /* how many traces began; the first one has the cause */
+	bool in_panic;     /* Whether the rest of the log consists of stack traces. */
+	size_t goroutines; /* The number of stack traces so far. The first trace shows the cause. */
 };
 
 static bool begins_with_any(const char *line, const char *const *words)
@@ -103,8 +123,9 @@ static bool begins_with_any(const char *line, const char *const *words)
 }
 
 /*
- * The error in `2026-11-22T21:02:06.313Z [ERROR] agent: Error starting agent: error="Failed to start Raft: …"`; if
- * there is none, the text after the level. A new string.
+ * Returns the value of error="…" in a line such as
+ *   2026-11-22T21:02:06.313Z [ERROR] agent: Error starting agent: error="Failed to start Raft: …"
+ * If the line has no such field, returns the text after the log level. The caller frees the string.
  */
 static char *words_of(const char *line)
 {
@@ -134,7 +155,10 @@ static bool take_pattern(struct data_dir *dir, const char *line)
 
 	if (!pattern || pattern->startup_error == STARTUP_FINE)
 		return false;
-	/* If a newer Consul wrote the data, no snapshot can be loaded: the earlier message has the cause. */
+	/*
+	 * If a newer Consul wrote the data, loading the snapshots also fails. Keep the earlier message, which shows the
+	 * real cause.
+	 */
 	if (pattern->startup_error != STARTUP_CORRUPT || !data_too_new(dir->startup_error))
 		take_message(dir, pattern->startup_error, line);
 	return true;
@@ -148,8 +172,9 @@ static void read_trace(struct reading *reading, const char *line)
 }
 
 /*
- * A log entry with a type that this version does not know. The type is the entry's first byte: from 64 on it is
- * Enterprise's; the highest bit is a flag. The message is cut before the entry, which may have secrets.
+ * Handles the panic about a Raft log entry whose type this version of Consul does not know. The type is the entry's
+ * first byte, without the highest bit, which is a flag. Types from 64 up belong to Consul Enterprise. The message is
+ * truncated before the entry, which may contain secrets.
  */
 static bool take_unknown_entry(struct data_dir *dir, const char *line)
 {
@@ -170,7 +195,7 @@ static void begin_panic(struct reading *reading, const char *line)
 	reading->in_panic = true;
 }
 
-/* Errors before this did not end Consul. */
+/* Handles the line that reports a successful start. Earlier errors are discarded, because they were not fatal. */
 static void begin_running(struct reading *reading)
 {
 	reading->has_run = true;
@@ -178,7 +203,10 @@ static void begin_running(struct reading *reading)
 	replace_string(&reading->dir->exit_message, NULL);
 }
 
-/* Consul lists the errors in its configuration below "1 error occurred:". */
+/*
+ * Appends the line to the exit message if it is an item in a list of errors. Consul lists its configuration errors
+ * below a line such as "1 error occurred:".
+ */
 static bool takes_error_of_list(struct data_dir *dir, const char *line)
 {
 	_cleanup_free_ char *error = NULL;
@@ -204,7 +232,7 @@ static void read_line(struct reading *reading, const char *line)
 		begin_panic(reading, line);
 	} else if (str_starts_with(line, QUIT)) {
 		begin_panic(reading, line);
-		reading->goroutines = 2; /* the first goroutine is not the cause */
+		reading->goroutines = 2; /* The first goroutine is not the cause, so skip its trace. */
 	} else if (strstr(line, "Consul agent running!")) {
 		begin_running(reading);
 	} else if (!take_pattern(dir, line) && !reading->has_run && str_has_any(line, log_errors) &&

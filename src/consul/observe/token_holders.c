@@ -7,7 +7,7 @@
 #include "kube/objects/secret.h"
 #include "util/json_stream.h"
 
-/* A token in a Secret of `client`. */
+/* Holds a token that is stored in a Secret created by the `client` command. */
 struct stored_token {
 	char *secret;
 	struct lost_secret holder;
@@ -80,7 +80,10 @@ static bool is_in_use(const struct cluster_state *state, const char *secret_name
 	return false;
 }
 
-/* kind is "agent" or "dataplane". A Secret that does not exist has its own finding, because pods cannot start. */
+/*
+ * Reads the token from the Secret NAME-agent or NAME-dataplane. kind is "agent" or "dataplane". A missing Secret is
+ * ignored here, because it keeps pods from starting and is reported by another finding.
+ */
 static int read_own_secret(struct holders_check *check, const struct cluster_state *state, const char *kind,
                            struct err *err)
 {
@@ -139,7 +142,10 @@ int token_holders_list_logins(struct kube_client *client, const struct access *a
 	return list_tokens(&check, err);
 }
 
-/* The list shows secrets only with acl:write, so only Consul's answer to the token itself proves that it is unknown. */
+/*
+ * Looks up each stored token that was not in Consul's list. The list shows the secret IDs only with acl:write, so only
+ * a request with the token itself can prove that Consul does not know the token.
+ */
 static int confirm_unlisted(struct holders_check *check, struct token_holders *holders, struct err *err)
 {
 	ARRAY_FOR_EACH (token, check->stored, check->stored_count) {

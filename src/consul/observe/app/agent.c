@@ -1,4 +1,6 @@
-/* The requests to Consul: to the agent at the application's address, and to a server about the token and the service.
+/*
+ * This file sends the requests to Consul. It probes the agent at the application's address, and queries a server about
+ * the application's token and service.
  */
 #include "consul/agent/http.h"
 #include "consul/model/redact.h"
@@ -18,7 +20,7 @@ int app_check_tunnels(const struct app_observer *observer, struct err *reason)
 	return 0;
 }
 
-/* Takes failure. Fails only if it is an interrupt. */
+/* Stores a response, and moves failure into it. Fails only if failure is an interruption. */
 static int take_response(long status, const struct buf *body, struct err *failure, struct app_response *response,
                          struct err *err)
 {
@@ -39,7 +41,7 @@ struct pod_request {
 	const char *path;
 	bool https;
 	const char *token;
-	char **ret_chain; /* if not NULL, gets the certificates from a separate TLS handshake */
+	char **ret_chain; /* If not NULL, receives the certificates from a separate TLS handshake. */
 };
 
 static int ask_pod(const struct app_observer *observer, const struct pod_request *request,
@@ -103,7 +105,10 @@ static int read_listeners(const struct app_observer *observer, struct err *err)
 	return 0;
 }
 
-/* The other scheme is tried only after a failure, because the agent logs each failed TLS handshake. */
+/*
+ * Tests whether the agent uses the opposite scheme (HTTP or HTTPS) from the application. This is tried only after a
+ * failure, because the agent logs each failed TLS handshake.
+ */
 static int try_other_scheme(const struct app_observer *observer, struct err *err)
 {
 	struct app *app = observer->app;
@@ -140,7 +145,7 @@ int app_probe_agent(const struct app_observer *observer, struct err *err)
 
 /* ----------------------------------------------------------------------------------------- the servers */
 
-/* token NULL sends the user's token. */
+/* Sends a GET request to a server. If token is NULL, the user's token is sent. */
 static int ask_server(const struct app_observer *observer, const char *path, const char *token,
                       struct app_response *response, struct err *err)
 {
@@ -242,7 +247,10 @@ static void add_likely_names(struct app *app)
 	add_service_name(app, app->reference.name);
 }
 
-/* Consul before 1.14 ignores the filter, which does no harm, because each instance is compared with the pod later. */
+/*
+ * Adds the names of the services at the pod's IP address. Consul before 1.14 ignores the filter. This is harmless,
+ * because each instance is compared with the pod later.
+ */
 static int add_names_at_address(const struct app_observer *observer, struct err *err)
 {
 	_cleanup_free_ char *filter = xasprintf("ServiceAddress == \"%s\"", observer->app->status.ip);

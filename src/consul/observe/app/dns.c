@@ -45,7 +45,10 @@ static void set_route(struct app_dns *dns, enum dns_path path, const char *addre
 		dns->route.port = DNS_PORT;
 }
 
-/* These are the ConfigMaps of CoreDNS, of its additions on AKS and k3s, of NodeLocal DNSCache, and of kube-dns. */
+/*
+ * Searches the cluster's DNS configuration for a forwarder to Consul. Reads the ConfigMaps of CoreDNS, of its
+ * extensions on AKS and k3s, of NodeLocal DNSCache, and of kube-dns.
+ */
 static int read_cluster_dns(const struct app_observer *observer, const char *domain, struct err *err)
 {
 	static const char *const names[] = { "coredns", "coredns-custom", "node-local-dns", "kube-dns" };

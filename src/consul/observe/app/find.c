@@ -2,7 +2,10 @@
 #include "observer.h"
 #include "util/json.h"
 
-/* A variable can name a file in another object, so the settings may need several rounds. */
+/*
+ * An environment variable can refer to a file in another object, so reading the settings may take several rounds of
+ * requests.
+ */
 enum { SETTINGS_ROUNDS_MAX = 5, CHOICES_MAX = 8 };
 
 struct match {
@@ -14,7 +17,7 @@ struct search {
 	struct kube_batch batch;
 	struct match *matches;
 	size_t count;
-	struct err failure; /* the first request that failed for another reason than a missing object */
+	struct err failure; /* The first error other than "not found". */
 };
 
 static void search_release(struct search *search)
@@ -32,7 +35,7 @@ static void add_match(struct search *search, const struct app_reference *referen
 		*ARRAY_PUSH(search->matches, search->count) = (struct match){ kind, object };
 }
 
-/* namespace_name NULL searches all namespaces. */
+/* Searches one namespace, or all namespaces if namespace_name is NULL. */
 static int search_in(struct search *search, const struct app_reference *reference, const char *namespace_name,
                      struct err *err)
 {

@@ -1,4 +1,7 @@
-/* The Kubernetes objects between an application and an agent: Services, pods, namespaces and NetworkPolicies. */
+/*
+ * This file reads the Kubernetes objects between an application and an agent: Services, pods, namespaces and
+ * NetworkPolicies.
+ */
 #include "observer.h"
 #include "util/json.h"
 

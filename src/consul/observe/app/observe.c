@@ -1,4 +1,4 @@
-/* The order in which the parts of an application are observed. */
+/* This file defines the order in which the parts of an application are observed. */
 #include "consul/model/app/address_guess.h"
 #include "observer.h"
 #include "util/json.h"

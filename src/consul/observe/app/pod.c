@@ -1,4 +1,7 @@
-/* What Kubernetes and the application itself report: the newest warning event, and the log's lines about Consul. */
+/*
+ * This file reads what Kubernetes and the application itself report: the newest warning event, and the log lines about
+ * Consul.
+ */
 #include "consul/model/inventory/events.h"
 #include "consul/model/redact.h"
 #include "observer.h"
@@ -6,7 +9,10 @@
 
 enum { LOG_SINCE_S = 10 * 60, LOG_TAIL_LINES = 500, LOG_BYTES_MAX = 1024 * 1024, LOG_LINES_KEPT = 20 };
 
-/* A ReplicaSet or a Job reports why its Deployment or CronJob has no pod. Its name has one more part. */
+/*
+ * Returns whether an event's object is the application's workload, or its ReplicaSet or Job. The events of a ReplicaSet
+ * or Job explain why the Deployment or CronJob has no pod. Its name is the workload's name with one suffix.
+ */
 static bool is_about_workload(const struct app *app, const char *kind, const char *name)
 {
 	const struct app_reference *reference = &app->reference;
@@ -87,7 +93,10 @@ static void learn_secrets(const struct app *app, struct redactor *redactor)
 	_cleanup_secret_ char *token = app->settings.token.text ? str_trim(app->settings.token.text, SIZE_MAX) : NULL;
 
 	redactor_add_secret(redactor, token);
-	/* The only secret value in a Secret of `client app` is its token. Its address and paths are worth quoting. */
+	/*
+	 * In a Secret created by `client app`, only the token is secret. The address and paths are not redacted,
+	 * because they are useful in quotes.
+	 */
 	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count)
 		if (str_equal(object->kind, "secret") &&
 		    (!token || object->json != app_client_secret(app, &app->settings.token)))
@@ -123,7 +132,7 @@ static void take_log(struct app *app, const char *text)
 	}
 }
 
-/* Returns the container that holds up the pod, or else the application's container. */
+/* Returns the container that blocks the pod from starting, or else the application's container. */
 static const struct kube_container *container_to_quote(const struct app *app)
 {
 	const struct kube_pod *pod = &app->status;
@@ -139,7 +148,10 @@ static const struct kube_container *container_to_quote(const struct app *app)
 	return own;
 }
 
-/* Returns NULL if there is no container, or if it has no log. */
+/*
+ * Adds a request for the container's log to batch. Returns NULL if there is no container, or if the container has never
+ * run.
+ */
 static struct kube_call *request_log(const struct app *app, const struct kube_container *container,
                                      struct kube_batch *batch)
 {
