@@ -1,10 +1,12 @@
 /*
- * consul/recover/apply.h - observes a cluster without a quorum, and carries its recovery out, through its operations
- * (consul/run/ops.h). Blocks.
+ * consul/recover/apply.h - observes a cluster that has lost quorum, and performs its recovery using struct cluster_ops
+ * (consul/run/ops.h). All functions block.
  *
- * Nothing is stored: an interrupted run is started again. Interrupted before the processes were killed, it has changed nothing.
- * Interrupted while they were, the servers without a peers.json still vote for the best one, which is one of their voters;
- * without a leader all is done again, and with one the servers that lack its peers get them (RECOVERY_TIDY).
+ * No progress is stored, so an interrupted recovery is simply started again. If it was interrupted before the processes
+ * were killed, nothing has changed. If it was interrupted while they were being killed, the servers without a
+ * peers.json still vote for the best server, which is one of the voters that they know. If there is then no leader, the
+ * next run repeats the whole recovery. If there is a leader, the next run gives the leader's peers to the servers that
+ * do not have them (RECOVERY_TIDY).
  */
 #ifndef CONSUL_RECOVER_APPLY_H
 #define CONSUL_RECOVER_APPLY_H
@@ -16,10 +18,10 @@
 #include "consul/run/reconcile.h"
 #include "util/err.h"
 
-/* One observation, and the plan from it. recovery borrows the others. */
+/* Holds one observation and the plan derived from it. `recovery` borrows from the other members. */
 struct recovery_observation {
 	struct cluster_state state;
-	struct data_dir *dirs; /* one for each server */
+	struct data_dir *dirs; /* One element for each server. */
 	struct recovery recovery;
 };
 
@@ -28,29 +30,37 @@ void recovery_observation_release(struct recovery_observation *observation);
 
 struct recovery_apply_options {
 	struct recovery_options recovery;
-	int64_t deadline_ms;      /* of ops->now_ms */
-	bool has_timeout; /* the user chose that deadline: the wait for a leader has no other limit */
-	reconcile_notify *notify; /* may be NULL. RECONCILE_STEP and RECONCILE_DONE have a text, but no step */
+	int64_t deadline_ms;      /* On the clock of ops->now_ms. */
+	bool has_timeout; /* Whether the user chose the deadline. If so, it is the only limit on the wait for a leader. */
+	reconcile_notify *notify; /* May be NULL. RECONCILE_STEP and RECONCILE_DONE events have a text, but no step. */
 	void *notify_context;
 };
 
-/* How long a reason against the recovery that may pass is waited for, even if --force ignores it. */
+/*
+ * This is how long to wait for a possibly temporary objection to the recovery to clear, even if --force overrides that
+ * objection.
+ */
 #define RECOVERY_GRACE_MS ((int64_t)20 * 1000)
 
 /*
- * Observes the cluster, every second, until its plan does not change by itself any more, for RECOVERY_GRACE_MS and until
- * options->deadline_ms at most. options->tell hears what it waits for. Returns 0 also if the plan is a refusal. The caller
- * releases ret_observation (RECOVERY_OBSERVATION_INIT) in either case.
+ * Observes the cluster every second until the plan is stable. Waits for at most RECOVERY_GRACE_MS, and not beyond
+ * options->deadline_ms. Reports what it is waiting for to options->notify. Returns 0 even if the plan is a refusal.
+ * ret_observation must be initialized with RECOVERY_OBSERVATION_INIT, and the caller releases it even after a failure.
  */
 int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_options *options,
 		     struct recovery_observation *ret_observation, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Carries agreed (RECOVERY_GO or RECOVERY_TIDY) out if the cluster still needs the same; else ERR_CONFLICT, and nothing is
- * changed. Kills the process of each server that remains after it got its peers.json. Then waits until all servers agree on a
- * leader that has these servers as peers, each of them has the leader's peers, and no peers.json waits; what an order that
- * was lost has left undone is repeated. To complete the cluster is a goal of consul/plan/plan.h: GOAL_SCALE to spec.replicas.
- * *ret_begun: something was, or may have been, changed. ERR_TIMEOUT names what is missing.
+ * Performs the plan `agreed` (RECOVERY_GO or RECOVERY_TIDY). If the cluster now needs a different plan, fails with
+ * ERR_CONFLICT and changes nothing.
+ *
+ * Writes a peers.json to each surviving server and then kills its process. Then waits until all servers agree on a
+ * leader whose peers are these servers, each server has the leader's peers, and no unread peers.json is left. If a
+ * request to a server was lost, its unfinished steps are repeated. The function does not add missing servers. For that,
+ * use GOAL_SCALE with spec.replicas (consul/plan/plan.h).
+ *
+ * *ret_begun is true if something was, or may have been, changed. The message of ERR_TIMEOUT describes what is still
+ * missing.
  */
 int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_options *options,
 		   const struct recovery *agreed, bool *ret_begun, struct err *err) __attribute__((warn_unused_result));

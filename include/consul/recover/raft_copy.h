@@ -1,11 +1,13 @@
 /*
- * consul/recover/raft_copy.h - saves a copy of one server's raft directory (and node-id) as a local tar archive, complete or
- * not at all.
+ * consul/recover/raft_copy.h - saves one server's raft directory and node-id file as a local tar archive. The archive
+ * is either complete or not created.
  *
- * For a cluster without a quorum. Its servers vote all the time, and cannot be paused: Consul is PID 1, which ignores
- * SIGSTOP from within its container. So tar runs by exec beside the server, and the pages that votes write are replaced by
- * those of one moment before (src/consul/recover/boltdb_meta.h). If the log itself has changed meanwhile, the copy begins
- * again. The server is not touched. Streamed, never held in memory. Needs sh, tar, dd and od in the image.
+ * This module is meant for a cluster without a quorum. Its servers constantly hold elections, and cannot be paused,
+ * because Consul is PID 1 and ignores a SIGSTOP from inside its container. tar therefore runs through exec while the
+ * server is running. The pages that votes modify are then replaced with a consistent version from before the copy
+ * (src/consul/recover/boltdb_meta.h). If the Raft log itself changed during the copy, the copy starts again. The server
+ * is not modified. The data is streamed, and never held in memory as a whole. The image must contain sh, tar, dd and
+ * od.
  *
  * RBAC: get (and create) on pods/exec.
  */
@@ -18,27 +20,31 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Borrowed. */
+/* Describes what to copy. All pointers are borrowed. */
 struct raft_copy {
 	const struct server *server;
 	const char *data_dir;
 	const char *directory;
-	void (*on_bytes)(void *context, uint64_t total); /* after each piece; may be NULL */
+	void (*on_bytes)(void *context, uint64_t total); /* Called after each chunk. May be NULL. */
 	/*
-	 * After the copy: fails unless raft's last entry is still that from before it. BoltDB uses pages again, so two
-	 * writes to the log can end in a head that seems unchanged; raft's index and term never return. May be NULL.
+	 * This optional function is called after the copy, and must fail if Raft's last entry has changed since before
+	 * the copy. BoltDB reuses pages, so its root page can look unchanged after two writes to the log, whereas
+	 * Raft's index and term never repeat.
 	 */
 	int (*check_log)(void *context, struct err *err);
 	void *context;
-	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
+	int64_t idle_ms; /* Each chunk moves the deadline this far ahead. 0 keeps the deadline fixed. */
 };
 
 /*
- * Saves raft and node-id from server's data_dir as DIRECTORY/POD.tar, with mode 0600, since it contains all secrets of the
- * cluster. The file must not exist yet. Creates the directory, with mode 0700, if needed; its parent must exist. *ret_path
- * is a new string, *ret_bytes the size. Blocks until the deadline at most; after a failure nothing is left. ERR_CONFIG: the
- * file cannot be written, or exists. ERR_FAILED: tar is missing or failed. ERR_NOT_FOUND: there is no such pod, or its
- * container does not run. ERR_CONFLICT: the log kept changing.
+ * Saves raft and node-id from the server's data_dir as DIRECTORY/POD.tar. The file must not exist yet. It gets mode
+ * 0600, because it contains all secrets of the cluster. Creates the directory with mode 0700 if needed, but its parent
+ * must exist. The caller frees *ret_path, and *ret_bytes is the file's size. Blocks until the deadline at the latest.
+ * No file is left behind after a failure:
+ * - ERR_CONFIG: the file cannot be written, or already exists.
+ * - ERR_FAILED: tar is missing or failed.
+ * - ERR_NOT_FOUND: the pod does not exist, or its container is not running.
+ * - ERR_CONFLICT: the Raft log kept changing.
  */
 int raft_copy_save(struct kube_client *client, const struct raft_copy *what, int64_t deadline_ms, char **ret_path,
                    uint64_t *ret_bytes, struct err *err)

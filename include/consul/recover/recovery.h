@@ -1,28 +1,36 @@
 /*
- * consul/recover/recovery.h - a cluster that has lost its quorum for good: which servers are left, which of them has the newest
- * data, and whether it is right to continue without the others. Pure.
+ * consul/recover/recovery.h - plans the recovery of a cluster that has permanently lost quorum. The plan determines
+ * which servers are left, which of them has the newest data (the "best" server), and whether it is safe to continue
+ * without the others. This module sends no requests.
  *
- * This is Consul's own outage recovery: each server that is left gets the same raft/peers.json, which names only these
- * servers, and restarts. It then takes its whole log as committed, and has only those peers. Data that only the other servers
- * had is lost. So the recovery is refused while one of them may return.
+ * The plan follows Consul's own outage recovery. Each surviving server gets the same raft/peers.json, which lists only
+ * the surviving servers, and then restarts. The server then treats its whole log as committed, and has only those
+ * peers. Data that only the other servers had is lost. The recovery is therefore refused as long as one of the other
+ * servers may return.
  *
- * A server whose log is shorter than the best gets no vote in that file; autopilot gives it one when it is stable. Otherwise
- * a majority of such servers could elect one of themselves, and lose what only the best one has.
+ * A server whose log is shorter than the best server's log is a non-voter in that file, and autopilot promotes it when
+ * it is stable. Otherwise, a majority of such servers could elect one of themselves, and lose the entries that only the
+ * best server has.
  *
- * Logs are compared as raft does: by the term of the last entry, then by its index. The current term does not count.
+ * Logs are compared as in Raft: first by the term of the last entry, and then by its index. The server's current term
+ * is irrelevant.
  *
- * Each server has a role, which is judged by its place (pod, wanted ordinal, or leftover claim), since raft has no names for
- * servers that gossip has forgotten:
- *   - remains: it runs and answers, and the id in its data directory is a raft peer's
- *   - empty: it runs without raft data or with another id, and joins by itself. The server that it replaced is gone
- *   - may return: it has no pod, does not run or does not answer, but its claim may have its data: the claim is not younger
- *     than the last contact of the remaining servers with a leader (or than the last vote that they granted, which raft counts
- *     as contact). Without claim templates only a younger pod proves that the data is gone
- *   - broken: Consul stops during its start, and says that it cannot use the data (consul/observe/data_dir.h)
- *   - gone: its claim does not exist, or is too young
- *   - stranger: it has data of another cluster, or is in no peer set of this one
- * A server that was scaled away may return if its claim exists: by scaling up. If nothing shows that it still votes, its
- * claim is only named; but after a restart of the best server nothing can show that, and the recovery needs force.
+ * Each server has a role. Raft has no names for servers that are no longer in gossip, so the role is derived from the
+ * server's pod, its ordinal in the StatefulSet, or its leftover PVC:
+ *   - remains: The server is running and responds, and the ID in its data directory belongs to a Raft peer.
+ *   - empty: The server is running without Raft data or with a different ID, and joins automatically. The server
+ *     that it replaced is gone.
+ *   - may return: The server has no pod, is not running or does not respond, but its PVC may hold its data. This
+ *     is the case if the PVC is not newer than the surviving servers' last contact with a leader (or than the last
+ *     vote that they granted, which Raft counts as contact). Without volumeClaimTemplates, only a newer pod proves
+ *     that the data is lost.
+ *   - broken: Consul exits during startup, and reports that it cannot use the data (consul/observe/data_dir.h).
+ *   - gone: The server's PVC does not exist, or is too new to hold the data.
+ *   - stranger: The server has the data of another cluster, or is not in any peer set of this cluster.
+ *
+ * A server that was removed by a scale-down can return through a scale-up if its PVC still exists. If nothing shows
+ * that the server is still a voter, its PVC is only mentioned in a note. However, a restart of the best server erases
+ * that evidence, so the recovery then requires --force.
  */
 #ifndef CONSUL_RECOVERY_H
 #define CONSUL_RECOVERY_H
@@ -38,39 +46,41 @@
 #include "util/str.h"
 
 enum recovery_role {
-	ROLE_REMAINS,  /* gets peers.json */
-	ROLE_EMPTY,    /* runs without data, and joins by itself */
-	ROLE_RETURNS,  /* may return with its data: wait for it */
-	ROLE_BROKEN,   /* has data with which Consul does not start */
-	ROLE_GONE,     /* a voter that cannot return */
-	ROLE_STRANGER, /* has data of another cluster, or is not a raft peer */
+	ROLE_REMAINS,  /* Survives, and gets peers.json. */
+	ROLE_EMPTY,    /* Is running without data, and joins automatically. */
+	ROLE_RETURNS,  /* May return with its data, so the user should wait for it. */
+	ROLE_BROKEN,   /* Has data with which Consul fails to start. */
+	ROLE_GONE,     /* Is a voter that cannot return. */
+	ROLE_STRANGER, /* Has the data of another cluster, or is not a Raft peer. */
 };
 
 const char *role_name(enum recovery_role role); /* "remains", "empty", "may return", "broken", "gone", "stranger" */
 
-/* One server, or a voter without a server. Owns its strings. */
+/* Describes one row of the plan, which is a server or a voter that has no server. The struct owns its strings. */
 struct recovery_server {
-	const struct server *server;   /* borrowed from the state; NULL: there is no such server */
-	const struct data_dir *dir;    /* borrowed; NULL with server */
-	char *name;                    /* pod, else node name, else address, else id */
-	char *id;                      /* raft's; NULL: none, or not known */
-	char *address;                 /* HOST:PORT: the present one if it remains, else as raft has it; NULL */
+	const struct server *server;   /* Borrowed from the state, or NULL if there is no such server. */
+	const struct data_dir *dir;    /* Borrowed. NULL if server is NULL. */
+	char *name;                    /* The first known of: pod name, node name, address and ID. */
+	char *id;                      /* The Raft ID, or NULL if there is none or it is unknown. */
+	char *address;                 /* HOST:PORT or NULL. The current address for ROLE_REMAINS, else the one in Raft. */
 	enum recovery_role role;
-	char *why;                     /* why it has this role: one line */
-	bool peer;                     /* in the peer set that counts, or perhaps: some peers have no known server */
-	bool voter;                    /* the same, with a vote */
-	bool differs;                  /* TIDY: it did not get the leader's peers */
+	char *why;                     /* One line that explains the role. */
+	bool peer;                     /* Whether it is in the best server's peer set, or could be an unidentified peer. */
+	bool voter;                    /* Like peer, but as a voter. */
+	bool differs;                  /* For RECOVERY_TIDY: whether the server did not get the leader's peers. */
 	bool log_known;
 	uint64_t last_index, last_term;
-	uint64_t behind;               /* missing log entries; known only with the same last term as the best */
+	uint64_t behind;               /* The number of missing log entries. Known only if last_term equals the best server's. */
 };
 
 enum recovery_kind {
-	RECOVERY_REFUSED, /* text says why; forceable: options.force allows it */
-	RECOVERY_GO,      /* all servers that remain get peers_json, and restart */
+	RECOVERY_REFUSED, /* `text` has the reason. If `forceable` is set, options.force overrides the refusal. */
+	RECOVERY_GO,      /* All surviving servers get peers_json, and restart. */
 	/*
-	 * There is a leader. A waiting peers.json is removed, since it would undo the recovery when its server restarts. A server
-	 * that did not get the leader's peers gets them as peers_json, and restarts: they came by peers.json, so no log has them.
+	 * The cluster has a leader, but an earlier recovery is incomplete. A leftover peers.json is removed, because it
+	 * would undo the recovery when its server restarts. A server that did not get the leader's peers gets them as
+	 * peers_json, and restarts. This is needed because those peers came from a peers.json, so they are not in any
+	 * Raft log.
 	 */
 	RECOVERY_TIDY,
 };
@@ -79,55 +89,60 @@ struct recovery_options {
 	bool force;
 };
 
-/* state and dirs must outlive it. */
+/* Holds a recovery plan. The state and dirs that were passed to recovery_plan must outlive it. */
 struct recovery {
 	enum recovery_kind kind;
-	char *text;        /* REFUSED: the reason; else NULL */
-	char *hint;        /* REFUSED: what to type or do; may be NULL */
+	char *text;        /* For RECOVERY_REFUSED: the reason. Otherwise NULL. */
+	char *hint;        /* For RECOVERY_REFUSED: what the user should do next. May be NULL. */
 	bool forceable;
-	bool is_transient; /* the reason may be an election, a restart or a lost answer: try again for a while */
-	enum err_kind exit_is; /* REFUSED: ERR_REFUSED, or ERR_FAILED if too little is known */
+	bool is_transient; /* Whether the cause may be temporary (an election, a restart or a lost response). */
+	enum err_kind exit_is; /* For RECOVERY_REFUSED: ERR_REFUSED, or ERR_FAILED if too little is known. */
 
-	struct quorum quorum;              /* of the peer set that counts */
-	const struct recovery_server *best; /* the server with the newest data; NULL: none */
-	struct recovery_server *servers;   /* in the order of enum recovery_role; those that remain: newest data first. With a leader: only if there is something to do */
+	struct quorum quorum;              /* The quorum of the best server's peer set. */
+	const struct recovery_server *best; /* The server with the newest data, or NULL. */
+	/* Sorted by role, and survivors by newest data. With a leader, empty unless there is work to do. */
+	struct recovery_server *servers;
 	size_t count;
-	size_t remaining;                  /* how many remain */
+	size_t remaining;                  /* The number of servers with ROLE_REMAINS. */
 
-	char *peers_json;      /* GO; TIDY: if a server needs it, else NULL. One line */
-	struct strv notes;     /* GO: what the user must know first: what is lost, and what --force ignores */
-	struct strv commands;  /* for the user to paste, in this order; comment lines begin with "# " */
+	char *peers_json;      /* One line. Set for RECOVERY_GO, and for RECOVERY_TIDY if a server needs it. */
+	struct strv notes;     /* For RECOVERY_GO: warnings about what is lost, and what --force overrides. */
+	struct strv commands;  /* Commands for the user to paste, in this order. Comment lines start with "# ". */
 };
 
 #define RECOVERY_INIT { 0 }
 
 /*
- * Gives raft peers to the views of servers that refuse the token, from what they tell without one (view.status). A server that
- * has had no leader since its start knows no token. How new its data is stays unknown. Call it before recovery_plan.
+ * Fills in the Raft peers of servers that refuse the token, using the data that they report without a token
+ * (view.status). A server that has had no leader since it started does not know any token. How recent its data is
+ * remains unknown. Call this before recovery_plan.
  */
 void recovery_take_status(struct cluster_state *state, const struct data_dir *dirs);
 
-/* dirs: one for each server of the state, in the same order. Never fails. */
+/* Computes the recovery plan. dirs has one element for each server in state, in the same order. Never fails. */
 void recovery_plan(const struct cluster_state *state, const struct data_dir *dirs, const struct recovery_options *options,
 		   struct recovery *ret_recovery);
 void recovery_release(struct recovery *recovery);
 
-/* The error that a refusal is, with its hint. Returns -1. */
+/* Sets err to the reason and hint of a refused plan. Returns -1. */
 int recovery_refusal(const struct recovery *recovery, struct err *err);
 
-/* Both do the same: the same servers get the same peers, and the data of the same servers is dropped. */
+/*
+ * Returns whether two plans have the same effect: the same servers get the same peers, and the data of the same servers
+ * is discarded.
+ */
 bool recovery_equal(const struct recovery *a, const struct recovery *b);
 
-/* The server gets peers_json, and restarts. */
+/* Returns whether the plan writes peers_json to this server and restarts it. */
 bool recovery_gets_peers(const struct recovery *recovery, const struct recovery_server *row);
 
-/* Its waiting peers.json is removed. */
+/* Returns whether the plan removes a leftover peers.json from this server. */
 bool recovery_loses_file(const struct recovery *recovery, const struct recovery_server *row);
 
-/* a has newer data than b, and so does not vote for b. Both logs must be known. */
+/* Returns whether a has newer data than b, in which case a does not vote for b. Both logs must be known. */
 bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_server *b);
 
-/* The best one, or a remaining server whose log is not known and that stands for election. */
+/* Returns whether the row is the best server, or a surviving server with an unknown log that may be elected. */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row);
 
 #endif

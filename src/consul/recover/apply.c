@@ -12,23 +12,29 @@
 #include "util/str.h"
 
 #define INTERVAL_MS ((int64_t)1000)
-/* The time for a last observation: one that the deadline cuts short says less than the one before. */
+/*
+ * This time is reserved for the last observation. An observation that the deadline cuts short would show less than the
+ * previous one.
+ */
 #define OBSERVE_MS ((int64_t)5000)
-/* How long servers may need to elect a leader: kubelet restarts a container that ends often only every five minutes. */
+/*
+ * This is how long the servers may take to elect a leader. The kubelet restarts a container that exits often only every
+ * five minutes.
+ */
 #define LEADER_MS ((int64_t)7 * 60 * 1000)
 
-/* One run. */
+/* Holds the state of one call of recovery_observe or recovery_apply. */
 struct recovery_run {
 	const struct cluster_ops *ops;
 	const struct recovery_apply_options *options;
 	struct poller poller;
-	struct recovery_observation now; /* the last observation */
-	bool force;                      /* plan it as with --force */
+	struct recovery_observation now; /* The last observation. */
+	bool force;                      /* Whether to plan as with --force. */
 
-	const struct recovery *agreed; /* what the user has agreed to; NULL: nothing yet */
-	int64_t settled_ms;            /* what has not passed by then is final */
-	char *undone;                  /* by an earlier order, in the last observation. Owned */
-	int64_t repeat_ms;             /* if that is still undone then, it is done again */
+	const struct recovery *agreed; /* The plan that the user confirmed, or NULL before the confirmation. */
+	int64_t settled_ms;            /* After this time, the plan is treated as final. */
+	char *undone;                  /* The unfinished steps in the last observation (owned). */
+	int64_t repeat_ms;             /* If those steps are still unfinished at this time, they are repeated. */
 };
 
 static void notify(const struct recovery_run *run, const struct reconcile_event *event)
@@ -56,7 +62,7 @@ void recovery_observation_release(struct recovery_observation *observation)
 	*observation = (struct recovery_observation)RECOVERY_OBSERVATION_INIT;
 }
 
-/* A poller_observe_fn. */
+/* Implements poller_observe_fn. Observes the cluster and derives a new plan. */
 static int observe_cluster(void *context, struct err *err)
 {
 	struct recovery_run *run = context;
@@ -74,7 +80,7 @@ static int observe_cluster(void *context, struct err *err)
 	return 0;
 }
 
-/* A poller.wait. */
+/* Implements poller.wait. Reports what the recovery is waiting for. */
 static void on_wait(void *context, const char *text, bool again)
 {
 	notify(context, &(struct reconcile_event){ .kind = RECONCILE_WAITING, .text = text, .again = again });
@@ -94,7 +100,10 @@ static int run_poller(struct recovery_run *run, poller_act_fn *act, int64_t dead
 	return status;
 }
 
-/* What RECOVERY_TIDY has to do; "": nothing. New string. */
+/*
+ * Returns a text that identifies the steps of a RECOVERY_TIDY plan, or "" if there are none. The caller frees the
+ * string.
+ */
 static char *undone_by(const struct recovery *recovery)
 {
 	struct buf text = BUF_TEXT;
@@ -106,7 +115,7 @@ static char *undone_by(const struct recovery *recovery)
 	return buf_detach(&text);
 }
 
-/* From now on the plan has so much time to change by itself. */
+/* Returns the time until which the plan may still change on its own, counted from now. */
 static int64_t settled_at(const struct recovery_run *run)
 {
 	int64_t settled_ms = run->ops->now_ms(run->ops->context) + RECOVERY_GRACE_MS;
@@ -116,8 +125,9 @@ static int64_t settled_at(const struct recovery_run *run)
 }
 
 /*
- * A poller_act_fn: over when the plan does not change by itself any more, or the user has agreed to it already. A
- * change of the peers needs a moment to reach all servers: the time starts again when other servers lack it.
+ * Implements poller_act_fn. Polling ends when the plan is stable, or when it equals the plan that the user has
+ * confirmed. A change of the Raft peers takes a moment to reach all servers, so the wait starts again when a different
+ * set of servers is missing the change.
  */
 static int settle(void *context, bool *ret_over, struct err *err)
 {
@@ -149,7 +159,10 @@ static int observe_settled(struct recovery_run *run, struct err *err)
 	return status;
 }
 
-/* Rule 8: the servers that get peers.json are killed, and they have the only data that is left. */
+/*
+ * Checks safety rule 8: a server is not stopped if it is known that the server would not start again. The servers that
+ * get peers.json are killed, and they hold the only remaining data.
+ */
 static int check_start(const struct cluster_ops *ops, struct recovery_observation *observation, struct err *err)
 {
 	struct recovery *recovery = &observation->recovery;
@@ -157,7 +170,10 @@ static int check_start(const struct cluster_ops *ops, struct recovery_observatio
 
 	if (!ops->check_start || recovery->kind == RECOVERY_REFUSED || !recovery->peers_json)
 		return 0;
-	/* The cluster is down: only what is known stops its recovery. */
+	/*
+	 * The cluster is down, so only a confirmed problem may stop the recovery. A check that could not run becomes a
+	 * note.
+	 */
 	if (ops->check_start(ops->context, &observation->state, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (err_is_set(&failure))
@@ -193,7 +209,10 @@ static char *list_of(const struct crash_order *orders, size_t count)
 	return list_names(&names);
 }
 
-/* The orders for the servers that get peers.json, or (removing) lose it: best first. Returns how many. */
+/*
+ * Fills orders for the servers that get a peers.json or, if `removing` is true, whose peers.json is deleted. The best
+ * server comes first. Returns the number of orders.
+ */
 static size_t make_orders(const struct recovery *recovery, bool removing, struct crash_order *orders)
 {
 	size_t count = 0;
@@ -206,7 +225,10 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 	return count;
 }
 
-/* Tells the user which servers were not reached. Only the best one is needed. */
+/*
+ * Reports the servers for which the order failed. Fails only for the best server, because the recovery can succeed
+ * without the others.
+ */
 static int check_orders(const struct recovery_run *run, const struct recovery *recovery, struct crash_order *orders,
                         size_t count, struct err *err)
 {
@@ -276,7 +298,7 @@ static int remove_files(const struct recovery_run *run, const struct recovery_ob
 	return 0;
 }
 
-/* An earlier order was lost, or carried out in part: repeats what is still missing. */
+/* Repeats the missing steps after an earlier order was lost or only partly performed. */
 static int repeat_missing(const struct recovery_run *run, const struct recovery_observation *seen, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -289,7 +311,9 @@ static int repeat_missing(const struct recovery_run *run, const struct recovery_
 
 /* ------------------------------------------------------------------------------------------- the leader */
 
-/* What this server still lacks. New string; NULL: nothing. */
+/*
+ * Returns a description of what this server is still missing, or NULL if it has recovered. The caller frees the string.
+ */
 static char *missing_of(const struct recovery_server *row, const struct cluster_state *now, const struct data_dir *dir,
                         const struct assessment *assessment)
 {
@@ -311,7 +335,10 @@ static char *missing_of(const struct recovery_server *row, const struct cluster_
 	return dir->peers_waiting ? xasprintf("a raft/peers.json waits on %s", row->name) : NULL;
 }
 
-/* "no leader yet", and why a server that is needed does not run. New string. */
+/*
+ * Returns "no leader yet", followed by the reason why a required server is not running, or else by summary. The caller
+ * frees the string.
+ */
 static char *no_leader(const struct recovery *recovery, const struct cluster_state *now, const char *summary)
 {
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
@@ -326,7 +353,10 @@ static char *no_leader(const struct recovery *recovery, const struct cluster_sta
 	return xasprintf("no leader yet: %s", summary);
 }
 
-/* What is missing; NULL: nothing. New string. */
+/*
+ * Returns a description of what the recovery is still waiting for, or NULL if it is complete. The caller frees the
+ * string.
+ */
 static char *missing(const struct recovery *recovery, const struct recovery_observation *now)
 {
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
@@ -341,7 +371,10 @@ static char *missing(const struct recovery *recovery, const struct recovery_obse
 	return text;
 }
 
-/* A poller_act_fn: over when nothing is missing. Only what stays undone for a while is done again. */
+/*
+ * Implements poller_act_fn. Polling ends when nothing is missing. A step is repeated only if it remains unfinished for
+ * RECOVERY_GRACE_MS.
+ */
 static int wait_for_leader(void *context, bool *ret_over, struct err *err)
 {
 	struct recovery_run *run = context;
@@ -380,7 +413,7 @@ static int recover(struct recovery_run *run, const struct recovery_observation *
 	return 0;
 }
 
-/* The user has agreed to the plan that was shown, and to no other. */
+/* Fails if the current plan differs from the plan that the user confirmed. */
 static int check_agreed(const struct recovery *agreed, const struct recovery *now, struct err *err)
 {
 	if (recovery_equal(agreed, now))

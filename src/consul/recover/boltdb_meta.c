@@ -6,12 +6,12 @@
 #define NO_FREELIST UINT64_MAX
 #define LEAF_FLAG   2
 
-/* Offsets in every page, in a meta page, and in an element of a leaf page. */
+/* These are the field offsets in every page, in a meta page, and in an element of a leaf page, respectively. */
 enum { PAGE_ID = 0, PAGE_FLAGS = 8, PAGE_COUNT = 10, PAGE_OVERFLOW = 12, PAGE_HEADER = 16, PAGE_MIN = 512 };
 enum { META_MAGIC = 16, META_PAGE_SIZE = 24, META_ROOT = 32, META_FREELIST = 48, META_TRANSACTION = 64 };
 enum { ELEMENT_POSITION = 4, ELEMENT_KEY = 8, ELEMENT_VALUE = 12, ELEMENT_SIZE = 16 };
 
-/* It has the same offsets, and reads the lower half of each number. */
+/* The script uses the offsets above, and reads only the lower 32 bits of each number. */
 const char boltdb_meta_script[] =
     "f=$1; [ -s \"$f\" ] || exit 0\n"
     "command -v dd >/dev/null && command -v od >/dev/null || exit 69\n"
@@ -33,7 +33,10 @@ static uint64_t number_at(const unsigned char *bytes, size_t size)
 	return number;
 }
 
-/* Takes the page with this id, and its overflow, from the front of rest. False: something else is there. */
+/*
+ * Removes the page with this ID, and its overflow pages, from the front of rest. Returns false if rest does not start
+ * with that page.
+ */
 static bool take_page(struct bolt_piece *rest, uint64_t id, size_t page_size, struct bolt_piece *ret_page)
 {
 	uint64_t length;
@@ -49,9 +52,9 @@ static bool take_page(struct bolt_piece *rest, uint64_t id, size_t page_size, st
 	return true;
 }
 
-/* One entry of the root page. */
+/* Describes one entry of the root page. */
 struct bucket {
-	const unsigned char *bytes; /* its name, then its header and, if it is small, its content */
+	const unsigned char *bytes; /* The bucket's name, followed by its header and, if it is small, its content. */
 	size_t length;
 	bool has_votes;
 	bool is_inline;
@@ -62,7 +65,7 @@ static size_t bucket_count(const struct bolt_piece *root)
 	return root->length > 0 ? (size_t)number_at(root->bytes + PAGE_COUNT, 2) : 0;
 }
 
-/* False: it does not lie within the page. */
+/* Reads the bucket at index. Returns false if the bucket extends beyond the page. */
 static bool read_bucket(const struct bolt_piece *root, size_t index, struct bucket *ret)
 {
 	uint64_t element = PAGE_HEADER + index * ELEMENT_SIZE, start, name, value;

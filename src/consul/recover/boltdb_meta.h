@@ -1,13 +1,14 @@
 /*
- * boltdb_meta.h - the few pages of a BoltDB file that change while a server only votes. Pure.
+ * boltdb_meta.h - handles the few pages of a BoltDB file that change while a server is only voting in elections. These
+ * pages are called the head. This module sends no requests.
  *
- * BoltDB never changes a page that its newest transaction refers to: it writes new pages, then one of the two meta pages.
- * Raft keeps its term and vote in a bucket so small that it lies inside the root page. So a vote writes a root page, a
- * freelist and a meta page, and no page of the log. A copy that took many votes is whole again with these pages of one
- * moment.
+ * BoltDB never changes a page that its newest transaction refers to. Instead, it writes new pages, and then one of the
+ * two meta pages. Raft keeps its term and vote in a bucket that is small enough to be stored inside the root page. A
+ * vote therefore writes a root page, a freelist and a meta page, but no page of the log. If votes occur while the file
+ * is being copied, the copy can be made consistent by restoring these pages as they were at a single moment.
  *
- * Little-endian files only. Sources: etcd-io/bbolt (internal/common: page.go, meta.go, bucket.go), hashicorp/raft-boltdb
- * (buckets "logs" and "conf"), hashicorp/raft-wal (metadb: "wal-meta" and "stable").
+ * Only little-endian files are supported. Sources: etcd-io/bbolt (internal/common: page.go, meta.go, bucket.go),
+ * hashicorp/raft-boltdb (buckets "logs" and "conf"), hashicorp/raft-wal (metadb: "wal-meta" and "stable").
  */
 #ifndef CONSUL_RECOVER_BOLTDB_META_H
 #define CONSUL_RECOVER_BOLTDB_META_H
@@ -20,28 +21,31 @@
 #include "util/err.h"
 
 /*
- * For sh; $1 is the file. Prints both meta pages, the root page and the freelist of the newer one, and the meta pages again;
- * nothing if there is no such file. Needs dd and od.
+ * This sh script takes the file as $1. It prints both meta pages, then the root page and the freelist of the newer meta
+ * page, and then both meta pages again. It prints nothing if the file does not exist. It requires dd and od.
  */
 extern const char boltdb_meta_script[];
 
-/* Borrows what the script has printed. Zeros: there is no file. */
+/* Holds the head of a file, and points into the script's output. All fields are zero if the file does not exist. */
 struct boltdb_meta {
 	struct bolt_piece {
-		uint64_t offset; /* in the file */
+		uint64_t offset; /* The position in the file. */
 		const unsigned char *bytes;
 		size_t length;
 	} metas, root, freelist;
 };
 
-/* ERR_CONFLICT: a transaction came in between; try again. ERR_INVALID: it is no BoltDB file of raft. */
+/*
+ * Parses the output of boltdb_meta_script. Fails with ERR_CONFLICT if a transaction was written while the script ran,
+ * in which case the caller should retry. Fails with ERR_INVALID if the file is not a BoltDB file written by Raft.
+ */
 int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Whether only votes lie between the two. */
+/* Returns whether the two heads differ only in Raft's term and vote, which means that the log is unchanged. */
 bool boltdb_meta_has_same_log(const struct boltdb_meta *before, const struct boltdb_meta *after);
 
-/* Puts its pages into a part of the file, which begins at offset. */
+/* Writes the head's pages into `bytes`, which holds the part of the file that starts at offset. */
 void boltdb_meta_put(const struct boltdb_meta *head, uint64_t offset, unsigned char *bytes, size_t length);
 
 #endif

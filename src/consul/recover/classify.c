@@ -1,4 +1,4 @@
-/* Which server has the newest data, and the role of each server and of each other raft peer. */
+/* This file determines which server has the newest data, and the role of each server and of each other Raft peer. */
 #include <inttypes.h>
 
 #include "consul/model/claim_age.h"
@@ -28,7 +28,7 @@ bool recovery_has_ids(const struct agent_view *view, const struct agent_view *ot
 	return true;
 }
 
-/* The agent reports data: a log, or peers. */
+/* Returns whether the agent reports that it has data, meaning a Raft log or Raft peers. */
 static bool reports_data(const struct agent_view *view)
 {
 	return (view->peers_known && view->peer_count > 0) || (view->self_known && view->self.last_log_index > 0);
@@ -54,8 +54,8 @@ const char *recovery_id(const struct recovery_planner *planner, const struct ser
 }
 
 /*
- * The process still has the data that is on its disk. If the directory was emptied or exchanged, the server would
- * restart as another one.
+ * Returns whether the data directory still belongs to the running process. If the directory was emptied or replaced,
+ * the server would restart with a different identity.
  */
 static bool is_on_disk(const struct recovery_planner *planner, const struct server *server)
 {
@@ -66,7 +66,7 @@ static bool is_on_disk(const struct recovery_planner *planner, const struct serv
 
 /* --------------------------------------------------------------------------------------------- the best */
 
-/* Raft's own order of logs. */
+/* Returns whether a's log is newer than b's log, using Raft's own ordering. */
 static bool is_further(const struct self *a, const struct self *b)
 {
 	return a->last_log_term != b->last_log_term ? a->last_log_term > b->last_log_term
@@ -81,7 +81,10 @@ bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_se
 	return is_further(&left, &right);
 }
 
-/* From raft 1.3.10 on (Consul 1.14) no server elects one that has no vote. */
+/*
+ * Returns whether the server is a voter in its own peer list. Since raft 1.3.10 (Consul 1.14), servers do not elect a
+ * non-voter.
+ */
 static bool votes(const struct recovery_planner *planner, const struct server *server)
 {
 	const struct peer *peer = recovery_peer(&server->view, recovery_id(planner, server));
@@ -109,7 +112,10 @@ void recovery_choose_best(struct recovery_planner *planner)
 	planner->heard_at = claim_age_heard_at(state);
 }
 
-/* Raft also counts a vote that it grants as contact, but only a leader raises the commit index. */
+/*
+ * The last contact alone is not enough, because Raft also counts granting a vote as contact. Only a leader raises the
+ * commit index.
+ */
 bool recovery_may_have_restarted(const struct recovery_planner *planner)
 {
 	const struct agent_view *view = planner->peers;
@@ -120,8 +126,8 @@ bool recovery_may_have_restarted(const struct recovery_planner *planner)
 /* ---------------------------------------------------------------------------------------------- claims */
 
 /*
- * The remaining servers may have been cut off while the others had a leader. So a recent claim is empty only if its
- * first pod is still there, on a node that works.
+ * Returns whether the pod that was created with the PVC still exists, on a working node. Only then is a recent PVC
+ * known to be empty, because the surviving servers may have been cut off while the other servers had a leader.
  */
 static bool has_its_first_pod(const struct kube_claim *claim, const struct server *server)
 {
@@ -151,8 +157,8 @@ static bool claim_may_have_data(const struct recovery_planner *planner, const st
 }
 
 /*
- * The StatefulSet has no claim templates: the data is in the pod, or on another volume, such as a directory of the
- * node.
+ * Returns whether the server may have data if the StatefulSet has no volumeClaimTemplates. The data is then in the pod,
+ * or on another kind of volume, such as a directory on the node.
  */
 static bool pod_may_have_data(const struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
@@ -251,7 +257,10 @@ bool recovery_is_broken(const struct recovery_planner *planner, const struct ser
 	       (data_too_new(startup_error) || startup_error_text(startup_error));
 }
 
-/* Consul stops during its start, and its log says that it cannot use the data. */
+/*
+ * Returns whether Consul exits during startup because it cannot use the data, according to its log. If so, appends the
+ * reason to why.
+ */
 static bool is_broken(const struct server *server, const struct data_dir *dir, struct buf *why)
 {
 	_cleanup_free_ char *newer =
@@ -265,7 +274,7 @@ static bool is_broken(const struct server *server, const struct data_dir *dir, s
 	return true;
 }
 
-/* The server runs but does not answer: its data directory tells. */
+/* Returns the role of a server that is running but does not respond, based on its data directory. */
 static enum recovery_role judge_silent(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
 	const struct data_dir *dir = data_dir_of(planner, server);
@@ -332,7 +341,7 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 
 /*
  * Returns the server's address as a new string, such as "10.0.0.7:8300" or "[fd00::7]:8300", or NULL if it has none.
- * Pods of deploy declare their port, which may be newer than the port in raft.
+ * Pods created by `deploy` declare their RPC port, which may be more recent than the port recorded in Raft.
  */
 static char *address_of(const struct cluster_state *state, const struct server *server, const struct peer *peer)
 {
@@ -381,7 +390,10 @@ void recovery_classify_servers(struct recovery_planner *planner)
 
 /* -------------------------------------------------------------- raft peers that belong to no running server */
 
-/* Compares ids; addresses only if the member list has no ids, since addresses are used again. */
+/*
+ * Returns whether the member and the peer are the same server. Addresses are compared only if the member has no ID,
+ * because addresses are reused.
+ */
 static bool is_member_of(const struct member *member, const struct peer *peer)
 {
 	if (!member->is_server)
@@ -391,7 +403,7 @@ static bool is_member_of(const struct member *member, const struct peer *peer)
 	return parse_address_is(peer->address, member->address);
 }
 
-/* The member that some server still lists; NULL: none does. */
+/* Returns the gossip member for this peer if any server still lists it, and otherwise NULL. */
 static const struct member *member_of(const struct cluster_state *state, const struct peer *peer)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -419,7 +431,7 @@ static struct recovery_server *row_of_node(const struct recovery_planner *planne
 	return NULL;
 }
 
-/* A server of this StatefulSet whose id is not known. */
+/* Returns whether the row is a server of this StatefulSet whose ID is unknown, so that it could match any peer. */
 static bool is_open(const struct recovery_server *row)
 {
 	return row->server && !row->id &&
@@ -440,11 +452,14 @@ static void add_gone(struct recovery_planner *planner, const struct peer *peer, 
 
 	row->why = xstrdup(why);
 	take_peer(row, peer);
-	if (str_equal(peer->id, peer->address)) /* the id is not known */
+	if (str_equal(peer->id, peer->address)) /* The address is a placeholder for an unknown ID. */
 		replace_string(&row->id, NULL);
 }
 
-/* The server was scaled away, or runs elsewhere. A server that has left may return: one that reboots leaves, too. */
+/*
+ * Adds a row for a peer that has no pod, because it was removed by a scale-down or runs elsewhere. A server with the
+ * status "left" may still return, because a server also leaves when it reboots.
+ */
 static void add_placeless(struct recovery_planner *planner, const struct peer *peer, const char *node,
                           const struct member *member)
 {
@@ -475,9 +490,10 @@ static bool has_row(const struct recovery_planner *planner, const char *name)
 }
 
 /*
- * Raft uses a peer set as soon as it is in the log. If the removal of a voter was never committed, that server still
- * has its vote. That cannot be seen, but there are two signs: gossip still lists the server, or the remaining
- * voters lack just one vote of an even number.
+ * Returns whether a server that is not in the peer list may still be a voter. Raft uses a peer set as soon as it is in
+ * the log. If the removal of a voter was never committed, that server still has its vote. This cannot be observed
+ * directly, but there are two signs: gossip still lists the server, or the surviving voters are exactly half of the
+ * voters.
  */
 static bool may_still_vote(const struct recovery_planner *planner, const char *name)
 {
@@ -494,7 +510,10 @@ static bool may_still_vote(const struct recovery_planner *planner, const char *n
 	       (agent_view_member_by_name(view, name) || 2 * remaining == voters);
 }
 
-/* For each claim of a server that was scaled away: a row if it counts as a voter, else a doubt. Returns the rows. */
+/*
+ * Checks the PVC of each server that was removed by a scale-down. Adds a row if the server is treated as a voter, and
+ * otherwise adds a warning to planner->doubts. Returns the number of added rows.
+ */
 static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be)
 {
 	const struct cluster_state *state = planner->state;
@@ -526,7 +545,10 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 	return added;
 }
 
-/* Servers that were scaled away may have the nameless peers, or must have some (must_be). Returns the added rows. */
+/*
+ * Adds rows for servers that were removed by a scale-down and may be the peers without a name. must_be is true if some
+ * of those peers must be such servers. Returns the number of added rows.
+ */
 static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 {
 	const struct cluster_state *state = planner->state;
@@ -541,13 +563,16 @@ static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 	return 1;
 }
 
-/* The servers that may have the nameless peers. */
+/* Counts the servers that could be one of the peers without a name. */
 struct open_places {
-	size_t returning; /* may have one, and may return */
-	size_t all;       /* may have had one */
+	size_t returning; /* The servers that could be such a peer and may return. */
+	size_t all;       /* All servers that could have been such a peer. */
 };
 
-/* Any server that may return may have any of these peers. */
+/*
+ * Counts the candidates for the peers without a name. Each server that may return is marked as a voter, because it
+ * could be any of these peers.
+ */
 static struct open_places open_places(struct recovery_planner *planner, bool *is_predecessor_known)
 {
 	struct recovery *recovery = planner->recovery;
@@ -568,8 +593,9 @@ static struct open_places open_places(struct recovery_planner *planner, bool *is
 }
 
 /*
- * More peers than servers that may have had them: some were scaled away. If a server or a claim may still have one of
- * the peers, it is not known which peers are gone.
+ * Assigns the peers without a name. If there are more such peers than candidate servers, some of the peers were removed
+ * by a scale-down. If any server or PVC may still hold the data of one of the peers, no peer is marked as gone, because
+ * it is unknown which peers are lost.
  */
 static void place_nameless(struct recovery_planner *planner, const struct peer *const *peers, size_t count,
                            bool *is_predecessor_known)
@@ -585,7 +611,10 @@ static void place_nameless(struct recovery_planner *planner, const struct peer *
 
 /* ------------------------------------------------------------------------------------------------ all */
 
-/* Gossip knows the node's name. If another server runs under that name now, this peer was its predecessor. */
+/*
+ * Assigns a peer whose node name is known. If a different server now runs under that name, this peer was its
+ * predecessor.
+ */
 static void place_named(struct recovery_planner *planner, const struct peer *peer, const char *node,
                         const struct member *member, bool *is_predecessor_known)
 {

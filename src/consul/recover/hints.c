@@ -1,4 +1,4 @@
-/* Hints and notes. */
+/* This file builds the hints and notes of a recovery plan. */
 #include <inttypes.h>
 
 #include "consul/health/remedies/remedy.h"
@@ -9,7 +9,7 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* With the marks of kube/config/printed_command.h. Each hint is added once. */
+/* Adds a hint unless it is already present. format may contain the placeholders of kube/config/printed_command.h. */
 __attribute__((format(printf, 2, 3))) static void add_hint(struct recovery_planner *planner, const char *format, ...)
 {
 	_cleanup_free_ char *hint = PRINTED_ARGUMENTS(cluster_state_target(planner->state), format);
@@ -88,7 +88,7 @@ void recovery_hint_broken(struct recovery_planner *planner, const struct recover
 		         row->name);
 }
 
-/* Kubernetes cannot start it. */
+/* Returns whether Kubernetes is unable to start the server's container. */
 static bool is_stuck(const struct server *server)
 {
 	enum not_ready_kind kind = not_ready_kind_of(server->container ? server->container->waiting_reason : NULL);
@@ -101,14 +101,14 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 	const struct cluster_state *state = planner->state;
 	_cleanup_free_ char *name = shell_quote(row->name);
 
-	/* The permission that is missing to list claims. */
+	/* This hint shows the missing permission to list PVCs. */
 	if (!state->claims_known && state->claims_err.hint)
 		add_hint(planner, "%s", state->claims_err.hint);
 	if (cluster_state_set_of_name(state, row->name) && !cluster_state_wants_name(state, row->name))
 		recovery_hint_scale_back(planner);
 	else if (row->server && is_stuck(row->server))
 		add_hint(planner, "details: kubectl describe pod %s {namespace}", name);
-	/* The cluster may not heal by itself: too few servers may return, or the token is refused. */
+	/* Waiting may not be enough, because too few servers may return, or the token may be refused. */
 	else if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
 		add_hint(planner, "find out what the ACL token lacks: kubectl consul health {set}");
 	else
@@ -146,7 +146,8 @@ static void note_behind(struct recovery *recovery, const struct recovery_server 
 }
 
 /*
- * If such a server returned, raft would cut its log, but it would still answer with the dropped data until it restarts.
+ * Warns about a server that the recovery excludes. If such a server returned, Raft would truncate its log, but the
+ * server would still serve the discarded data until it restarts.
  */
 static void note_left_out(struct recovery_planner *planner, const struct recovery_server *row)
 {

@@ -1,6 +1,6 @@
 /*
- * Commands with which the user repairs servers that do not start with their data. Nothing can be executed in a
- * container that does not run, so that a separate pod mounts the claim.
+ * This file builds the commands with which the user repairs servers that fail to start with their data. Exec is not
+ * possible in a container that is not running, so the commands mount the PVC in a separate pod.
  */
 
 #include "consul/health/diagnosis.h"
@@ -17,16 +17,16 @@
 
 #define CONTAINER "repair"
 
-/* The server to repair. Owns its strings. */
+/* Describes the server to repair. The struct owns its strings. */
 struct repair_target {
 	const struct recovery_server *row;
 	const char *image;
 	char *claim;
 	char *data_dir;
-	char *helper; /* the pod */
+	char *helper; /* The name of the repair pod. */
 	bool has_injector_label;
 	struct command_target target;
-	char *pod; /* quoted for a shell, like all below */
+	char *pod; /* This field and the following ones are quoted for a shell. */
 	char *claim_word;
 	char *helper_word;
 };
@@ -41,7 +41,7 @@ static void repair_target_release(struct repair_target *target)
 	free(target->helper_word);
 }
 
-/* False: it is not known which claim has its data. */
+/* Fills target. Returns false if it is unknown which PVC holds the server's data. */
 static bool repair_target_begin(const struct recovery_planner *planner, const struct recovery_server *row,
                                 struct repair_target *target)
 {
@@ -63,12 +63,12 @@ static bool repair_target_begin(const struct recovery_planner *planner, const st
 	return true;
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The following code is indented like the YAML that it produces. */
 /* clang-format off */
 
 /*
- * It passes the restricted level of pod security, has the account and the user of the server, and runs on the node where the
- * claim is mounted.
+ * Returns the repair pod. The pod meets the "restricted" Pod Security Standard, uses the server's ServiceAccount and
+ * user, and runs on the node where the PVC is mounted.
  */
 static cJSON *helper_pod(const struct repair_target *target)
 {
@@ -115,8 +115,9 @@ static cJSON *helper_pod(const struct repair_target *target)
 /* clang-format on */
 
 /*
- * Creates the pod, waits for it, and runs steps. All of it is one shell command: after a failure the shell must not
- * continue and delete something. guard: a condition, "TEST &&\n", or "".
+ * Adds a command that creates the repair pod, waits for it, and runs steps. Everything is a single shell command,
+ * because the shell must not continue and delete something after a failure. guard is either a precondition in the form
+ * "TEST &&\n", or "".
  */
 static void add_block(struct strv *commands, const struct repair_target *target, const char *guard, const char *steps)
 {
@@ -130,9 +131,9 @@ static void add_block(struct strv *commands, const struct repair_target *target,
 }
 
 /*
- * Removes one file, wherever the data directory is on the volume. The server's pod stays: a new pod has another
- * address, and a leader removes such a voter before it adds it again, which costs the quorum while another voter is
- * dead (tried on 1.8.7).
+ * Adds the commands that remove one file, wherever the data directory is on the volume. The server's pod is not
+ * deleted, because a new pod would have a different address. A leader removes such a voter before adding it again,
+ * which loses quorum if another voter is dead (tested with Consul 1.8.7).
  */
 static void remove_file(struct strv *commands, const struct repair_target *target, const char *why, const char *file)
 {
@@ -151,14 +152,15 @@ static void remove_file(struct strv *commands, const struct repair_target *targe
 }
 
 /*
- * Saves the unreadable data on the workstation; the server then joins the others without data. The archive gets its
- * name, and the claim is deleted, only if tar can read all of the archive and raft's files are in it.
+ * Adds the commands that save the unreadable data on the user's machine, and restart the server without data so that it
+ * joins the others. The archive gets its final name, and the PVC is deleted, only if tar can read the whole archive and
+ * the archive contains Raft's files.
  */
 static void start_empty(struct strv *commands, const struct repair_target *target)
 {
 	_cleanup_free_ char *directory = shell_quote(target->data_dir);
 	_cleanup_free_ char *file = xasprintf("%s-data.tar", target->row->name), *word = shell_quote(file);
-	/* An earlier copy may be the only one. */
+	/* Do not overwrite an earlier archive, which may be the only copy of the data. */
 	_cleanup_free_ char *guard = xasprintf("test ! -e %s &&\n", word);
 	_cleanup_free_ char *steps =
 	    printed_text(target->target,
@@ -178,7 +180,7 @@ static void start_empty(struct strv *commands, const struct repair_target *targe
 	add_block(commands, target, guard, steps);
 }
 
-/* One command repairs all servers with this trouble. */
+/* Adds the command that returns to the newer image. One such command repairs all servers with this problem. */
 static void go_back(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	struct strv *commands = &planner->recovery->commands;
@@ -211,7 +213,10 @@ static void add_commands(struct recovery_planner *planner, const struct recovery
 		start_empty(commands, &target);
 }
 
-/* `replace` needs all other servers as live voters. False: the user has to do it by hand. */
+/*
+ * Adds a `replace` command for the corrupt servers. `replace` requires all other servers to be live voters. Returns
+ * false if it cannot be used, and the user must repair the servers manually.
+ */
 static bool add_replace(struct recovery_planner *planner)
 {
 	const struct recovery *recovery = planner->recovery;
@@ -232,7 +237,7 @@ static bool add_replace(struct recovery_planner *planner)
 	return true;
 }
 
-/* First the servers with intact data: they may be enough for a quorum. */
+/* The servers with intact data come first, because they may be enough for a quorum. */
 void recovery_add_commands(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;

@@ -1,8 +1,10 @@
 /*
- * Raft peers for servers that refuse the token: see recovery_take_status in include/consul/recover/recovery.h.
+ * This file reconstructs the Raft peers of servers that refuse the token. See recovery_take_status in
+ * include/consul/recover/recovery.h.
  *
- * Without a token a server tells only the addresses of its peers. Their ids come from the other servers and from the
- * data directories. A peer that no server can be has its address as its id, which never gets into a peers.json.
+ * Without a token, a server reports only the addresses of its peers. The peers' IDs come from the other servers and
+ * from the data directories. A peer that matches no server uses its address as a placeholder ID, which is never written
+ * to a peers.json.
  */
 #include "consul/model/parse.h"
 #include "planner.h"
@@ -18,7 +20,10 @@ static bool is_nameless(const struct peer *peer)
 	return str_equal(peer->id, peer->address);
 }
 
-/* The peer with this address, as a server with a token reports it; NULL: none does. */
+/*
+ * Returns the peer with this address, as reported by a server that accepts the token. Returns NULL if no such server
+ * reports it.
+ */
 static const struct peer *reported_peer(const struct cluster_state *state, const char *address)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -48,7 +53,10 @@ static void add_peers(const struct cluster_state *state, struct agent_view *view
 	view->peers_source = view->status.leader_address ? PEERS_RAFT : PEERS_SELF;
 }
 
-/* In the peers of all servers, so that equal peer sets stay equal. */
+/*
+ * Sets the ID of the peer at address. The ID is set in the peer lists of all servers, so that equal peer sets remain
+ * equal.
+ */
 static void name_peer(struct cluster_state *state, const char *address, const char *id)
 {
 	for (size_t i = 0; i < state->server_count; i++) {
@@ -60,7 +68,10 @@ static void name_peer(struct cluster_state *state, const char *address, const ch
 	}
 }
 
-/* A server whose pod was recreated has another address. It is one of its peers: for counting them, any will do. */
+/*
+ * Assigns the server's own ID to one of its unnamed peers. If the pod was recreated, its address has changed and
+ * matches no peer. With has_moved, any unnamed peer is therefore used, which is sufficient for counting the peers.
+ */
 static void find_itself(struct cluster_state *state, const struct server *server, const char *id, bool has_moved)
 {
 	const struct agent_view *view = &server->view;
@@ -70,7 +81,7 @@ static void find_itself(struct cluster_state *state, const struct server *server
 			name_peer(state, view->peers[k].address, id);
 }
 
-/* The id of the server with data that has this address now; NULL: none has. */
+/* Returns the ID of the server with data that now has this address, or NULL if there is none. */
 static const char *id_at(const struct cluster_state *state, const struct data_dir *dirs, const char *address)
 {
 	for (size_t i = 0; i < state->server_count; i++)
@@ -80,8 +91,9 @@ static const char *id_at(const struct cluster_state *state, const struct data_di
 }
 
 /*
- * After an interrupted recovery one server has the new addresses of all, and the others have the old ones. One address
- * alone proves nothing: Kubernetes gives it to other pods.
+ * Assigns IDs to the peers in view if all of their addresses match current servers. After an interrupted recovery, one
+ * server has the new addresses of all servers, and the others have the old addresses. A single matching address proves
+ * nothing, because Kubernetes reuses addresses for other pods.
  */
 static void find_recovered(struct cluster_state *state, const struct data_dir *dirs, const struct agent_view *view)
 {

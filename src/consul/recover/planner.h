@@ -1,9 +1,11 @@
 /*
- * consul/recover/planner.h - what the files behind consul/recover/recovery.h share.
+ * consul/recover/planner.h - declarations shared by the files that implement consul/recover/recovery.h.
  *
- * In this order: are there two clusters, is there a leader (recovery.c); which data is best, and what is the role of each
- * server and of the other raft peers (classify.c); objections and peers.json (recovery.c); hints
- * and notes (hints.c); commands for the user (manual_repair.c).
+ * The planner works in this order:
+ * 1. It checks whether there are two clusters, and whether there is a leader (recovery.c).
+ * 2. It finds the newest data, and the role of each server and of each other Raft peer (classify.c).
+ * 3. It collects the objections to a recovery, and builds peers.json (recovery.c).
+ * 4. It adds hints and notes (hints.c), and commands for the user (manual_repair.c).
  */
 #ifndef CONSUL_RECOVER_PLANNER_H
 #define CONSUL_RECOVER_PLANNER_H
@@ -17,75 +19,82 @@
 struct recovery_planner {
 	const struct cluster_state *state;
 	const struct data_dir *dirs;
-	struct recovery *recovery;      /* to be filled */
-	const struct server *best;      /* NULL: no server answers and has data */
-	const struct agent_view *peers; /* the peer set of best, which counts; NULL: none */
-	int64_t heard_at;               /* of consul/model/claim_age.h */
-	int64_t led_voters;             /* the live voters, if they are a quorum with a leader; else 0 */
-	bool is_transient;              /* a server is starting or stopping, or did not answer */
-	struct strv scaled_away;        /* servers that have a claim and no row: nothing shows that they still vote */
-	struct strv objections;         /* what --force ignores */
-	struct strv doubts;             /* no reasons to refuse, but the user should know them */
+	struct recovery *recovery;      /* The result. */
+	const struct server *best;      /* The server with the newest data, or NULL if no server with data responds. */
+	const struct agent_view *peers; /* The view of `best`, whose peer set is authoritative, or NULL. */
+	int64_t heard_at;               /* The last contact with a leader (consul/model/claim_age.h). */
+	int64_t led_voters;             /* The number of live voters if they have a quorum and a leader, otherwise 0. */
+	bool is_transient;              /* Whether a server is starting or stopping, or did not respond. */
+	/* Scaled-down servers with a PVC but no row, because nothing shows that they still vote. */
+	struct strv scaled_away;
+	struct strv objections;         /* Reasons to refuse, which --force overrides. */
+	struct strv doubts;             /* Warnings that are not a reason to refuse. */
 	struct strv hints;
 };
 
 /* --------------------------------------------------------------------------------------------- classify.c */
 
-/* Consul does not start on this server, and its log says that it cannot use the data. */
+/* Returns whether Consul fails to start on this server because it cannot use the data, according to its log. */
 bool recovery_is_broken(const struct recovery_planner *planner, const struct server *server);
 
-/* Finds the server with the newest data, and since when there is no leader. */
+/* Finds the server with the newest data, and the time of the last contact with a leader. */
 void recovery_choose_best(struct recovery_planner *planner);
 
-/* The best server has had no leader since its start, or does not tell: it cannot say what was committed. */
+/*
+ * Returns whether the best server has had no leader since it started, or does not report its state. Such a server
+ * cannot report which entries were committed.
+ */
 bool recovery_may_have_restarted(const struct recovery_planner *planner);
 
 /* Adds a row for each server of the state. */
 void recovery_classify_servers(struct recovery_planner *planner);
 
-/* Adds an empty row. Pointers to other rows are invalid after it. */
+/* Adds a row with only a role and a name. This invalidates pointers to the other rows. */
 struct recovery_server *recovery_add(struct recovery_planner *planner, enum recovery_role role, const char *name);
 
-/* Whether data of the server in this pod may exist although the server does not say so. Adds the reason to why. */
+/*
+ * Returns whether the server in this pod may have data, although the server does not report any. Appends the reason to
+ * why.
+ */
 bool recovery_may_have_data(const struct recovery_planner *planner, const char *pod, const struct server *server,
 			    struct buf *why);
 
-/* The raft id of a server: from its agent, else from its data directory; NULL: not known. */
+/* Returns a server's Raft ID from its agent, or else from its data directory. Returns NULL if the ID is unknown. */
 const char *recovery_id(const struct recovery_planner *planner, const struct server *server);
 
-/* The peers of view have all ids of other's. */
+/* Returns whether every peer ID in `other` is also a peer ID in view. */
 bool recovery_has_ids(const struct agent_view *view, const struct agent_view *other);
 
-/* The peer of this id; NULL: there is none, or no id. */
+/* Returns the peer with this ID, or NULL if there is no such peer or id is empty. */
 const struct peer *recovery_peer(const struct agent_view *view, const char *id);
 
-/* Finds the row of each peer of the set that counts, and adds rows for those that have none. */
+/* Matches each peer in planner->peers to a row, and adds rows for the peers that have none. */
 void recovery_match_peers(struct recovery_planner *planner);
 
 /* ------------------------------------------------------------------- hints.c, manual_repair.c */
 
-/* There is a leader: how to complete the cluster, if servers are missing. */
+/* Sets the hint for a cluster that has a leader. If servers are missing, the hint shows how to add them. */
 void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters);
 
-/* There are no servers at all. */
+/* Sets the hint for a StatefulSet that has no servers. */
 void recovery_hint_none(struct recovery_planner *planner);
 
-/* The user only has to wait. */
+/* Adds the hint that the user only has to wait. */
 void recovery_hint_wait(struct recovery_planner *planner);
 void recovery_hint_health(struct recovery_planner *planner);
 
 void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row);
 
-/* The command that starts the servers that were scaled away and may have data. */
+/* Adds the command that restarts the servers that were removed by a scale-down and may have data. */
 void recovery_hint_scale_back(struct recovery_planner *planner);
 
-/* What to do about a server that may return. */
+/* Adds the hint for a server that may return. */
 void recovery_hint_return(struct recovery_planner *planner, const struct recovery_server *row);
 
-/* What the user must know before the recovery. */
+/* Adds the notes that the user must read before the recovery. */
 void recovery_note(struct recovery_planner *planner);
 
-/* How the user repairs servers on which Consul does not start with its data. */
+/* Adds the commands that repair the servers on which Consul fails to start with its data. */
 void recovery_add_commands(struct recovery_planner *planner);
 
 #endif

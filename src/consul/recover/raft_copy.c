@@ -17,24 +17,27 @@
 #include "util/private_file.h"
 #include "util/str.h"
 
-/* A head is read in milliseconds, and a vote comes every 1 to 10 s. */
+/*
+ * Reading the head of a store (boltdb_meta.h) takes milliseconds, and a vote changes it every 1 to 10 s, so a retry
+ * soon succeeds.
+ */
 #define HEAD_TRIES 30
-/* Without a leader the log changes only if raft compacts it. */
+/* A few attempts are enough, because without a leader the log changes only when Raft compacts it. */
 #define COPY_TRIES 3
 
-/* Exit codes of the scripts. */
+/* These are the exit codes that the scripts define. */
 enum { EXIT_NO_DIRECTORY = 66, EXIT_NO_PROGRAM = 69 };
 
-/* $1: the data directory. */
+/* This script writes the tar archive to stdout. $1 is the data directory. */
 static const char script[] = "cd \"$1\" && [ -d raft ] || exit 66\n"
                              "command -v tar >/dev/null || exit 69\n"
                              "set -- raft; [ ! -e node-id ] || set -- node-id raft\n"
                              "exec tar -cf - \"$@\"\n";
 
-/* Where the two log stores keep the votes. */
+/* Raft's two kinds of log store keep the votes in these files. */
 static const char *const stores[] = { "raft/raft.db", "raft/wal/wal-meta.db" };
 
-/* The heads of the stores at one moment each. */
+/* Holds the head of each store. Each head was read at a single moment. */
 struct heads {
 	struct buf printed[ARRAY_SIZE(stores)];
 	struct boltdb_meta of[ARRAY_SIZE(stores)];
@@ -51,14 +54,14 @@ struct copy_run {
 	const struct raft_copy *what;
 	int64_t deadline_ms;
 	struct private_file *file;
-	uint64_t bytes; /* that came */
+	uint64_t bytes; /* The number of bytes received. */
 
-	/* One try. */
+	/* The remaining fields belong to the current attempt. */
 	struct tar tar;
-	const struct heads *heads;      /* from before it */
-	const struct boltdb_meta *head; /* of the entry that arrives; NULL: it is no store */
-	uint64_t offset;                /* in that entry */
-	unsigned char *piece;           /* what tar is being fed */
+	const struct heads *heads;      /* The heads from before this attempt. */
+	const struct boltdb_meta *head; /* The head for the current tar entry, or NULL if the entry is not a store. */
+	uint64_t offset;                /* The position in the current tar entry. */
+	unsigned char *piece;           /* The chunk that is being passed to the tar parser. */
 };
 
 static int run_script(const struct copy_run *run, struct pod_command *command, struct err *err)
@@ -93,7 +96,7 @@ static int read_head_once(const struct copy_run *run, size_t store, struct heads
 	if (run_script(run, &command, err) < 0) {
 		if (err->kind != ERR_TOO_LARGE)
 			return -1;
-		/* The script has followed a page that was overwritten. */
+		/* Oversized output means that the script followed a page that had been overwritten. */
 		err_release(err);
 		return err_set(err, ERR_CONFLICT, "pod %s: %s: it was written to meanwhile", server->name, path);
 	}
@@ -153,7 +156,7 @@ static int on_entry_end(void *context, struct err *err)
 	return 0;
 }
 
-/* A kube_sink. */
+/* Implements kube_sink. Patches the heads into a chunk of the archive, and writes the chunk to the file. */
 static int take(void *context, const void *data, size_t length, struct err *err)
 {
 	struct copy_run *run = context;
@@ -169,7 +172,10 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 	return private_file_write(run->file, piece, length, err);
 }
 
-/* GNU tar exits with 1 after a vote, and also if a file was removed. */
+/*
+ * Runs tar. *ret_whole is false if a file was removed or shrank during the copy. GNU tar exits with 1 in that case, but
+ * also if a vote merely changed a file.
+ */
 static int run_tar(struct copy_run *run, bool *ret_whole, struct err *err)
 {
 	const struct server *server = run->what->server;

@@ -1,4 +1,4 @@
-/* The decision. classify.c judges the servers. */
+/* This file decides whether and how to recover. classify.c assigns the servers' roles. */
 #include "consul/recover/recovery.h"
 
 #include <inttypes.h>
@@ -25,7 +25,7 @@ const char *role_name(enum recovery_role role)
 
 /* ------------------------------------------------------------------------------------------ refusing */
 
-/* The hint is `health`, unless there is one already. Returns true. */
+/* Marks the plan as refused, and returns true. If there is no hint yet, the hint is the `health` command. */
 __attribute__((format(printf, 4, 5))) static bool refuse(struct recovery_planner *planner, bool is_transient,
                                                          enum err_kind kind, const char *format, ...)
 {
@@ -64,7 +64,7 @@ static int compare_rows(const void *left, const void *right)
 	return str_compare_natural(a->name, b->name);
 }
 
-/* Sorts them, and finds the best. */
+/* Sorts the rows, finds the row of the best server, and computes how far each server is behind it. */
 static void finish_rows(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
@@ -97,7 +97,7 @@ static bool has_peers(const struct server *server)
 	return server_is_running(server) && server->view.peers_known && server->view.peer_count > 0;
 }
 
-/* The server, and those that have raft peers in common with it. */
+/* Returns the names of the server and of all servers that have a Raft peer in common with it. */
 static char *side_of(const struct cluster_state *state, const struct server *server)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -108,7 +108,10 @@ static char *side_of(const struct cluster_state *state, const struct server *ser
 	return list_names(&names);
 }
 
-/* Servers without a common raft peer are two clusters: neither one's data may be dropped for the other's. */
+/*
+ * Refuses if two servers have no Raft peer in common. They then belong to two clusters, and the data of one must not be
+ * discarded in favor of the other.
+ */
 static bool refuse_two_clusters(struct recovery_planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -174,7 +177,10 @@ static bool refuse_without_data(struct recovery_planner *planner)
 	              "no server has data that can be used: %s", list);
 }
 
-/* Raft protocols before 3, the default before Consul 1.0, need another form of peers.json. */
+/*
+ * Returns whether the cluster uses a Raft protocol older than version 3, which was the default before Consul 1.0. Those
+ * protocols need a different format of peers.json.
+ */
 static bool speaks_old_raft(const struct recovery_planner *planner)
 {
 	const struct agent_view *view = planner->peers;
@@ -212,7 +218,10 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 	return false;
 }
 
-/* A server restarts after it got peers.json: its data and the file must outlive that. */
+/*
+ * Refuses if a restart would erase a server's data. A server restarts after it gets peers.json, so both its data and
+ * that file must survive the restart.
+ */
 static bool refuse_to_erase(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
@@ -230,7 +239,7 @@ static bool refuse_to_erase(struct recovery_planner *planner)
 	return false;
 }
 
-/* Kubernetes is replacing its pod, and the next pod will have the same data. */
+/* Returns whether Kubernetes is replacing the server's pod with a pod that will have the same data. */
 static bool is_being_replaced(const struct recovery_planner *planner, const struct server *server)
 {
 	const struct cluster_state *state = planner->state;
@@ -238,7 +247,10 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 
 	if (!server || !cluster_state_wants(state, server))
 		return false;
-	/* With OrderedReady the recovery lets missing pods start, one at a time: only a single voter elects itself. */
+	/*
+	 * With OrderedReady, the recovery lets missing pods start one at a time. A pod can then elect itself only if it
+	 * is the only voter.
+	 */
 	if (!server->has_pod)
 		return planner->recovery->quorum.voters == 1 && state->claims_known &&
 		       state->set.claim_templates.count > 0;
@@ -246,7 +258,10 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 	return server->pod.deleting && !server->pod.node_lost && data_volume_outlives_pod(&home);
 }
 
-/* Voters that Kubernetes is about to start would elect a second leader. --force does not ignore this. */
+/*
+ * Refuses if the voters that Kubernetes is about to start would elect a second leader. --force does not override this
+ * check.
+ */
 static bool refuse_second_leader(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
@@ -285,8 +300,8 @@ static void count_quorum(struct recovery_planner *planner)
 }
 
 /*
- * A peer, or a server of this cluster without one: the peer set of the best server may lack a peer that the others
- * still have.
+ * Returns whether the row could be part of a quorum. This includes servers of this cluster that are not known as peers,
+ * because the best server's peer set may be missing a peer that the other servers still have.
  */
 static bool may_count(const struct recovery_server *row)
 {
@@ -329,8 +344,9 @@ static void object_to_haste(struct recovery_planner *planner)
 }
 
 /*
- * A server whose removal from raft was never committed may have led after it. A restart erases the signs of that: the
- * commit index, and the members in gossip.
+ * Objects if a scaled-down server may have newer data. If its removal from Raft was never committed, that server may
+ * have been the leader afterward. A restart of the best server erases the evidence for this, which is the commit index
+ * and the gossip members.
  */
 static void object_to_scaled_away(struct recovery_planner *planner)
 {
@@ -348,7 +364,7 @@ static void object_to_scaled_away(struct recovery_planner *planner)
 	recovery_hint_scale_back(planner);
 }
 
-/* The same ids with the same votes. */
+/* Returns whether both views have the same peer IDs with the same voter status. */
 static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->peer_count != b->peer_count)
@@ -363,8 +379,9 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 }
 
 /*
- * Its log is behind and lacks the last change of the peer set, and all other peers that it knows answer: no absent
- * server can have continued with the old set.
+ * Returns whether the server merely has an earlier version of the best server's peer set. This is true if its log is
+ * behind and is missing the last change of the peer set, and all additional peers that it knows respond. No absent
+ * server can then have continued with the old peer set.
  */
 static bool is_earlier_set(const struct recovery_planner *planner, const struct recovery_server *row)
 {
@@ -424,9 +441,9 @@ static bool has_unknown_log(const struct recovery *recovery, const struct recove
 }
 
 /*
- * A non-voter may have entries that the remaining voters lack. If its log is the only unknown one, it and the best are
- * the two voters, and the newer log wins. With more unknown logs, non-voters that are far behind could outvote the
- * best.
+ * A non-voter may have entries that the surviving voters are missing. If its log is the only unknown log, this server
+ * and the best server become the two voters, and the newer log wins the election. With several unknown logs, non-voters
+ * that are far behind could outvote the best server.
  */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row)
 {
@@ -440,8 +457,9 @@ bool recovery_may_be_newest(const struct recovery *recovery, const struct recove
 }
 
 /*
- * A server with a shorter log than the best gets its vote later. So does one with the same log if another log is not
- * known: the election compares those, and two servers must not outvote a newer one.
+ * Returns whether the server is a voter in peers.json. A server with a shorter log than the best server is promoted
+ * later. If another server's log is unknown, a server with the same log as the best server is also promoted later. The
+ * election then compares the best log with the unknown log, and two servers must not outvote a server with newer data.
  */
 static bool votes_at_once(const struct recovery *recovery, const struct recovery_server *row)
 {
@@ -453,7 +471,7 @@ static bool votes_at_once(const struct recovery *recovery, const struct recovery
 	return row->voter && (!recovery->best->log_known || !recovery_is_ahead(recovery->best, row));
 }
 
-/* One entry of peers.json. */
+/* Returns one entry of peers.json. */
 static cJSON *recovery_peer_json(const char *id, const char *address, bool votes)
 {
 	return json_object("id", json_string(id), "address", json_string(address), "non_voter", json_bool(!votes),
@@ -476,7 +494,7 @@ static char *peers_json(const struct recovery *recovery)
 
 /* ------------------------------------------- a leader: what an interrupted recovery has left to do */
 
-/* A server that is the leader, or that has heard one a moment ago. */
+/* Returns a server that is the leader or has recently heard from a leader, or NULL. */
 static const struct server *find_led(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
@@ -493,7 +511,10 @@ static const struct server *find_led(const struct cluster_state *state)
 	return NULL;
 }
 
-/* When a server with a waiting file restarts, it forgets all peers that are not in the file. */
+/*
+ * Returns whether any server has a leftover peers.json. When such a server restarts, it forgets all peers that are not
+ * in the file.
+ */
 static bool has_waiting_peers(const struct recovery_planner *planner)
 {
 	bool waiting = false;
@@ -504,8 +525,9 @@ static bool has_waiting_peers(const struct recovery_planner *planner)
 }
 
 /*
- * The peers of a peers.json are in no log entry: a server that has missed only them does not get them from the leader.
- * The log of such a server must be a part of the leader's, since peers.json commits all of it.
+ * Returns whether the server needs the leader's peers as a peers.json. Peers from a peers.json are not in any log
+ * entry, so the leader does not replicate them to a server that missed only that change. The server's log must be a
+ * prefix of the leader's log, because a peers.json commits the whole log.
  */
 static bool differs(const struct recovery_planner *planner, const struct server *leader, const struct server *server)
 {
@@ -519,7 +541,10 @@ static bool differs(const struct recovery_planner *planner, const struct server 
 	       !(recovery_has_ids(view, &leader->view) && recovery_has_ids(&leader->view, view));
 }
 
-/* New string; NULL: no server. */
+/*
+ * Returns the names of the servers that need the leader's peers, or NULL if there are none. The caller frees the
+ * string.
+ */
 static char *names_that_differ(const struct recovery_planner *planner, const struct server *leader)
 {
 	const struct cluster_state *state = planner->state;
@@ -531,7 +556,7 @@ static char *names_that_differ(const struct recovery_planner *planner, const str
 	return names.count > 0 ? list_names(&names) : NULL;
 }
 
-/* The other servers are a quorum while those that differ restart. */
+/* Returns whether the other servers keep a quorum while the servers with different peers restart. */
 static bool stands_without(const struct recovery_planner *planner, const struct server *leader)
 {
 	const struct cluster_state *state = planner->state;
@@ -558,7 +583,7 @@ static char *peers_of(const struct agent_view *view)
 	return json_text_take(peers);
 }
 
-/* The leader's data is the best. */
+/* Classifies the servers of a cluster that has a leader. The leader is treated as the best server. */
 static void judge_servers(struct recovery_planner *planner, const struct server *leader)
 {
 	recovery_choose_best(planner);
@@ -581,7 +606,7 @@ static void tidy(struct recovery_planner *planner, const struct server *leader, 
 		recovery->servers[i].differs = differs(planner, leader, recovery->servers[i].server);
 	if (!differing)
 		return;
-	/* The leader may be about to send them. */
+	/* The difference may be temporary, because the leader may be about to send its peers. */
 	recovery->is_transient = true;
 	recovery->peers_json = peers_of(&leader->view);
 	strv_addf(&recovery->notes, "%s did not get the raft peers of the leader %s", differing, leader->name);
@@ -589,7 +614,9 @@ static void tidy(struct recovery_planner *planner, const struct server *leader, 
 		strv_addf(&recovery->notes, "while %s restarts, there is no leader for some seconds", differing);
 }
 
-/* New string; NULL: no server. */
+/*
+ * Returns the names of the servers that cannot use their data, or NULL if there are none. The caller frees the string.
+ */
 static char *names_that_are_broken(const struct recovery_planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -601,7 +628,7 @@ static char *names_that_are_broken(const struct recovery_planner *planner)
 	return names.count > 0 ? list_names(&names) : NULL;
 }
 
-/* The cluster works without these servers. The user has to repair them. */
+/* Refuses because the cluster works without the broken servers. The user must repair them instead. */
 static void refuse_for_broken(struct recovery_planner *planner, const struct assessment *assessment, const char *broken)
 {
 	_cleanup_free_ char *watch = printed_command(cluster_state_target(planner->state), "health --watch");
@@ -615,7 +642,10 @@ static void refuse_for_broken(struct recovery_planner *planner, const struct ass
 	       assessment->leader_name, broken);
 }
 
-/* The leader steps down within seconds then, and only after that the cluster can be recovered. */
+/*
+ * Returns whether too few voters are alive. A leader then steps down within seconds, and only after that can the
+ * cluster be recovered.
+ */
 static bool has_lost_quorum(const struct quorum *quorum)
 {
 	return quorum->known && quorum->live_voters < quorum->quorum;
@@ -645,7 +675,10 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 	}
 }
 
-/* There is a leader, or may be one: recovery is filled. force: servers may be without a leader for a moment. */
+/*
+ * Returns true, with a complete plan, if the cluster has or may have a leader. force allows the plan to leave the
+ * cluster briefly without a leader.
+ */
 static bool ends_with_leader(struct recovery_planner *planner, bool force)
 {
 	const struct recovery *recovery = planner->recovery;
@@ -667,9 +700,9 @@ static bool ends_with_leader(struct recovery_planner *planner, bool force)
 /* --------------------------------------------------------------------------------------- all together */
 
 /*
- * The StatefulSet does not want a server that is needed: with OrderedReady its pod runs until the pods below it are
- * ready, which they are when the cluster has a leader again. Then Kubernetes would stop it, perhaps before another
- * server votes.
+ * Refuses if a required server is beyond the StatefulSet's replica count. With OrderedReady, its pod keeps running
+ * until the pods with lower ordinals are ready, which happens when the cluster has a leader again. Kubernetes would
+ * then stop the pod, possibly before another server has become a voter.
  */
 static bool refuse_unwanted(struct recovery_planner *planner)
 {
@@ -770,7 +803,7 @@ static bool is_discarded(const struct recovery_server *row)
 	return row->role != ROLE_REMAINS && row->role != ROLE_EMPTY && row->role != ROLE_GONE;
 }
 
-/* b discards all servers that a discards. */
+/* Returns whether plan b discards the data of every server whose data plan a discards. */
 static bool discards_no_more(const struct recovery *a, const struct recovery *b)
 {
 	for (size_t i = 0; i < a->count; i++) {
@@ -795,7 +828,7 @@ bool recovery_loses_file(const struct recovery *recovery, const struct recovery_
 	       row->dir->peers_waiting;
 }
 
-/* The pods that get or lose a file, in order. */
+/* Returns the names and UIDs of the pods on which the plan writes or removes a peers.json, in order. */
 static char *pods_of(const struct recovery *recovery)
 {
 	struct buf names = BUF_TEXT;
