@@ -20,8 +20,8 @@
 #include "util/str.h"
 
 #define TRY                                                                                                            \
-	"Try it: kubectl consul scale <TAB>. It needs kubectl 1.26 or newer, and kubectl's own completion in your "    \
-	"shell (bash: source <(kubectl completion bash), zsh likewise; kubectl completion --help).\n"
+	"Try it: kubectl consul scale <TAB>. This needs kubectl 1.26 or newer, and kubectl's own completion in your "  \
+	"shell. In bash, run: source <(kubectl completion bash). For other shells, see: kubectl completion --help\n"
 
 static const char *const action_choices[] = { "install", "uninstall", NULL };
 
@@ -65,7 +65,8 @@ static int find_paths(const struct cmd_context *context, struct paths *ret_paths
 	const char *path = context->program->path, *slash = path ? strrchr(path, '/') : NULL;
 
 	if (str_is_empty(path) || str_ends_with(path, "/"))
-		return err_set(err, ERR_FAILED, "cannot find this program's directory: it was started without a name");
+		return err_set(err, ERR_FAILED,
+		               "cannot find the plugin's directory: the plugin was started without a program name");
 	ret_paths->program = xstrdup(slash ? slash + 1 : path);
 	if (slash)
 		ret_paths->directory = slash == path ? xstrdup("/") : xstrndup(path, (size_t)(slash - path));
@@ -117,7 +118,7 @@ static int foreign(const struct paths *paths, struct err *err)
 {
 	_cleanup_free_ char *link = str_visible(paths->link, 0);
 
-	err_set(err, ERR_CONFIG, "%s already exists, and does not link to this program", link);
+	err_set(err, ERR_CONFIG, "%s already exists, and is not a link to this plugin", link);
 	return err_hint(err, "check it with ls -l %s, and remove it if you do not need it", link);
 }
 
@@ -158,8 +159,8 @@ static void notify(const struct cmd_context *context, const struct paths *paths,
 	fprintf(context->output, "%s %s\n", link, what);
 	if (!is_on_path(context->environment->path, paths->directory))
 		fprintf(context->messages,
-		        "Warning: %s is not on PATH, so kubectl does not find it. Add this to your shell's profile: "
-		        "export PATH=\"%s:$PATH\"\n",
+		        "Warning: %s is not on PATH, so kubectl cannot find the link. Add this to your shell's "
+		        "profile: export PATH=\"%s:$PATH\"\n",
 		        directory, directory);
 	fputs(TRY, context->output);
 }

@@ -95,7 +95,7 @@ static int read_input(const struct cmd_context *context, struct buf *input, stru
 		if (count == 0)
 			break;
 		if (buf_add(input, piece, (size_t)count) < 0)
-			return err_set(err, ERR_TOO_LARGE, "standard input has more than %zu MiB",
+			return err_set(err, ERR_TOO_LARGE, "standard input is larger than %zu MiB",
 			               INPUT_MAX / 1024 / 1024);
 	}
 	mem_wipe(piece, PIECE);

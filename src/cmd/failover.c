@@ -64,8 +64,7 @@ static const struct option failover_option_table[] = {
 	OPTION(struct failover_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
 	       .default_text = "none", .bare_text = "client",
 	       .wrong_choice =
-	           "Invalid dry-run value ($). Must be \"none\" or \"client\": the API server cannot try out "
-	           "a crash.",
+	           "Invalid dry-run value ($). Must be \"none\" or \"client\": the API server cannot simulate a crash.",
 	       .help = "Must be \"none\" or \"client\". With client (or no value), only check whether a crash is safe "
 	               "now, and show which server would be crashed."),
 	OPTION(struct failover_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
@@ -153,7 +152,7 @@ static int check_agreed(const struct failover *failover, const char *pod, struct
 		return 0;
 	err_set(err, ERR_CONFLICT, "no server was crashed: you confirmed %s, but now %s is the leader",
 	        failover->agreed, pod);
-	return err_hint(err, "try again, or name a server with --pod");
+	return err_hint(err, "try again, or select a server with --pod");
 }
 
 static int prepare(void *context, const struct cluster_state *state, const char *pod, struct err *err)
@@ -296,7 +295,7 @@ static int notify_left(struct failover *failover, const struct cluster_state *fi
 		(void)report(failover, first, &second);
 	else if (prints_object(context))
 		print_object(failover, first, NULL);
-	return err_hint(err, "Kubernetes and Consul continue by themselves; to follow them: %s", command);
+	return err_hint(err, "Kubernetes and Consul continue the recovery on their own; to watch it: %s", command);
 }
 
 /* ----------------------------------------------------------------------------------------------- the question */
@@ -309,7 +308,7 @@ static int save(struct failover *failover, const struct cluster_state *first, st
 	if (!options->snapshot_path)
 		return 0;
 	if (!source)
-		return err_set(err, ERR_UNAVAILABLE, "no server reports data to save");
+		return err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server reports any data");
 	return save_snapshot_of(source, failover->base.cluster, options->snapshot_path, failover->drill.deadline_ms,
 	                        prints_object(failover->base.context) ? failover->base.context->messages
 	                                                              : failover->base.context->output,
@@ -333,7 +332,8 @@ static int carry_out(struct failover *failover, const struct cluster_state *firs
 	if (status < 0)
 		return notify_left(failover, first, err);
 	if (report(failover, first, err) < 0)
-		return err_wrap(err, "the drill is over, but the cluster could not be observed after it");
+		return err_wrap(err,
+		                "the failover test finished, but the cluster's state could not be read afterwards");
 	return check_nothing_lost(failover, err);
 }
 
@@ -347,7 +347,7 @@ static void add_notes(const struct failover_options *options, const struct clust
 		strv_take(&notes, warning);
 	start_guard_crash_notes(state, &notes);
 	if (!options->snapshot_path)
-		strv_add(&notes, "--snapshot FILE saves a snapshot of the data first");
+		strv_add(&notes, "to save a snapshot of the data first, add --snapshot FILE");
 	change_screen_notes(&notes, term, out);
 }
 
@@ -430,7 +430,7 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 	if (options->pod && options->leader)
 		return err_set(err, ERR_USAGE, "--pod and --leader cannot be combined");
 	if (options->pod && str_is_empty(options->pod))
-		return err_set(err, ERR_USAGE, "--pod: the name of a pod must not be empty");
+		return err_set(err, ERR_USAGE, "--pod: the pod name must not be empty");
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	failover.rounds = xcalloc((size_t)options->rounds, sizeof(*failover.rounds));

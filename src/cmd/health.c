@@ -87,9 +87,8 @@ static const struct option health_option_table[] = {
 	               "also shows notes. nagios uses the exit codes of a monitoring plugin: 0 HEALTHY, 1 DEGRADED, 2 "
 	               "CRITICAL or UNKNOWN, 3 the cluster could not be checked."),
 	OPTION(struct health_options, template, OPTION_STRING, "template", .value_name = "TEMPLATE",
-	       .help =
-	           "Template string to use with -o=jsonpath, as -o=jsonpath=TEMPLATE. The template format is that of "
-	           "kubectl [https://kubernetes.io/docs/reference/kubectl/jsonpath/]."),
+	       .help = "Template string to use with -o=jsonpath. Equivalent to -o=jsonpath=TEMPLATE. The template "
+	               "format is the same as in kubectl [https://kubernetes.io/docs/reference/kubectl/jsonpath/]."),
 	OPTION(struct health_options, allow_missing, OPTION_FLAG, "allow-missing-template-keys", .default_text = "true",
 	       .help = "If true, ignore any errors in templates when a field or map key is missing in the template."),
 	{ 0 },
@@ -361,7 +360,7 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 			err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY%s",
 			        health->options->fail_on == FAIL_ON_CLIENTS ? " and its clients to be ready" : "");
 			printed_hint(err, cluster_target(health->cluster),
-			             "kubectl consul health {set} shows what is wrong now");
+			             "to see the current problems, run: kubectl consul health {set}");
 			break;
 		}
 	}

@@ -129,7 +129,7 @@ static int find_servers(struct logs *logs, bool first, struct err *err)
 	}
 	add_sources(logs, &state);
 	if (logs->source_count == 0)
-		return err_set(err, ERR_NOT_FOUND, "%s in namespace %s has no servers that could have a log",
+		return err_set(err, ERR_NOT_FOUND, "cannot read logs: %s in namespace %s has no server containers",
 		               state.set.name, state.namespace_name);
 	return 0;
 }
@@ -236,8 +236,8 @@ static void notify_repeats(const struct logs *logs, struct repeated *error)
 	_cleanup_free_ char *pods = list_names(&error->pods), *last = clock_format_rfc3339(error->last_s);
 
 	if (error->count > 0)
-		fprintf(logs->context->output, "%s said this %" PRId64 " more time%s, last at %s\n", pods, error->count,
-		        PLURAL(error->count), last);
+		fprintf(logs->context->output, "%s logged this %" PRId64 " more time%s, most recently at %s\n", pods,
+		        error->count, PLURAL(error->count), last);
 	error->count = 0;
 	strv_release(&error->pods);
 }
@@ -358,7 +358,7 @@ static int run_logs(const struct cmd_context *context, int *ret_exit_code, struc
 	int status;
 
 	if (logs.options->follow && logs.options->previous)
-		return err_set(err, ERR_USAGE, "--follow and --previous exclude each other");
+		return err_set(err, ERR_USAGE, "--follow and --previous cannot be combined");
 	status = run(&logs, err);
 	show_errors(&logs, 0, true);
 	/* Ctrl-C is the normal way to stop --follow, so no error is printed. */

@@ -64,7 +64,7 @@ static int check_options(const struct cmd_context *context, struct err *err)
 	const struct strv *servers = &context->words->operands, *ranges = &options->word.ranges;
 
 	if (strv_contains(servers, ""))
-		return err_set(err, ERR_USAGE, "the name of a server must not be empty");
+		return err_set(err, ERR_USAGE, "the server name must not be empty");
 	if (strv_contains(&options->word.names, "") || strv_contains(&options->word.methods, ""))
 		return err_set(err, ERR_USAGE, "the name for --dead or --auth-method must not be empty");
 	if (is_for_catalog(options) && (servers->count > 0 || options->prune))
@@ -72,12 +72,13 @@ static int check_options(const struct cmd_context *context, struct err *err)
 		               "SERVER and --prune cannot be combined with --services, --agents or --tokens");
 	for (size_t i = 0; i < ARRAY_SIZE(of_catalog); i++)
 		if (!is_for_catalog(options) && option_was_given(context->words, of_catalog[i]))
-			return err_set(err, ERR_USAGE, "--%s needs --services, --agents or --tokens", of_catalog[i]);
+			return err_set(err, ERR_USAGE, "--%s requires --services, --agents or --tokens", of_catalog[i]);
 	for (size_t i = 0; i < ranges->count; i++)
 		if (!cidr_is_valid(ranges->items[i]))
-			return err_set(err, ERR_USAGE,
-			               "--pod-cidr \"%s\" is not one range of pod addresses, such as 10.244.0.0/16",
-			               ranges->items[i]);
+			return err_set(
+			    err, ERR_USAGE,
+			    "invalid --pod-cidr \"%s\": expected one range of pod addresses, such as 10.244.0.0/16",
+			    ranges->items[i]);
 	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
 }
 
@@ -102,7 +103,7 @@ static int run_reap(const struct cmd_context *context, int *ret_exit_code, struc
 	if (change_run(context, &change, err) < 0)
 		return -1;
 	fflush(context->output);
-	cmd_notify(context, "For what dead pods have left, add --services, --agents or --tokens.");
+	cmd_notify(context, "To remove entries left by dead pods, add --services, --agents or --tokens.");
 	return 0;
 }
 

@@ -116,7 +116,7 @@ static void show_copied(void *context, uint64_t total)
 	done = size_text(total);
 	all = best->dir->raft_bytes > total ? size_text(best->dir->raft_bytes) : NULL;
 	text =
-	    xasprintf("copying the raft directory of %s: %s%s%s", best->name, done, all ? " of " : "", all ? all : "");
+	    xasprintf("copying the Raft directory of %s: %s%s%s", best->name, done, all ? " of " : "", all ? all : "");
 	change_notify(&run->output, &(struct reconcile_event){ .kind = RECONCILE_WAITING, .text = text });
 }
 
@@ -139,13 +139,14 @@ static int check_log(void *context, struct err *err)
 			if (server->view.self.last_log_index == copied->view.self.last_log_index &&
 			    server->view.self.last_log_term == copied->view.self.last_log_term)
 				return 0;
-			err_set(err, ERR_CONFLICT, "its log has changed since the plan was shown");
-			return err_hint(err,
-			                "a log grows only if there is a leader: check the plan again, without --yes");
+			err_set(err, ERR_CONFLICT, "the server's Raft log has changed since the plan was shown");
+			return err_hint(err, "the log grows only if there is a leader; run the command without --yes "
+			                     "to check the plan again");
 		}
 		if (poller_is_late(&poller))
 			return err_set(err, ERR_UNAVAILABLE,
-			               "the server does not say whether its log has changed during the copy");
+			               "cannot check whether the server's Raft log changed during the copy: the server "
+			               "does not report its state");
 	}
 	return -1;
 }
@@ -166,11 +167,11 @@ static int save_raft(struct recover_run *run, const char *directory, struct err 
 	run->shown_ms = clock_monotonic_ms();
 	renew_clock(run);
 	if (raft_copy_save(run->base.cluster->client, &copy, run->base.deadline_ms, &path, &bytes, err) < 0)
-		return err_wrap(err, "cannot save the raft directory of %s", best->name);
+		return err_wrap(err, "cannot save the Raft directory of %s", best->name);
 	term_live_clear(&run->base.live);
 	shown = str_visible(path, 0);
 	run->saved = true;
-	fprintf(run->base.context->output, "raft directory of %s saved: %s (%llu bytes)\n", best->name, shown,
+	fprintf(run->base.context->output, "Raft directory of %s saved: %s (%llu bytes)\n", best->name, shown,
 	        (unsigned long long)bytes);
 	fflush(run->base.context->output);
 	return 0;
@@ -195,7 +196,8 @@ static int save_snapshot(struct recover_run *run, struct err *err)
 		if (failure.kind != ERR_UNAVAILABLE && failure.kind != ERR_FORBIDDEN)
 			return err_move(err, &failure);
 		cmd_notify(context, "Warning: %s", failure.message);
-		cmd_notify(context, "Warning: %s is not written; the raft directory is the copy of the data instead",
+		cmd_notify(context,
+		           "Warning: %s was not written; the copy of the Raft directory serves as the backup instead",
 		           run->options->snapshot_path);
 		directory = xasprintf("%s.raft", run->options->snapshot_path);
 		if (!run->saved && save_raft(run, directory, err) < 0)
@@ -294,7 +296,7 @@ static void notify_how_to_go_on(struct recover_run *run, struct err *err)
 	_cleanup_free_ char *words = command_words(run);
 
 	cmd_end_line(run->base.context, err);
-	fputs(run->begun ? "the recovery has begun: servers may restart with peers.json, and continue by themselves\n"
+	fputs(run->begun ? "the recovery has started\nservers may restart with peers.json and continue on their own\n"
 	                 : "nothing was changed\n",
 	      run->base.context->messages);
 	printed_hint_command(err, cluster_target(run->base.cluster), "to resume", words);
@@ -351,8 +353,8 @@ static int note_applications(struct recover_run *run, struct err *err)
 	names = list_names(&lost);
 	strv_add(&recovery->notes, "without a leader, applications may lose their locks");
 	if (lost.count > 0)
-		strv_addf(&recovery->notes, "services and sessions that applications had with %s are not recovered",
-		          names);
+		strv_addf(&recovery->notes,
+		          "services and sessions that applications registered with %s will not be recovered", names);
 	return change_note_applications(&run->base, &run->observation.state, &restarted, AGENT_CRASHES,
 	                                &recovery->notes, err);
 }
@@ -367,10 +369,10 @@ static void print_plan(const struct recover_run *run)
 	if (recovery->kind != RECOVERY_REFUSED)
 		recover_screen_plan(&run->observation, run->options->directory, &context->output_term, &out);
 	if (recovery->kind == RECOVERY_GO && !run->options->directory && !run->options->snapshot_path)
-		change_screen_line(
-		    &out, &context->output_term,
-		    "note: --snapshot FILE saves a snapshot of the data first, --save DIR the whole raft directory",
-		    "      ");
+		change_screen_line(&out, &context->output_term,
+		                   "note: to back up the data first, add --snapshot FILE for a snapshot, or --save DIR "
+		                   "for the whole Raft directory",
+		                   "      ");
 	if (!run->options->yes)
 		recover_screen_commands(recovery, &context->output_term, &out);
 	fputs(buf_text(&out), context->output);
@@ -381,7 +383,8 @@ static void say_how(const struct recover_run *run)
 {
 	_cleanup_free_ char *words = command_words(run);
 	_cleanup_free_ char *command = printed_command(cluster_target(run->base.cluster), words);
-	fprintf(run->base.context->output, "\ndry run: nothing was changed; to carry it out: %s\n", command);
+	fprintf(run->base.context->output, "\ndry run: nothing was changed; to perform the recovery, run:\n  %s\n",
+	        command);
 }
 
 static int observe_and_decide(struct recover_run *run, struct err *err)

@@ -55,13 +55,13 @@ static int refuse_unclaimed(const struct cluster_state *state, const struct serv
 
 	if (home.kind == DATA_VOLUME_VOLUME || home.kind == DATA_VOLUME_UNKNOWN) {
 		err_set(err, ERR_REFUSED,
-		        "the data of %s is not known to be on a claim that its StatefulSet would create again",
+		        "cannot confirm that the data of %s is on a PVC that its StatefulSet would recreate",
 		        server->name);
 		printed_hint(err, cluster_state_target(state), "details: kubectl describe pod %s {namespace}",
 		             server->name);
 	} else {
-		err_set(err, ERR_REFUSED, "%s has no claim: each new pod starts without data", server->name);
-		printed_hint(err, cluster_state_target(state), "to get a new pod: kubectl consul restart %s {set}",
+		err_set(err, ERR_REFUSED, "%s has no PVC, so each new pod already starts without data", server->name);
+		printed_hint(err, cluster_state_target(state), "to recreate the pod: kubectl consul restart %s {set}",
 		             server->name);
 	}
 	return err_label(err, "refused");
@@ -87,7 +87,7 @@ static int choose(const struct cmd_context *context, const struct cluster_state 
 
 	if (!state->claims_known) {
 		err_copy(err, &state->claims_err);
-		return err_wrap(err, "cannot list the servers' claims");
+		return err_wrap(err, "cannot list the servers' PVCs");
 	}
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct kube_claim *claim = data_volume_claim(state, server);
@@ -102,7 +102,8 @@ static int choose(const struct cmd_context *context, const struct cluster_state 
 		if (!claim || !claim->uid || claim->created_at >= before_s)
 			continue;
 		if (is_joining(state, server, claim)) {
-			cmd_notify(context, "%s has a new volume already, and is still joining.", server->name);
+			cmd_notify(context, "%s already has a new volume, and is still joining the cluster.",
+			           server->name);
 			continue;
 		}
 		strv_add(&ret_choice->names, claim->name);
@@ -137,7 +138,7 @@ static int check_operands(const struct cmd_context *context, struct err *err)
 	if (has_pods && options->all)
 		return err_set(err, ERR_USAGE, "POD and --all cannot be combined");
 	if (!has_pods && !options->all)
-		return err_set(err, ERR_USAGE, "name the server, or give --all: %s POD", context->title);
+		return err_set(err, ERR_USAGE, "specify a server or pass --all: %s POD", context->title);
 	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
 }
 

@@ -126,7 +126,7 @@ static int collect_versions(struct report_run *run, struct err *err)
 	cmd_print_version(&context);
 	fclose(context.output);
 	report_add(&run->archive, NULL, "versions.txt",
-	           json_stringf("%sKubernetes %s\n", own, kubernetes ? kubernetes : "of an unknown version"));
+	           json_stringf("%sKubernetes %s\n", own, kubernetes ? kubernetes : "(version unknown)"));
 	return 0;
 }
 
@@ -138,7 +138,7 @@ static int collect(struct report_run *run, struct err *err)
 	show_step(run, "Reading objects and events\n");
 	if (collect_versions(run, err) < 0 || report_collect_objects(&run->archive, run->cluster, &run->state, err) < 0)
 		return -1;
-	show_step(run, "Reading the servers' answers and logs\n");
+	show_step(run, "Querying the servers and reading their logs\n");
 	if (report_collect_servers(&run->archive, run->cluster, &run->state, run->options->tail, err) < 0)
 		return -1;
 	return run->is_observed ? add_health(run, err) : 0;
@@ -170,8 +170,8 @@ static int open_target(struct report_run *run, struct err *err)
 		return private_file_open(&run->file, run->path, err);
 	if (!run->context->output_term.is_tty)
 		return 0;
-	err_set(err, ERR_USAGE, "standard output is a terminal, and a report is a compressed archive");
-	return err_hint(err, "give a file name, or redirect the output");
+	err_set(err, ERR_USAGE, "cannot write a compressed archive to a terminal");
+	return err_hint(err, "specify a file name, or redirect the output");
 }
 
 static int pour(void *context, const void *bytes, size_t count, struct err *err)
@@ -195,10 +195,12 @@ static void notify_result(const struct report_run *run)
 	        run->archive.file_count, size);
 	fflush(context->output);
 	for (size_t i = 0; i < missing->count && i < MISSING_SHOWN; i++)
-		cmd_notify(context, "not in it: %s", missing->items[i]);
+		cmd_notify(context, "not included: %s", missing->items[i]);
 	if (missing->count > MISSING_SHOWN)
-		cmd_notify(context, "not in it: %zu more, which its missing.txt lists", missing->count - MISSING_SHOWN);
-	cmd_notify(context, "Secrets are hidden; names and addresses are not. Read it before you publish it.");
+		cmd_notify(context, "not included: %zu more, listed in missing.txt in the archive",
+		           missing->count - MISSING_SHOWN);
+	cmd_notify(context,
+	           "Secrets are redacted, but names and addresses are not. Review the archive before you share it.");
 }
 
 static int report(struct report_run *run, const char *top, int64_t now_s, struct err *err)

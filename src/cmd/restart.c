@@ -105,7 +105,7 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 	if (upgrade.images.count > 0 && state->owner.kind != OWNER_NONE)
 		owner_advice_upgrade(state, upgrade.images.items[0], false, &way);
 	strv_take(&way,
-	          printed_text(cluster_state_target(state), "to do it anyway: kubectl consul restart --force {set}"));
+	          printed_text(cluster_state_target(state), "to restart anyway: kubectl consul restart --force {set}"));
 	hint = strv_join(&way, "\n", "\n");
 	err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
 	err_hint(err, "%s", hint);

@@ -168,8 +168,8 @@ static void find_clients(struct rotate_run *run, const struct cluster_state *sta
 		return;
 	run->prefers_pause = confirm_is_possible(context) && !option_was_given(context->words, "pause");
 	if (!run->prefers_pause && run->rotation->authority)
-		cmd_notify(context, "Warning: clients that have loaded only the old CA cannot connect again until they "
-		                    "restart; with --pause they can restart first.");
+		cmd_notify(context, "Warning: clients that have loaded only the old CA cannot reconnect until they "
+		                    "restart. Use --pause to restart them before the servers switch to the new CA.");
 }
 
 static int run_certificates(struct rotate_run *run, struct cluster_state *state, struct err *err)
@@ -186,8 +186,8 @@ static int run_certificates(struct rotate_run *run, struct cluster_state *state,
 	};
 
 	if (state->pauses_authority && !request.new_authority) {
-		err_set(err, ERR_REFUSED, "a change of the CA is paused, and a new certificate would finish it");
-		return printed_hint_command(err, cluster_target(cluster), "when all clients have both CAs",
+		err_set(err, ERR_REFUSED, "a CA rotation is paused, and issuing a new certificate would complete it");
+		return printed_hint_command(err, cluster_target(cluster), "when all clients have both CAs, run",
 		                            "rotate ca");
 	}
 	if (request.new_authority)
@@ -287,13 +287,15 @@ static void print_planned_clients(const struct rotate_run *run)
 	else
 		ca_notes_print(context, "these Secrets would get both CAs first:", &run->secrets);
 	if (run->has_own_agents)
-		fputs("the agents of `client agent` would load the new CA without a restart\n", context->output);
+		fputs("the agents created by `client agent` would load the new CA without a restart\n",
+		      context->output);
 	ca_notes_print(context,
 	               run->was_paused ? "these clients may not have the new CA yet; follow these steps in order:"
 	                               : "after the first stage, you would have to follow these steps in order:",
 	               &run->steps);
 	if (run->prefers_pause)
-		fputs("on a terminal the rotation pauses for the clients, unless the CA has expired\n",
+		fputs("on a terminal, the rotation pauses for the clients unless the CA has "
+		      "expired\n",
 		      context->output);
 }
 
@@ -302,11 +304,10 @@ static int dry_run(struct rotate_run *run, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
 	const bool changes = rotation->authority || rotation->files.certificate;
-	const char *certs = rotation->pauses ? "the servers would trust the new CA beside the old one"
-	                    : changes
-	                        ? "the servers would trust the new CA beside the old one, get a certificate of it, and "
-	                          "then stop trusting the old one"
-	                        : "the servers would get a new certificate, and reload it one at a time";
+	const char *certs = rotation->pauses ? "the servers would trust the new CA in addition to the old CA"
+	                    : changes        ? "the servers would trust the new CA in addition to the old CA, get a "
+	                                       "certificate signed by the new CA, and then stop trusting the old CA"
+	                                     : "the servers would get a new certificate, and reload it one at a time";
 
 	run->progress.would_write = &run->would_write;
 	if (((rotation->certificates || rotation->authority) && try_one(run, run_certificates, certs, err) < 0) ||
@@ -316,7 +317,7 @@ static int dry_run(struct rotate_run *run, struct err *err)
 		return -1;
 	if (rotation->authority)
 		print_planned_clients(run);
-	fputs("dry run: nothing was changed; the permissions to write were not checked\n", run->context->output);
+	fputs("dry run: nothing was changed; write permissions were not checked\n", run->context->output);
 	return 0;
 }
 
@@ -415,11 +416,12 @@ static int run_rotate(const struct cmd_context *context, int *ret_exit_code, str
 	rotation.authority = strv_contains(operands, "ca");
 	rotation.gossip_key = strv_contains(operands, "gossip-key");
 	if (rotation.pauses && (!rotation.authority || rotation.gossip_key))
-		return err_set(err, ERR_USAGE, "--pause is for `rotate ca` alone");
+		return err_set(err, ERR_USAGE, "--pause requires `rotate ca`, and cannot be combined with gossip-key");
 	for (const struct option *option = rotate_option_table; option->name; option++)
 		if (!rotation.certificates && !rotation.authority && !str_equal(option->name, "dry-run") &&
 		    option_was_given(context->words, option->name))
-			return err_set(err, ERR_USAGE, "--%s is for `rotate certs` and `rotate ca`", option->name);
+			return err_set(err, ERR_USAGE, "--%s applies only to `rotate certs` and `rotate ca`",
+			               option->name);
 	return rotate_run(context, &rotation, ret_exit_code, err);
 }
 

@@ -48,7 +48,7 @@ static int open_shell(const struct cmd_context *context, struct consul_cluster *
 	                          err) < 0)
 		return -1;
 	argv[3] = file;
-	fprintf(context->messages, "A shell in %s; `consul` has its address and token. `exit` ends it.\n",
+	fprintf(context->messages, "Opening a shell in %s, with `consul` configured. Type `exit` to quit.\n",
 	        server->name);
 	fflush(context->messages);
 	status = kube_terminal_run(cluster->client, &options, ret_exit_code, err);
@@ -65,8 +65,8 @@ static int run_shell(const struct cmd_context *context, int *ret_exit_code, stru
 	const struct server *server;
 
 	if (!cmd_environment_term(context->environment, context->input_fd).is_tty || !context->output_term.is_tty) {
-		err_set(err, ERR_USAGE, "a shell needs a terminal");
-		return err_hint(err, "the command `exec` runs one consul command without one");
+		err_set(err, ERR_USAGE, "a shell requires a terminal");
+		return err_hint(err, "to run a single consul command without a terminal, use the `exec` command");
 	}
 	if (connect_open(context, &cluster, err) < 0 ||
 	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)

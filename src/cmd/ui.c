@@ -47,12 +47,11 @@ static const struct option ui_option_table[] = {
 
 static int fail_switched_off(const struct ui *ui, const struct server *server, struct err *err)
 {
-	err_set(err, ERR_CONFIG, "the web interface of %s is switched off", server->name);
-	return printed_hint(
-	    err, cluster_target(ui->forward.cluster),
-	    "Consul's setting \"ui_config\": {\"enabled\": true} switches it on: in HashiCorp's chart the "
-	    "value ui.enabled\nif deploy made the cluster, `kubectl consul deploy --set-config FILE {set}` "
-	    "sets it, one restart at a time");
+	err_set(err, ERR_CONFIG, "the web interface of %s is disabled", server->name);
+	return printed_hint(err, cluster_target(ui->forward.cluster),
+	                    "to enable it, set \"ui_config\": {\"enabled\": true} in Consul's configuration "
+	                    "(ui.enabled in HashiCorp's chart)\nif deploy created the cluster, run `kubectl consul "
+	                    "deploy --set-config FILE {set}`, which restarts the servers one at a time");
 }
 
 static void on_browser_end(void *context, const struct process_end *end)
@@ -90,7 +89,8 @@ static void print_token(const struct ui *ui, const struct cluster_state *state, 
 	_cleanup_free_ char *secret = access_secret(&state->set, &state->owner);
 
 	if (state->token.source == TOKEN_NONE && permission_error_first(&server->view))
-		fprintf(context->output, "Log in with your own ACL token: no Secret that you can read has one\n");
+		fprintf(context->output,
+		        "Log in with your own ACL token: none was found in a Secret that you can read\n");
 	if (state->token.source != TOKEN_FOUND || !token)
 		return;
 	if (context->output_term.is_tty)
@@ -107,9 +107,9 @@ static void print_address(struct ui *ui, const struct cluster_state *state, cons
 	print_token(ui, state, server);
 	fflush(ui->context->output);
 	if (ui->forward.endpoint.https)
-		fprintf(ui->context->messages, "The browser will warn you, because it does not know the cluster's "
-		                               "certificate authority.\n");
-	fprintf(ui->context->messages, "Connected to %s. Ctrl-C ends it.\n", server->name);
+		fprintf(ui->context->messages,
+		        "The browser will show a warning, because it does not trust the cluster's CA.\n");
+	fprintf(ui->context->messages, "Connected to %s. Press Ctrl-C to stop.\n", server->name);
 	open_browser(ui, address);
 }
 

@@ -357,12 +357,11 @@ static void print_fate_of_data(const struct uninstall *uninstall)
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	if (retained->count > 0)
-		line = xasprintf(
-		    "The data stays on PersistentVolume%s %s (reclaim policy Retain) until you delete it. The "
-		    "next deploy does not use it.",
-		    PLURAL(retained->count), names);
+		line = xasprintf("The data remains on PersistentVolume%s %s (reclaim policy Retain) until you delete "
+		                 "it. The next deploy will not use this data.",
+		                 PLURAL(retained->count), names);
 	else if (uninstall->options->data && !uninstall->options->snapshot_path && has_claims(uninstall))
-		line = xasprintf("The data is lost then%s. --snapshot FILE saves a copy first.",
+		line = xasprintf("The data will be lost%s. To save a copy first, add --snapshot FILE.",
 		                 uninstall->volumes_unread
 		                     ? ", unless its volumes have the reclaim policy Retain (not checked)"
 		                     : "");
@@ -383,9 +382,10 @@ static void print_machines(const struct uninstall *uninstall)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	cmd_add_linef(&out, &context->output_term, "", "Agents outside Kubernetes lose their servers: %s. %s", list,
+	cmd_add_linef(&out, &context->output_term, "",
+	              "These agents outside Kubernetes will lose their servers: %s. %s", list,
 	              keeps_all ? "After the next deploy, restart these agents."
-	                        : "For a new cluster, each needs a new directory from client machine.");
+	                        : "To join a new cluster, each agent needs a new directory from `client machine`.");
 	fputs(buf_text(&out), context->output);
 }
 
@@ -397,13 +397,13 @@ static void print_plan(const struct uninstall *uninstall)
 	print_objects(uninstall, true, "To be deleted:");
 	print_objects(uninstall, false, "Kept, for the next deploy:");
 	if (uninstall->set)
-		fputs("Applications can no longer look up services or read keys, and lose their locks.\n", output);
+		fputs("Applications will lose their locks, and their access to services and keys.\n", output);
 	if (uninstall->schedule)
-		fputs("The schedule for snapshots ends. After a deploy, run `snapshot schedule` again.\n", output);
+		fputs("The snapshot schedule will be removed. After a deploy, run `snapshot schedule`.\n", output);
 	print_machines(uninstall);
 	print_fate_of_data(uninstall);
 	if (options->keys && !options->data && has_claims(uninstall))
-		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");
+		fprintf(output, "The data is kept, but it will be difficult to reuse without the Secrets.\n");
 	fflush(output);
 }
 
@@ -434,7 +434,8 @@ static int save(struct uninstall *uninstall, struct err *err)
 		return -1;
 	server = snapshot_source(&state);
 	if (!server) {
-		err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server of %s reports data", state.set.name);
+		err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server of %s reports any data",
+		        state.set.name);
 		return printed_hint_command(err, cluster_state_target(&state), "to see why", "health");
 	}
 	return save_snapshot_of(server, base->cluster, uninstall->options->snapshot_path, base->deadline_ms,
@@ -459,7 +460,8 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 		return 0;
 	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_REFUSED && failure.kind != ERR_INVALID)
 		return err_move(err, &failure);
-	cmd_notify(base->context, "Warning: the next deploy needs the options of this cluster again: %s",
+	cmd_notify(base->context,
+	           "Warning: the cluster's settings were not recorded, so you must pass them to the next deploy: %s",
 	           failure.message);
 	for (size_t i = 0; i < uninstall->object_count; i++)
 		if (uninstall->objects[i].kind->resource == KUBE_CONFIGMAPS &&
@@ -478,7 +480,10 @@ static int save_schedule(const struct uninstall *uninstall, struct err *err)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	cmd_notify(base->context, "Warning: the next `snapshot schedule` needs its options again: %s", failure.message);
+	cmd_notify(base->context,
+	           "Warning: the schedule's settings were not recorded, so you must pass them to the next `snapshot "
+	           "schedule`: %s",
+	           failure.message);
 	return 0;
 }
 
@@ -533,7 +538,7 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 	path = kube_object_path(kind->resource, uninstall->base.cluster->namespace_name, name);
 	if (kube_delete_as_seen(uninstall->base.cluster->client, path, uid, NULL, uninstall->base.deadline_ms, &deleted,
 	                        err) < 0)
-		return err_wrap(err, "cannot delete %s/%s, which has no StatefulSet any more", kind->shown, name);
+		return err_wrap(err, "cannot delete %s/%s, whose StatefulSet no longer exists", kind->shown, name);
 	return 0;
 }
 
@@ -585,11 +590,11 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 
 static int fail_with_pods(const struct uninstall *uninstall, int count, struct err *err)
 {
-	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s still run%s", count, PLURAL(count),
-	        uninstall->base.cluster->name, count == 1 ? "s" : "");
-	return printed_hint(
-	    err, cluster_target(uninstall->base.cluster),
-	    "kubectl get pods {namespace} shows them; if `deploy` did not create them, delete their cluster first");
+	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s %s still running", count, PLURAL(count),
+	        uninstall->base.cluster->name, count == 1 ? "is" : "are");
+	return printed_hint(err, cluster_target(uninstall->base.cluster),
+	                    "if `deploy` did not create these pods, delete their cluster first; to list the pods: "
+	                    "kubectl get pods {namespace}");
 }
 
 /*
@@ -604,7 +609,7 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 	int count = 0;
 
 	while (poller_next(&poller, err) && count_pods(uninstall, &count, err) == 0) {
-		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to end", count, PLURAL(count));
+		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to terminate", count, PLURAL(count));
 
 		if (count == 0)
 			return uninstall->is_recorded || uninstall->options->data ? delete_revisions(uninstall, err)
@@ -693,18 +698,19 @@ static int fail_without_objects(const struct uninstall *uninstall, struct err *e
 	const struct consul_cluster *named = uninstall->base.cluster;
 	struct consul_cluster *any = NULL;
 
-	err_set(err, ERR_NOT_FOUND, "there is nothing of a cluster \"%s\" that `deploy` made in namespace %s",
+	err_set(err, ERR_NOT_FOUND, "found nothing to delete for a cluster \"%s\" created by `deploy` in namespace %s",
 	        named->name, named->namespace_name);
 	if (connect_open(uninstall->base.context, &any, &none) < 0 ||
 	    cluster_observe(any, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, &none) < 0)
-		return err_hint(err, "--name chooses another cluster; one from a chart is deleted by `helm uninstall`");
+		return err_hint(
+		    err, "use --name to select another cluster, or `helm uninstall` for a cluster installed with Helm");
 	if (str_equal(state.set.managed_by, MANIFEST_MANAGED_BY))
 		return printed_hint(err, cluster_target(any),
 		                    "to delete the cluster \"%s\": kubectl consul uninstall {set}", state.set.name);
-	return err_hint(
-	    err,
-	    "%s \"%s\" runs Consul servers, but another tool made it; one from a chart is deleted by `helm uninstall`",
-	    kube_workload_kind(state.set.workload), state.set.name);
+	return err_hint(err,
+	                "%s \"%s\" runs Consul servers, but another tool created it; for a cluster installed with "
+	                "Helm, use `helm uninstall`",
+	                kube_workload_kind(state.set.workload), state.set.name);
 }
 
 static int refuse_doomed(const struct uninstall *uninstall, struct err *err)
@@ -714,16 +720,15 @@ static int refuse_doomed(const struct uninstall *uninstall, struct err *err)
 	const bool are_all = (int64_t)uninstall->doomed.count >= json_int_at(uninstall->set, "spec.replicas", 1);
 
 	err_set(err, ERR_REFUSED,
-	        "%s would not be kept: claim%s %s %s being deleted, and Kubernetes erases %s with the pod%s",
+	        "%s would be lost: PVC%s %s %s being deleted, and Kubernetes will remove %s together with the pod%s",
 	        are_all ? "the data" : "some copies of the data", is_one ? "" : "s", names, is_one ? "is" : "are",
 	        is_one ? "it" : "them", is_one ? "" : "s");
 	if (are_all)
 		err_hint(err, "add --snapshot FILE to save the data first, or --delete-data if you do not need it");
 	else
-		printed_hint(
-		    err, cluster_target(uninstall->base.cluster),
-		    "add --snapshot FILE, or give the server a new claim first: kubectl consul replace %s {set}",
-		    uninstall->doomed.items[0] + strlen("data-"));
+		printed_hint(err, cluster_target(uninstall->base.cluster),
+		             "add --snapshot FILE, or give the server a new PVC first: kubectl consul replace %s {set}",
+		             uninstall->doomed.items[0] + strlen("data-"));
 	return err_label(err, "refused");
 }
 

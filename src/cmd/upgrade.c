@@ -85,7 +85,8 @@ static void add_chart(const struct cluster_state *state, const struct upgrade *u
 	    upgrade_version_read(upgrade->versions.items[0], &next) && !upgrade_version_same_line(&from, &next))
 		owner_advice_chart(upgrade->images.items[0], next.major, next.minor, lines);
 	else
-		strv_add(lines, "server.image then overrules global.image: remove it at the next upgrade of the chart");
+		strv_add(lines,
+		         "server.image then overrides global.image, so remove server.image at the next chart upgrade");
 }
 
 /* Adds the steps that upgrade to the next version on the upgrade path, using the tool that manages the servers. */
@@ -168,7 +169,7 @@ static int show(const struct cmd_context *context, const struct cluster_state *s
 	upgrade_judge(state, image, &upgrade);
 	way = str_equal(upgrade.from, wanted) ? NULL : upgrade_way(&upgrade);
 	if (way)
-		print_line(context, "way", way);
+		print_line(context, "path", way);
 	warn(context, &upgrade);
 	if (way && owner_is_other(state))
 		print_owners_way(context, state, &upgrade);
@@ -188,7 +189,7 @@ static int read_options(const struct cmd_context *context, struct deploy_options
 		return err_set(err, ERR_USAGE, "VERSION and --rollback cannot be combined");
 	for (const struct option *option = upgrade_option_table; option->name; option++)
 		if (operands->count == 0 && !given->rollback && option_was_given(context->words, option->name))
-			return err_set(err, ERR_USAGE, "--%s needs a VERSION", option->name);
+			return err_set(err, ERR_USAGE, "--%s requires a VERSION", option->name);
 	if (deploy_options_read(context, ret_options, err) < 0)
 		return -1;
 	ret_options->is_upgrade = true;

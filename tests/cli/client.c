@@ -144,7 +144,7 @@ Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 	cr_expect_null(strstr(body_of(&scene, "/v1/acl/token"), "Policies"));
 
 	scene.token_self = OURS;
-	free(run(&scene, RUN_ARGV(APP), 0, "may register this service"));
+	free(run(&scene, RUN_ARGV(APP), 0, "can register this service"));
 	second = key_of(&scene, "CONSUL_HTTP_TOKEN");
 	cr_expect_str_eq(first, second);
 	cr_expect_eq(count(&scene, "PUT", "*"), 1);
@@ -183,7 +183,7 @@ Test(client, the_output_starts_with_the_address_the_secret_and_the_rights)
 	          "%s", result.error_output);
 	cr_expect(strstr(result.error_output, "The token may") < strstr(result.error_output, "is suitable for"));
 	cli_assert_says(&result, "The token may");
-	cr_expect(str_starts_with(result.output, "# For the spec of a pod"), "%s", result.output);
+	cr_expect(str_starts_with(result.output, "# Add this to a pod spec"), "%s", result.output);
 	run_result_release(&result);
 	end(&scene);
 }
@@ -242,7 +242,7 @@ Test(client, a_dry_run_and_a_refusal_write_nothing)
 	free(run(&scene, RUN_ARGV("client", "prometheus", "--to-namespace", "shop", "--dry-run"), 0, "PodMonitor"));
 	free(run(&scene, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "ConsulNoLeader"));
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-		free(run(&scene, RUN_ARGV("client", "app", names[i]), 1, "cannot be the name of a service"));
+		free(run(&scene, RUN_ARGV("client", "app", names[i]), 1, "invalid service name"));
 	json_set(scene.kept.objects, SECRET_PATH, json_object("kind", json_string("Secret"), NULL));
 	free(run(&scene, RUN_ARGV(APP), 4, "was not made for this client"));
 	free(run(&scene, RUN_ARGV(APP, "--remove"), 4, "was not made for this client"));
@@ -257,7 +257,7 @@ Test(client, dns_adds_to_what_the_anonymous_token_has)
 	struct scene scene;
 
 	begin(&scene, "");
-	free(run(&scene, RUN_ARGV("client", "dns", "--remove"), 0, "is not a policy of the anonymous token"));
+	free(run(&scene, RUN_ARGV("client", "dns", "--remove"), 0, "is not attached to the anonymous token"));
 	cr_expect_eq(count(&scene, "PUT", "*"), 0);
 	free(run(&scene, RUN_ARGV("client", "dns"), 0, "forward . [fd00::a]:53"));
 	cr_expect_str_eq(body_of(&scene, "/v1/acl/token/*"),
@@ -309,7 +309,7 @@ Test(client, without_a_leader_nothing_is_given)
 	struct run_result result;
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .leader = NO_LEADER }, RUN_ARGV(APP), &result);
-	cli_assert_error(&result, 1, "error: none of the servers that answer is the leader");
+	cli_assert_error(&result, 1, "error: none of the responding servers is the leader");
 	run_result_release(&result);
 }
 
@@ -320,8 +320,8 @@ Test(client, only_a_new_secret_is_led_to_the_agents_unasked)
 	struct scene scene;
 
 	begin(&scene, "");
-	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 4, "no way to client agents"));
-	free(run(&scene, RUN_ARGV(APP), 0, "also lists servers that are not ready"));
+	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 4, "cannot determine the address of the client agents"));
+	free(run(&scene, RUN_ARGV(APP), 0, "also includes servers that are not ready"));
 	scene.agents = "{\"status\":{\"numberReady\":1},\"spec\":{\"template\":{\"spec\":{\"containers\":["
 	               "{\"name\":\"consul\",\"ports\":[{\"name\":\"http\",\"hostPort\":8500}]}]}}}}";
 	output = run(&scene, RUN_ARGV(APP), 0, "again with --through agent");
@@ -343,7 +343,7 @@ Test(client, a_key_prefix_stays_text_in_its_policy)
 	begin(&scene, "");
 	for (size_t i = 0; i < ARRAY_SIZE(refused); i++)
 		free(run(&scene, RUN_ARGV(APP, "--key-prefix", refused[i]), 1, "--key-prefix"));
-	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "web/", "--dry-run"), 0, "That was not checked"));
+	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "web/", "--dry-run"), 0, "These permissions were not checked"));
 	cr_expect_eq(count(&scene, "PUT", "*"), 0);
 	scene.token_self = OURS;
 	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "a\" {} acl = \"write"), 0, "attached"));

@@ -342,7 +342,7 @@ Test(completion, install_replaces_an_old_link_and_nothing_else)
 	for (int i = 0; i < 2; i++) {
 		completion(root, i == 0 ? "install" : "uninstall", true, &result);
 		cli_assert_error(&result, 1, "error: ");
-		cli_assert_says(&result, "does not link to this program");
+		cli_assert_says(&result, "is not a link to this plugin");
 		run_result_release(&result);
 		cr_assert_eq(access(link, F_OK), 0);
 	}

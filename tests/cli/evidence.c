@@ -65,8 +65,8 @@ Test(evidence, an_unknown_error_is_quoted_on_the_screen_in_json_and_once_by_logs
 	cli_assert_valid(&result, "json", SCHEMA);
 	cli_assert_says(&result, "\"source\": \"log\"");
 	run(&options, RUN_ARGV("logs", "--errors", "--since", "5m"));
-	cr_expect_eq(line_of("consul-0 and consul-2 said this 11 more times"), 2);
-	cr_expect_null(strstr(strstr(result.output, "said this"), "frobnicate"));
+	cr_expect_eq(line_of("consul-0 and consul-2 logged this 11 more times"), 2);
+	cr_expect_null(strstr(strstr(result.output, "logged this"), "frobnicate"));
 	run(&options, RUN_ARGV("logs", "consul-2", "--since", "5m"));
 	cr_expect(strstr(result.output, "consul-2 ") && !strstr(result.output, "consul-0"), "%s", result.output);
 	run(&options, RUN_ARGV("logs", "consul-7"));

@@ -34,7 +34,7 @@ Test(health_all, the_worst_comes_first)
 	cr_expect_eq(result.exit_code, 2);
 	cli_assert_says(&result, "etcd is on fire");
 	cli_assert_says(&result, "3/3 voters");
-	cli_assert_says(&result, "1 namespace was not checked: you may not read it.");
+	cli_assert_says(&result, "1 namespace was not checked: you do not have permission to read it.");
 	cr_expect_null(strstr(result.output, "gone"));
 	run_result_release(&result);
 }

@@ -145,7 +145,7 @@ Test(reap_catalog, pods_that_are_back_at_the_second_read_keep_their_entries)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "in the plan: 150 service instances, 10 virtual nodes and 150 login tokens");
+	run(routes, RUN_ARGV(REAP), 0, "since the plan): 150 service instances, 10 virtual nodes and 150 login tokens");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
 }
 
@@ -181,7 +181,7 @@ Test(reap_catalog, a_node_that_has_got_a_service_stays)
 	};
 	const char *body;
 
-	run(routes, RUN_ARGV(REAP), 0, "in the plan: 1 virtual node");
+	run(routes, RUN_ARGV(REAP), 0, "since the plan): 1 virtual node");
 	body = apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 5)->body;
 	cr_expect(strstr(body, "n1-virtual") && !strstr(body, "n0-virtual"), "%s", body);
 }
@@ -217,7 +217,7 @@ Test(reap_catalog, a_run_that_ends_early_prints_the_command_that_goes_on)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 1, "not known to be removed: 86 service instances and 150 login tokens");
+	run(routes, RUN_ARGV(REAP), 1, "removal not confirmed: 86 service instances and 150 login tokens");
 	cli_assert_says(&result, "kubectl consul reap --services --tokens --only-cluster --yes");
 }
 
@@ -320,7 +320,7 @@ Test(reap_catalog, the_plan_says_that_a_bare_address_needs_a_complete_list)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_RANGE), 0, "1 entry counts as dead only if the list of pods is complete");
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "1 entry is considered dead because no listed pod has its address");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/txn"), 1);
 }
 

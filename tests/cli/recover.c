@@ -203,14 +203,15 @@ static const struct recover_case cases[] = {
 	  .says = { "consul-0   Running   remains   yes", "all servers will have the data of consul-0",
 	            "write this raft/peers.json on consul-0: [{\"id\":\"",
 	            "these servers have no data, and join by themselves: consul-1 and consul-2",
-	            "\ndry run: nothing was changed; to carry it out: kubectl consul recover --yes -n consul\n" } },
+	            "\ndry run: nothing was changed; to perform the recovery, run:\n  kubectl consul recover --yes -n "
+	            "consul\n" } },
 	{ .name = "forced, with a copy",
 	  .servers = { ALONE(), EMPTY(), { .no_pod = true } },
 	  .leader = NO_LEADER,
 	  .words = { "recover", "--force", "--save", "it's here" },
 	  .says = { "note: --force ignores this: consul-2 may return with its data",
 	            "1 save the raft directory of consul-0 in it's here",
-	            ": kubectl consul recover --force --save 'it'\\''s here' --yes -n consul\n" } },
+	            ":\n  kubectl consul recover --force --save 'it'\\''s here' --yes -n consul\n" } },
 	{ .name = "help", .words = { "recover", "--help" }, .says = { "--save", "4 refused by a safety rule" } },
 	{ .name = "an operand", .words = { "recover", "consul-0" }, .exit_code = 1, .says = { "error: " } },
 };
@@ -299,7 +300,7 @@ Test(recover, a_copy_during_which_the_log_has_grown_is_not_kept)
 	apiserver_add(cluster_api(play.cluster), NULL, execs, NULL);
 	cli_run_on(play.cluster, RUN_ARGV("recover", "--yes", "--save", directory), &play.result);
 	cr_expect_eq(play.result.exit_code, 1, "%s", play.result.error_output);
-	cli_assert_says(&play.result, "its log has changed since the plan was shown");
+	cli_assert_says(&play.result, "the server's Raft log has changed since the plan was shown");
 	cr_expect_eq(play.crashes, 0);
 	cr_expect_eq(rmdir(directory), 0);
 	play_end(&play);
@@ -327,7 +328,7 @@ Test(recover, without_a_snapshot_the_raft_directory_is_saved)
 	apiserver_add(cluster_api(play.cluster), routes, execs, NULL);
 	cli_run_on(play.cluster, RUN_ARGV("recover", "--yes", "--snapshot", file), &play.result);
 	cr_expect_eq(play.result.exit_code, 0, "%s", play.result.error_output);
-	cli_assert_says(&play.result, "a.snap is not written; the raft directory is the copy");
+	cli_assert_says(&play.result, "a.snap was not written; the copy of the Raft directory serves as the backup");
 	cr_expect_eq(play.crashes, 1);
 	cr_expect(unlink(tar) == 0 && rmdir(raft) == 0 && rmdir(directory) == 0);
 	play_end(&play);

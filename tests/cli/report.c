@@ -204,7 +204,7 @@ Test(report, it_has_health_objects_events_answers_and_logs)
 	expect_all(all, RUN_ARGV("DEGRADED  consul/consul", "\"verdict\": \"DEGRADED\"", "Pod/consul-2 BackOff (x7)",
 	                         "the present line", "the last line", "-datacenter=dc1", "\"raft_protocol\":3",
 	                         "\"ID\": \"5d3e4a62-66fb-3971-84a9-000000000002\"",
-	                         "answers of consul-2: container consul of pod consul-2 is not running"));
+	                         "responses of consul-2: container consul of pod consul-2 is not running"));
 	cr_assert(stat(path, &info) == 0 && (info.st_mode & 0777) == 0600);
 	run_result_release(&result);
 }
@@ -248,9 +248,9 @@ Test(report, what_cannot_be_read_is_listed)
 	save(&result);
 	all = tar("-xOzf");
 	expect_all(all, RUN_ARGV("events: events is forbidden", "consul.log of consul-0: the log is forbidden",
-	                         "secrets/extra, to hide its values in logs: the Secret is forbidden",
+	                         "secrets/extra (needed to redact its values in logs): the Secret is forbidden",
 	                         "/v1/agent/metrics of consul-0: ", "the present line"));
-	cli_assert_says(&result, "which its missing.txt lists");
+	cli_assert_says(&result, "listed in missing.txt in the archive");
 	run_result_release(&result);
 }
 
@@ -333,6 +333,6 @@ Test(report, it_goes_to_standard_output_but_not_to_a_terminal)
 	options.terminal = true;
 	run_program(&options, &result);
 	cr_assert_eq(result.exit_code, 1);
-	cli_assert_says(&result, "standard output is a terminal");
+	cli_assert_says(&result, "cannot write a compressed archive to a terminal");
 	run_result_release(&result);
 }

@@ -53,7 +53,7 @@ Test(restore, without_a_tunnel_no_plan_is_shown)
 	             RUN_ARGV("snapshot", "restore", ARCHIVE, "--via", "exec", "--yes"), &result);
 	cr_expect_eq(result.exit_code, 1);
 	cr_expect_str_empty(result.output);
-	cli_assert_says(&result, "a restore needs a tunnel");
+	cli_assert_says(&result, "a restore requires a tunnel");
 	run_result_release(&result);
 }
 
@@ -94,8 +94,9 @@ Test(restore, after_a_signal_it_says_that_the_data_may_be_replaced_and_gives_the
 		run_signal(running, signals[i]);
 		run_finish(running, &result);
 		cr_expect_eq(result.exit_code, 130);
-		cli_assert_says(&result, "may have replaced all data");
-		cli_assert_says(&result, "to finish it: kubectl consul snapshot restore " ARCHIVE " --yes -n consul");
+		cli_assert_says(&result, "may already have replaced all data");
+		cli_assert_says(&result,
+		                "to finish the restore: kubectl consul snapshot restore " ARCHIVE " --yes -n consul");
 		cr_expect_str_empty(cluster_changes_holder(&changes));
 		run_result_release(&result);
 		cluster_stop(cluster);

@@ -108,7 +108,7 @@ static const char *transaction(size_t index)
 Test(restore_keys, writes_only_what_is_missing_or_differs)
 {
 	restore((struct apiserver_route){ 0 }, "--yes", 0);
-	cli_assert_says(&result, "3 to write, 1 the same, 1 only in the cluster");
+	cli_assert_says(&result, "3 to write, 1 unchanged, 1 only in the cluster");
 	cli_assert_says(&result, "a session holds the lock (1): a/l");
 	cr_expect_str_eq(transaction(0), "[" WRITE_MISSING "," WRITE_VALUE "," WRITE_FLAGS "]");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/*"), 1);
@@ -151,7 +151,7 @@ Test(restore_keys, restores_each_key_of_overlapping_prefixes_once)
 {
 	start((struct apiserver_route){ 0 });
 	RESTORE(0, "--key-prefix=a/d", "--key-prefix=b/", "--key-prefix=a/", "--key-prefix=/a/", "--yes");
-	cli_assert_says(&result, "4 to write, 1 the same, 1 only in the cluster");
+	cli_assert_says(&result, "4 to write, 1 unchanged, 1 only in the cluster");
 	cr_expect_str_eq(transaction(0), "[" WRITE_MISSING "," WRITE_VALUE "," WRITE_FLAGS "," WRITE_NEW("b/x") "]");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*"), 2);
 	cr_expect_null(strstr(result.error_output, "more than once"));
@@ -232,15 +232,15 @@ Test(restore_keys, stops_at_an_error_that_is_not_about_a_key)
 {
 	restore(rejecting((char[]){ "KV" }, 500), "--yes", 1);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/*"), 1);
-	cli_assert_says(&result, "Consul has confirmed 0 of 3 keys");
-	cli_assert_says(&result, "to continue: kubectl consul snapshot restore ");
+	cli_assert_says(&result, "stopped after Consul confirmed 0 of 3 keys");
+	cli_assert_says(&result, "to resume: kubectl consul snapshot restore ");
 }
 
 Test(restore_keys, lists_the_parent_of_a_prefix_that_consul_rejects)
 {
 	start((struct apiserver_route){ .pod = "*", .method = "GET", .path = "/v1/kv/a%2Fd", .answer.status = 400 });
 	RESTORE(0, "--key-prefix=a/d", "--yes");
-	cli_assert_says(&result, "1 to write, 0 the same, 0 only in the cluster");
+	cli_assert_says(&result, "1 to write, 0 unchanged, 0 only in the cluster");
 	cr_expect_str_eq(transaction(0), "[" WRITE_VALUE "]");
 }
 

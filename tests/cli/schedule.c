@@ -80,14 +80,14 @@ Test(schedule, what_is_not_given_again_stays)
 	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "3 in s3:b");
 	run(RUN_ARGV(SCHEDULE, "--to", ""), 0, "consul-snapshots created");
 	cr_expect(live().has_claim && !live().remote.path);
-	run(RUN_ARGV(SCHEDULE, "--storage-size", "0"), 1, "needs a remote");
+	run(RUN_ARGV(SCHEDULE, "--storage-size", "0"), 1, "requires a remote");
 }
 
 Test(schedule, a_remote_that_cannot_be_tried_changes_nothing)
 {
 	run(RUN_ARGV("snapshot", "schedule", "--to", "s3:b"), 1, "--skip-preflight");
 	cr_expect_null(kept.objects->child);
-	run(RUN_ARGV("snapshot", "schedule"), 0, "Warning: it was not tried whether a job reaches the servers");
+	run(RUN_ARGV("snapshot", "schedule"), 0, "Warning: could not test whether a job can reach the servers");
 	cr_expect(live().verifies);
 }
 
@@ -101,8 +101,8 @@ Test(schedule, a_dry_run_removes_nothing)
 Test(schedule, a_cron_job_of_the_user_is_not_touched)
 {
 	json_set(kept.objects, CRON_JOB, cJSON_Parse("{\"metadata\":{\"name\":\"consul-snapshot\",\"uid\":\"1\"}}"));
-	run(RUN_ARGV(SCHEDULE), 4, "has not made it");
-	run(RUN_ARGV(SCHEDULE, "--remove"), 1, "has no schedule");
+	run(RUN_ARGV(SCHEDULE), 4, "was not created by `snapshot schedule`");
+	run(RUN_ARGV(SCHEDULE, "--remove"), 1, "has no snapshot schedule");
 	cr_expect_eq(kept.version, 0);
 	cr_expect_not_null(json_get(kept.objects, CRON_JOB));
 }
@@ -115,11 +115,11 @@ Test(schedule, refuses_what_is_no_remote_and_keys_on_the_command_line)
 	struct run_result result;
 
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
-		run(RUN_ARGV(SCHEDULE, "--to", wrong[i]), 1, "is not a remote of rclone");
-		run(RUN_ARGV("snapshot", "list", "--from", wrong[i]), 1, "is not a remote of rclone");
+		run(RUN_ARGV(SCHEDULE, "--to", wrong[i]), 1, "invalid rclone remote");
+		run(RUN_ARGV("snapshot", "list", "--from", wrong[i]), 1, "invalid rclone remote");
 	}
 	cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--to", ":s3,secret_access_key=hunter2:b"), &result);
-	cli_assert_says(&result, "keep keys and passwords in the Secret");
+	cli_assert_says(&result, "keys and passwords must be stored in the Secret");
 	cr_expect_null(strstr(result.error_output, "hunter2"));
 	run_result_release(&result);
 	cr_expect_null(kept.objects->child);
@@ -147,9 +147,9 @@ Test(schedule, says_when_the_jobs_will_remove_more)
 	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
 	run(RUN_ARGV(SCHEDULE, "--keep-weekly", "4"), 0, "configured");
 	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
-	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "it keeps 3 + 4 weekly instead of 7 + 4 weekly");
+	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "and keep 3 + 4 weekly instead of 7 + 4 weekly");
 	json_set(kept.objects, CRON_JOB, NULL);
-	run(RUN_ARGV(SCHEDULE), 0, "the claim exists already");
+	run(RUN_ARGV(SCHEDULE), 0, "the PVC already exists");
 }
 
 Test(schedule, a_new_schedule_says_that_no_backup_exists)

@@ -72,7 +72,7 @@ Test(ui, another_server_is_used_when_one_goes)
 	struct run_result result;
 	uint16_t port;
 
-	cr_assert(run_wait_output(running, "Connected to consul-0. Ctrl-C ends it.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Connected to consul-0. Press Ctrl-C to stop.", 1, PATIENCE_MS));
 	port = port_of(running);
 	cr_assert(load_page(port));
 	for (size_t i = 0; i < 3; i++)
@@ -96,7 +96,7 @@ Test(ui, a_user_without_the_secret_logs_in_with_another_token)
 	struct running *running = open_ui(cluster, RUN_ARGV("ui"));
 	struct run_result result;
 
-	cr_assert(run_wait_output(running, "Ctrl-C ends it.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Press Ctrl-C to stop.", 1, PATIENCE_MS));
 	interrupt(running, &result);
 	cr_assert(strstr(result.output, "Log in with your own ACL token"), "%s", result.output);
 	cr_assert_null(strstr(result.output, TOKEN));
@@ -122,10 +122,10 @@ Test(ui, the_warning_of_the_browser_is_foretold)
 	struct running *running = open_ui(cluster, RUN_ARGV("ui"));
 	struct run_result result;
 
-	cr_assert(run_wait_output(running, "Ctrl-C ends it.", 1, PATIENCE_MS));
+	cr_assert(run_wait_output(running, "Press Ctrl-C to stop.", 1, PATIENCE_MS));
 	interrupt(running, &result);
 	cr_assert(strstr(result.output, "https://127.0.0.1:"), "%s", result.output);
-	cr_assert(strstr(result.output, "The browser will warn you"), "%s", result.output);
+	cr_assert(strstr(result.output, "The browser will show a warning"), "%s", result.output);
 	run_result_release(&result);
 	cluster_stop(cluster);
 }

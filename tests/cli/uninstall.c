@@ -147,7 +147,7 @@ Test(uninstall, never_calls_a_claim_kept_that_is_being_deleted)
 	json_set(metadata_of(&kept, CORE "persistentvolumeclaims/data-consul-0"), "deletionTimestamp",
 	         json_string("2026-01-01T00:00:00Z"));
 	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--yes"), &result);
-	cli_assert_error(&result, 4, "refused: the data would not be kept: claim data-consul-0 is being deleted");
+	cli_assert_error(&result, 4, "refused: the data would be lost: PVC data-consul-0 is being deleted");
 	cr_expect_not_null(json_get(kept.objects, rows[0].path));
 	run_result_release(&result);
 	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--dry-run", "--snapshot", "/tmp/no-such.snap"), &result);
@@ -162,8 +162,8 @@ Test(uninstall, says_what_becomes_of_the_volumes)
 	static const struct {
 		const char *policy, *says;
 	} policies[] = {
-		{ "Delete", "The data is lost then. --snapshot" },
-		{ "Retain", "The data stays on PersistentVolume pv-0" },
+		{ "Delete", "The data will be lost. To save a copy first, add --snapshot" },
+		{ "Retain", "The data remains on PersistentVolume pv-0" },
 		{ NULL, "unless its volumes have the reclaim policy Retain (not checked)" },
 	};
 

@@ -99,7 +99,7 @@ Test(verbs, upgrade_without_a_version_shows_the_way)
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("upgrade"), &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
 	cli_assert_says(&result, "version 1.8.7");
-	cli_assert_says(&result, "way Consul 1.8.7 to 1.10.12, then to ");
+	cli_assert_says(&result, "path Consul 1.8.7 to 1.10.12, then to ");
 	run_result_release(&result);
 }
 
@@ -109,14 +109,14 @@ Test(verbs, options_that_would_do_nothing_are_refused)
 		const char *words[5];
 		const char *error;
 	} rows[] = {
-		{ { "upgrade", "--via-versions" }, "error: --via-versions needs a VERSION" },
+		{ { "upgrade", "--via-versions" }, "error: --via-versions requires a VERSION" },
 		{ { "upgrade", "1.14", "--rollback" }, "error: VERSION and --rollback cannot be combined" },
 		{ { "upgrade", "1.14", "--via-versions", "--force" },
 		  "error: --via-versions and --force cannot be combined" },
-		{ { "rotate", "certs", "--pause" }, "error: --pause is for `rotate ca` alone" },
+		{ { "rotate", "certs", "--pause" }, "error: --pause requires `rotate ca`" },
 		{ { "rotate", "token" }, "error: cannot rotate \"token\"" },
 		{ { "rotate", "gossip-key", "--cluster-domain", "x" },
-		  "error: --cluster-domain is for `rotate certs`" },
+		  "error: --cluster-domain applies only to `rotate certs`" },
 		{ { "rotate", "ca", "--tls-ca-key", "x" },
 		  "error: --tls-ca-cert and --tls-ca-key must be used together" },
 	};

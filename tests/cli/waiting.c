@@ -101,7 +101,7 @@ static void restore_and_lose_lease(const char *path, size_t acl_writes)
 	cr_expect_eq(apiserver_count(api, "PATCH", "*/secrets/*"), 0);
 	cr_expect_eq(result.exit_code, 1, "exit code %d", result.exit_code);
 	cr_expect(cli_says(&result, "was taken over by " OTHER), "%s", result.error_output);
-	cr_expect(cli_says(&result, "to finish it: kubectl consul snapshot restore"));
+	cr_expect(cli_says(&result, "to finish the restore: kubectl consul snapshot restore"));
 	run_result_release(&result);
 	secured_stop(&secured);
 }

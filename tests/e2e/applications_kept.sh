@@ -43,7 +43,7 @@ expect 'a policy must exist' 1 'no ACL policy named missing'
 check 'and nothing is made without it' fails in_users get secret consul-app-none
 consul_in consul-0 acl policy create -name shared -rules 'key_prefix "shared/" { policy = "write" } key_prefix "no/" { policy = "deny" }' >/dev/null
 ours client app direct --to-namespace "$users" --policy shared --key-prefix no/ --key-prefix 'a"b\c/'
-expect 'a right that a policy denies is not claimed' 0 'Consul denies the token key:write for no/'
+expect 'a right that a policy denies is not claimed' 0 'the token is denied the permission key:write for no/'
 check 'the policy counts' as_app direct kv put shared/a 1
 check 'a prefix stays text' as_app direct kv put 'a"b\c/d' 1
 
@@ -58,8 +58,8 @@ ours client app revoked --to-namespace "$users" --remove
 "$KUBECTL_CONSUL" exec "${target[@]}" --local -- sh -c 'echo "X-Consul-Token: $CONSUL_HTTP_TOKEN" | curl -fsS --noproxy "*" -H @- \
 	-X PUT -d "$0" "$CONSUL_HTTP_ADDR/v1/catalog/register"' '{"Node": "vm", "Address": "192.0.2.1", "Service": {"Service": "billing"}}' >/dev/null
 ours snapshot restore "$scratch/early.snap" --yes
-expect 'a restore names what is lost' 0 'do not come back: former\.' 'are lost: billing\.' 'missing at first: [^.]*near' \
-	'revoked since the snapshot work again' \
+expect 'a restore names what is lost' 0 'will not return: former\.' 'will be lost: billing\.' 'missing temporarily: [^.]*near' \
+	'revoked after the snapshot will work again' \
 	'does not know the token of secret/forged'
 check 'both work after it, without a restart' both_work
 check 'a policy that the snapshot lacks counts again' as_app direct kv put shared/a 1

@@ -44,7 +44,7 @@ check 'and leaves no snapshot in the server' until_true 120 eval '! has_own_file
 joins() { kubectl -n "$namespace" logs -l component=server --tail -1 | grep -c 'EventMemberJoin'; }
 joins_before=$(joins)
 snapshot verify "$scratch/good.snap"
-expect 'verify restores the file, and counts' 0 '^Consul v[0-9.]+.* has restored' '^time +[0-9.]+ s' '^memory +[0-9.]+ MiB' \
+expect 'verify restores the file, and counts' 0 '^Consul v[0-9.]+.* restored ' '^time +[0-9.]+ s' '^memory +[0-9.]+ MiB' \
 	'^keys +200 +200$' '^ACL tokens +3 +3$'
 tests/e2e/backup/spoil.py record <"$scratch/good.snap" >"$scratch/bad.snap"
 snapshot inspect "$scratch/bad.snap"

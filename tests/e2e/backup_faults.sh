@@ -17,7 +17,7 @@ schedule
 expect 'a missing Secret fails now' 1 'secret "backup" not found' 'was not changed'
 write_secret wrong
 schedule
-expect 'so does a wrong key' 1 'try of backup:bucket/consul has failed' 'SignatureDoesNotMatch'
+expect 'so does a wrong key' 1 'preflight check of backup:bucket/consul failed' 'SignatureDoesNotMatch'
 schedule --to :local:/tmp/backups
 expect 'and a directory of the pod' 1 'is lost with it'
 check 'no schedule was made' has_no_schedule
@@ -132,5 +132,5 @@ sed -i "s|^  to: .*|  to: $remote|" "$scratch/cluster.yaml"
 plugin diff -n "$namespace" --values "$scratch/cluster.yaml"
 expect 'diff shows another remote' 1 "snapshotSchedule.to: secret: -> $remote"
 plugin deploy -n "$namespace" --values "$scratch/cluster.yaml" --timeout 6m
-expect 'deploy tries and applies it' 0 "Trying $remote" 'cronjob.batch/consul-snapshot configured'
+expect 'deploy tries and applies it' 0 "Testing access to $remote" 'cronjob.batch/consul-snapshot configured'
 check 'no temporary pod is left' until_true 120 no_temporary_pods

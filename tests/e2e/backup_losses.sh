@@ -33,7 +33,7 @@ expect 'it gets a remote' 0 'consul-snapshot configured'
 snapshot schedule --keep-daily 2 --skip-preflight
 check 'edits by hand stay, also in the next run' saver '.resources.limits.memory == "900Mi" and any(.env[]; .name == "BY_HAND")'
 snapshot schedule --keep-daily 0 --skip-preflight
-expect 'keeping fewer is said' 0 'Warning: the next job removes older snapshots: it keeps 1 instead of 1 \+ 2 daily'
+expect 'keeping fewer is said' 0 'Warning: the next job will remove older snapshots, and keep 1 instead of 1 \+ 2 daily'
 
 # ------------------------------------------------------------------------------------------ deleted keys
 
@@ -54,7 +54,7 @@ check 'the copy from before is held in both places' listed 'map(select(.held) | 
 good=$(jq -c '.items[0]' <<<"$out")
 check 'health warns' until_true 120 has_finding 'CON547 1 snapshot is held.*keys went from 100 to 0'
 snapshot fetch "$scratch/good.snap"
-expect 'fetch does not take the newest unasked' 4 "before that: add --saved $(jq -r .savedAt <<<"$good")"
+expect 'fetch does not take the newest unasked' 4 "before the loss, add --saved $(jq -r .savedAt <<<"$good")"
 snapshot fetch "$scratch/good.snap" --saved "$(jq -r .savedAt <<<"$good")"
 expect 'the numbers in the name are those of the file' 0 '^keys +100$' "^service instances +$(jq .services <<<"$good")\$" \
 	"^ACL tokens +$(jq .aclTokens <<<"$good")\$" "^index +$(jq .index <<<"$good")\$"
@@ -91,7 +91,7 @@ kube patch cronjob consul-snapshot -p '{"spec": {"suspend": true}}' >/dev/null
 check 'health warns of a suspended schedule' has_finding 'CON548 .*suspended'
 kube delete jobs --all >/dev/null
 plugin uninstall -n "$namespace" --yes
-expect 'uninstall says that the schedule ends' 0 'schedule for snapshots ends'
+expect 'uninstall says that the schedule ends' 0 'snapshot schedule will be removed'
 check 'both places are listed without servers' listed 'length == 4'
 kube delete pvc data-consul-0 >/dev/null
 check 'the cluster comes back without its data' deploy
@@ -134,5 +134,5 @@ check 'also by a job' job_ends Failed forgotten
 
 kube delete statefulset consul --cascade=foreground >/dev/null
 snapshot schedule --remove
-expect '--remove needs no servers' 0 '^cronjob.batch/consul-snapshot deleted' "ACL token and secret/consul-snapshot stay"
+expect '--remove needs no servers' 0 '^cronjob.batch/consul-snapshot deleted' "ACL token and secret/consul-snapshot were not deleted"
 check 'the claim is still read' listed 'length == 3'

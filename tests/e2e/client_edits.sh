@@ -25,7 +25,7 @@ consul_in consul-0 acl policy delete -name kubectl-consul-dns >/dev/null
 client dns
 expect 'without that policy it works' 0 'added to the anonymous token'
 client dns
-expect 'and again' 0 'is already a policy'
+expect 'and again' 0 'is already attached to'
 
 client app web --to-namespace "$namespace-none" --dry-run
 expect 'a dry run misses the namespace' 1 'create the namespace'

@@ -40,7 +40,7 @@ check 'none of that has changed anything' is_as_before
 
 # ------------------------------------------------------------------------------------------------ the application
 client app web --to-namespace "$users"
-expect 'client app' 0 "secret/consul-app-web created in namespace $users" 'may register this service'
+expect 'client app' 0 "secret/consul-app-web created in namespace $users" 'can register this service'
 cp "$scratch/out" "$scratch/app.yaml"
 web_token=$(their_key consul-app-web CONSUL_HTTP_TOKEN)
 check 'prints no token' eval '[ -n "$web_token" ] && [[ $out$err != *"$web_token"* ]]'
@@ -75,14 +75,14 @@ check 'CoreDNS starts with the printed block' start_coredns "$scratch/out"
 is_unknown() { app nslookup -type=a web.service.consul "$(ip_of coredns)" >"$scratch/lookup" 2>&1; grep NXDOMAIN "$scratch/lookup"; }
 check 'the name is unknown before' until_true 120 is_unknown
 client dns
-expect 'client dns' 0 'added to the anonymous token' 'may read all services and nodes'
+expect 'client dns' 0 'added to the anonymous token' 'can read all services and nodes'
 check 'web.service.consul resolves' until_true 120 resolves web 192.0.2.7
 check 'without a token keys still cannot be read' fails_with "$denied" as '' kv get private
 check 'nor services be registered' fails_with "$denied" as '' services register -name bank
 check 'what the anonymous token had stays' as '' kv get public
 sed -n 's/^#   \(service:\)/\1/p' "$scratch/out" >"$scratch/values.yaml"
 client dns
-expect 'again' 0 'is already a policy'
+expect 'again' 0 'is already attached to'
 plugin deploy -n "$namespace" --values "$scratch/values.yaml" --timeout 9m
 expect 'deploy takes the printed clusterIP, and knows that DNS answers' 0 '^DNS +port 8600; for CoreDNS'
 plugin deploy -n "$namespace" --values <(echo 'service: {clusterIP: 10.96.250.250}')

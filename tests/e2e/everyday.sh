@@ -23,7 +23,7 @@ in_terminal() { script -qec "$1" /dev/null; } # as a person would: with a termin
 check 'a shell has address and token' grep -q hello <(
 	in_terminal "'$KUBECTL_CONSUL' shell -n $namespace" <<<$'consul kv get greeting\nexit\n')
 plugin shell -n "$namespace"
-expect 'a shell without a terminal is refused' 1 'needs a terminal' 'the command `exec`'
+expect 'a shell without a terminal is refused' 1 'requires a terminal' 'the `exec` command'
 
 plugin logs -n "$namespace" --since 10m
 expect 'logs have lines of all servers' 0 '^consul-0 .*\[INFO\]' '^consul-1 .*\[INFO\]' '^consul-2 .*\[INFO\]'

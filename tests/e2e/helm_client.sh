@@ -22,7 +22,7 @@ check 'it registers its service' app consul services register -name web -address
 check 'and writes no key' fails_with 'Permission denied' app consul kv put private no
 
 client dns
-expect "client dns leaves the chart's ACLs" 0 'already, so the ACLs stay'
+expect "client dns leaves the chart's ACLs" 0 'already resolves .*, so the ACLs were not changed'
 check 'CoreDNS starts with the printed block' start_coredns "$scratch/out"
 check 'web.service.consul resolves' until_true 120 resolves web 192.0.2.7
 

@@ -32,7 +32,7 @@ records() {
 
 	delete_claim() { kube delete pvc data-consul-0 --wait=false; }
 	answered delete_claim uninstall -n "$namespace" >/dev/null
-	expect 'uninstall does not erase a claim that was deleted meanwhile' 4 'would not be kept'
+	expect 'uninstall does not erase a claim that was deleted meanwhile' 4 'would be lost: PVC'
 	check 'the data is there' test "$(consul_in consul-0 kv get kept)" = yes
 }
 
@@ -59,7 +59,7 @@ plans() {
 	new_namespace meanwhile-north
 	deploy_ours --replicas 1 --datacenter north >/dev/null 2>&1
 	ours snapshot restore "$scratch/a.snap" --dry-run
-	expect 'restore names another datacenter' 0 'file is of datacenter dc1, and this cluster is north'
+	expect 'restore names another datacenter' 0 'snapshot is from datacenter dc1, but this cluster is datacenter north'
 }
 
 keys() {

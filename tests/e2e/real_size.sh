@@ -35,7 +35,7 @@ start_from() { # FILE
 recover_with() { # COPY PATTERN OPTION…
 	local began=$SECONDS
 	plugin recover -n "$namespace" --yes "${@:3}"
-	expect "recover $3 brings the cluster back" 0 'raft directory of consul-1 saved' "$2" 'HEALTHY'
+	expect "recover $3 brings the cluster back" 0 'Raft directory of consul-1 saved' "$2" 'HEALTHY'
 	show_last
 	echo "#   it took $((SECONDS - began)) s"
 	has_all_data 'the cluster' consul-0
@@ -57,4 +57,4 @@ former=$(started_at)
 crash consul-1
 check 'the survivor has restarted' until_true 600 has_restarted "$former"
 check 'and is found again' until_true 600 finds_survivor
-recover_with "$scratch/a.snap.raft/consul-1.tar" 'the raft directory is the copy of the data instead' --snapshot "$scratch/a.snap"
+recover_with "$scratch/a.snap.raft/consul-1.tar" 'the copy of the Raft directory serves as the backup instead' --snapshot "$scratch/a.snap"

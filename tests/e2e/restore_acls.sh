@@ -59,22 +59,22 @@ check 'nothing of the release has changed' test "$(as_owned && pod_uids)" = "$be
 plugin snapshot save -n "$namespace" "$scratch/same.snap"
 newer=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -r .SecretID)
 restore same --yes
-expect 'a snapshot of the same installation' 0 'newer ones stop working'
+expect 'a snapshot of the same installation' 0 'newer tokens will stop working'
 check 'takes a newer token back' fails with "$newer" api acl/tokens
 
 api snapshot -X PUT --data-binary "@$scratch/lost.snap"
 check 'a restore that ends halfway locks the owner out' fails api acl/tokens
 restore lost --yes
-expect 'the same command mends that' 0 'does not know the token in secret/m-consul-bootstrap-acl-token'
+expect 'the same command mends that' 0 'does not recognize the token in secret/m-consul-bootstrap-acl-token'
 check "the Secret's token works again" api acl/tokens
 
 again=$namespace owner=$token
 new_namespace acls-open
 check 'a cluster without ACLs' deploy_ours --replicas 1
 restore lost --dry-run
-expect 'is warned of' 0 '^Warning: the file has ACL tokens, and this cluster has no ACLs'
+expect 'is warned of' 0 '^Warning: the snapshot contains ACL tokens, but ACLs are disabled in this cluster'
 restore lost --dry-run --key-prefix password
-expect 'also for some keys' 0 '^Warning: the file has ACL tokens'
+expect 'also for some keys' 0 '^Warning: the snapshot contains ACL tokens'
 plugin snapshot save -n "$namespace" "$scratch/open.snap"
 namespace=$again token=$owner
 restore open --yes

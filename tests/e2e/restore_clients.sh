@@ -95,11 +95,11 @@ check 'the mesh CA issues certificates' eval 'raise_ca_index 71h && issues_leaf'
 restore other --dry-run
 expect 'the plan names the trust domain, the auth method and the workloads' 0 'trust domain changes from' \
 	'auth methods, which the file lacks.*components' 'login tokens of these workloads.*deployment/injector' \
-	'former mesh CA: deployment/web' '^1\. connect injector' '^2\. mesh pods'
+	'previous mesh CA: deployment/web' '^1\. connect injector' '^2\. mesh pods'
 check 'a dry run changes nothing' injector_works
 restore other --yes
 expect 'the restore checks logins and the mesh, and ends with the steps' 0 'auth method components checked' \
-	'still use the former mesh CA' '^   kubectl consul restart' '^HEALTHY' 'some clients need the following steps'
+	'still use the previous mesh CA' '^   kubectl consul restart' '^HEALTHY' 'some clients need the following steps'
 steps=$out
 check 'the server issues no certificate yet' fails issues_leaf
 read -ra printed < <(sed -n 's/^   kubectl consul \(restart .*\)/\1/p' <<<"$steps")

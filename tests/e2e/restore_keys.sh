@@ -74,7 +74,7 @@ measure_stop
 restore --key-prefix none/
 expect 'a prefix that the file lacks is an error' 1 'has no key with the prefix "none/"'
 restore --key-prefix ''
-expect 'so is an empty one' 1 'for all keys, give /'
+expect 'so is an empty one' 1 'use / for all keys'
 
 # ------------------------------------------------------------------------------- keys that are not restored
 
@@ -107,7 +107,7 @@ check 'a key whose lock was released is restored' test "$(names_of lock/)" = '["
 for prefix in odd/.. odd// $'odd/b\177'; do
 	jq -e --arg prefix "$prefix" 'any(startswith($prefix))' <<<"$odd_names" >/dev/null || continue
 	restore --key-prefix "$prefix"
-	expect "the prefix ${prefix@Q}, which is not valid in a URL, is compared" 0 '0 to write, 1 the same, 0 only'
+	expect "the prefix ${prefix@Q}, which is not valid in a URL, is compared" 0 '0 to write, 1 unchanged, 0 only'
 done
 
 check 'the server gets a lower size limit' deploy_ours --yes --set-config 'limits { kv_max_value_size = 100000, txn_max_req_len = 100000 }'

@@ -176,7 +176,7 @@ test_read_only() {
 		'not fully checked whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
 		'not checked: room on volumes and in memory \(you may not exec into the pods\)( and|,) certificate authorities \(you may not get secret/consul-tls\)'
-		'to hide its values in logs: secrets "[^"]+" is forbidden'
+		'needed to redact its values in logs\): secrets "[^"]+" is forbidden'
 		"not checked whether the servers' certificate is due for renewal: you may not get its Secret"
 		'Not checked: its defaults, admission'
 	)
@@ -281,7 +281,7 @@ operator_backs_up() {
 	run_until 0 snapshot save "$scratch/second.snap" --token-file "$scratch/snapshots.token"
 	expect 'the two ACL rules of permissions.md are sufficient for snapshot save' 0 '^snapshot saved'
 	run snapshot verify "$scratch/saved.snap"
-	allowed 'snapshot verify' 0 'has restored'
+	allowed 'snapshot verify' 0 '^Consul v[0-9.]+.* restored '
 	consul_in consul-0 kv put greeting overwritten >/dev/null
 	run snapshot restore "$scratch/saved.snap" --yes
 	allowed 'snapshot restore' 0

@@ -55,14 +55,14 @@ expect 'list shows the time in that file' 0 "^$saved_at .* consul-${named_at//:/
 plugin snapshot fetch -n "$namespace" "$scratch/renamed.snap" --saved "$named_at"
 expect '--saved still accepts the time in its name' 0 "^saved +$saved_at "
 plugin snapshot verify -n "$namespace" "$scratch/last.snap"
-expect 'verify restores it into a throwaway server' 0 'has restored' '^keys +1 +1$'
+expect 'verify restores it into a throwaway server' 0 '^Consul v[0-9.]+.* restored ' '^keys +1 +1$'
 tests/e2e/backup/spoil.py record <"$scratch/last.snap" >"$scratch/spoiled.snap"
 plugin snapshot verify -n "$namespace" "$scratch/spoiled.snap"
 expect "and fails with Consul's words for a file that it cannot load" 1 'cannot restore .*failed to restore snapshot'
 
 head -c 400000 /dev/urandom | base64 | head -c 400000 | "$KUBECTL_CONSUL" exec -n "$namespace" kv put large - >/dev/null
 plugin snapshot schedule -n "$namespace" --keep 1000
-expect 'it warns of snapshots that do not fit' 0 'Warning: the claim has 100.* MiB, but 1000 snapshots'
+expect 'it warns of snapshots that do not fit' 0 'Warning: the PVC.s size is 100.* MiB, but 1000 snapshots'
 
 is_among_all() { plugin health -A; grep -E "^HEALTHY +$namespace " <<<"$out"; }
 until_true 300 is_among_all
@@ -71,7 +71,7 @@ plugin health -A --as someone-without-rights
 expect 'without the right to search it says what is missing' 1 'list statefulsets \(apps\) and pods in all namespaces'
 
 plugin snapshot schedule -n "$namespace" --remove
-expect 'the schedule can be removed' 0 '^cronjob.batch/consul-snapshot deleted$' 'stay in persistentvolumeclaim/consul-snapshots'
+expect 'the schedule can be removed' 0 '^cronjob.batch/consul-snapshot deleted$' 'are kept in persistentvolumeclaim/consul-snapshots'
 plugin snapshot schedule -n "$namespace"
 expect 'and made again, with the same claim' 0 '^persistentvolumeclaim/consul-snapshots unchanged$'
 plugin uninstall -n "$namespace" --yes

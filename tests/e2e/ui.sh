@@ -15,7 +15,7 @@ mkfifo "$scratch/keys"
 script -qefc "'$KUBECTL_CONSUL' ui -n $namespace --no-browser" "$scratch/ui" <"$scratch/keys" >/dev/null 2>&1 &
 ui_pid=$!
 exec 5>"$scratch/keys"
-until_true 60 grep -q 'Ctrl-C ends it' "$scratch/ui"
+until_true 60 grep -q 'Press Ctrl-C to stop' "$scratch/ui"
 address=$(grep -oE 'http://127\.0\.0\.1:[0-9]+/ui/' "$scratch/ui")
 check 'ui prints an address without a certificate that browsers do not know' test -n "$address"
 token=$(sed -n 's/^Log in with the token \([0-9a-f-]*\).*/\1/p' "$scratch/ui")

@@ -141,7 +141,7 @@ raced() {
 step_raced_uninstall() { raced step_settings 0 'has changed since the plan' uninstall && earlier='' && run deploy; }
 
 delete_claim() { random "$size" && victim=$cluster-$random && kube delete pvc "data-$victim" --wait=false; }
-step_raced_claim() { no_restart raced delete_claim 4 'would not be kept' uninstall && run replace "$victim" --yes; }
+step_raced_claim() { no_restart raced delete_claim 4 'would be lost: PVC' uninstall && run replace "$victim" --yes; }
 
 finalizers() { kube patch pvc "data-$cluster-1" --type merge -p "{\"metadata\": {\"finalizers\": [\"kubernetes.io/pvc-protection\"$1]}}"; }
 hold_claim() { finalizers ', "example.com/backup"'; }
@@ -197,7 +197,7 @@ run() {
 		ours "$@" --timeout 15m
 	fi
 	[ "$code" != 0 ] && [ "$code" != 3 ] || return 0
-	[[ $again && $1 = uninstall && $err == *'there is nothing of a cluster'* ]] && return
+	[[ $again && $1 = uninstall && $err == *'found nothing to delete for a cluster'* ]] && return
 	# The servers that an interrupted run has restarted finish the recovery by themselves.
 	[[ $again && $1 = recover && $err == *'there is nothing to recover'* ]] && return
 	echo "exit code $code: $*"
@@ -307,7 +307,7 @@ works() { app_works "$1" mesh "$($dns && echo dns)"; }
 # Each loss that was named for it takes a restart of the application.
 follow_plans() {
 	was_said "has the services? [^:]*$1[^:]*: lost|rollout restart deployment/$1" ||
-		{ [ "$1" = direct ] && was_said 'sessions that applications had with [^:]* are not recovered'; } || return 0
+		{ [ "$1" = direct ] && was_said 'sessions that applications registered with [^:]* will not be recovered'; } || return 0
 	echo "$1 restarts, as the plan has said" >>"$scratch/notes"
 	lost_locks[$1]=0
 	app_restart "$1"

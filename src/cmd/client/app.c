@@ -49,11 +49,11 @@ static int check_name(const char *name, struct err *err)
 	size_t length = strlen(name);
 
 	if (str_equal(name, "consul"))
-		return err_set(err, ERR_USAGE, "\"consul\" cannot be the name of a service: it is that of the servers");
+		return err_set(err, ERR_USAGE, "invalid service name \"consul\": the name is reserved for the servers");
 	if (length > 0 && length <= SERVICE_NAME_MAX && strspn(name, ALPHANUMERIC "-_") == length &&
 	    strchr(ALPHANUMERIC, name[0]) && strchr(ALPHANUMERIC, name[length - 1]))
 		return 0;
-	err_set(err, ERR_USAGE, "\"%s\" cannot be the name of a service", shown);
+	err_set(err, ERR_USAGE, "invalid service name \"%s\"", shown);
 	return err_hint(err, "use at most %d lower-case letters and digits, with - or _ between them",
 	                SERVICE_NAME_MAX);
 }
@@ -68,14 +68,14 @@ static int check_options(const struct client_options *options, struct err *err)
 		               "--remove revokes the whole token, and cannot be combined with --key-prefix, --policy, "
 		               "--through or --address-format");
 	if (prefixes->count > PREFIXES_MAX)
-		return err_set(err, ERR_USAGE, "--key-prefix can be given at most %d times", PREFIXES_MAX);
+		return err_set(err, ERR_USAGE, "--key-prefix can be specified at most %d times", PREFIXES_MAX);
 	for (size_t i = 0; i < prefixes->count; i++) {
 		const char *prefix = prefixes->items[i];
 
 		if (!*prefix || *prefix == '/' || str_ends_with(prefix, "*"))
-			return err_set(err, ERR_USAGE,
-			               "--key-prefix must be the beginning of keys, such as web/, without a / before "
-			               "it or a * after it");
+			return err_set(
+			    err, ERR_USAGE,
+			    "--key-prefix must be a key prefix such as web/, without a leading / or a trailing *");
 		/* HCL does not process escape sequences after "${", so such a prefix cannot be quoted in a policy. */
 		if (str_has_odd(prefix) || str_has_control(prefix) || strstr(prefix, "${"))
 			return err_set(err, ERR_USAGE, "--key-prefix cannot contain invisible characters or \"${\"");
@@ -124,7 +124,7 @@ static int check_service_rights(const struct client_run *run, struct err *err)
 	};
 
 	return client_check_rights(
-	    run, "The token may register this service and its sidecar proxy, and read all services and nodes.", rights,
+	    run, "The token can register this service and its sidecar proxy, and read all services and nodes.", rights,
 	    ARRAY_SIZE(rights), err);
 }
 
@@ -134,8 +134,8 @@ static int check_key_rights(const struct client_run *run, struct err *err)
 	struct acl_right rights[ACL_RIGHTS_MAX] = { { "session", "", "write", false }, { "agent", "", "read", false } };
 	_cleanup_free_ char *list = strv_join(prefixes, ", ", " or ");
 	_cleanup_free_ char *sentence =
-	    xasprintf("The token may read, write and lock keys that begin with %s. For `consul lock` it may also "
-	              "create and end any session, and read the agents' settings, metrics and logs.",
+	    xasprintf("The token can read, write and lock keys that start with %s. To support `consul lock`, it can "
+	              "also create and destroy any session, and read the agents' settings, metrics and logs.",
 	              list);
 
 	if (prefixes->count == 0 || !run->secret.has_token)
@@ -170,7 +170,7 @@ static int tell_policies(const struct client_run *run, struct err *err)
 		}
 	list = list_names(&names);
 	if (names.count > 0)
-		cmd_notify(run->context, "The token also has %s, whose rules can add or deny rights.", list);
+		cmd_notify(run->context, "The token also has %s, whose rules can grant or deny permissions.", list);
 	return 0;
 }
 
@@ -201,13 +201,13 @@ static int connect_app(struct client_run *run, struct err *err)
 	    check_service_rights(run, err) < 0 || check_key_rights(run, err) < 0 || tell_policies(run, err) < 0)
 		return -1;
 	if (!run->secret.has_token && run->options->policies.count + run->options->key_prefixes.count > 0)
-		cmd_notify(run->context,
-		           "Warning: --policy and --key-prefix have no effect; give them again when ACLs are on.");
+		cmd_notify(run->context, "Warning: --policy and --key-prefix have no effect because ACLs are disabled. "
+		                         "Pass them again after you enable ACLs.");
 	for (size_t i = 0; i < advice.count; i++)
 		cmd_notify(run->context, "%s", advice.items[i]);
 	if (changed)
 		cmd_notify(run->context,
-		           "Restart the pods that use the Secret: most programs read it only at their start.");
+		           "Restart the pods that use the Secret, because most applications read it only at startup.");
 	json_set(run->values, "secret", json_string(run->secret.name));
 	manual_print_text(run->context->output, "app", run->values, "");
 	return client_check_network(run, err);
@@ -228,8 +228,8 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 	run.secret.token_key = "CONSUL_HTTP_TOKEN";
 	run.secret.grant.service = service;
 	if (run.options->remove && run.secret.has_token)
-		cmd_notify(context, "Without the token, running pods lose their access, and agents can no longer "
-		                    "update their services.");
+		cmd_notify(context, "After the token is revoked, running pods lose access to Consul, and agents can no "
+		                    "longer update the application's services.");
 	return run.options->remove ? client_secret_remove(&run.secret, err) : connect_app(&run, err);
 }
 

@@ -47,8 +47,8 @@ static const cJSON *object_of(const struct kube_call *call)
 
 static void advise_on_new_agents(const struct client_run *run, struct strv *advice)
 {
-	strv_add(advice,
-	         "If the application registers or locks, add --through agent after you have applied the output of:");
+	strv_add(advice, "If the application registers services or uses locks, it needs client agents. Apply the "
+	                 "output of the following command, then run this command again with --through agent:");
 	strv_take(advice, printed_text(cluster_target(run->cluster), "  kubectl consul client agent {set}"));
 }
 
@@ -57,25 +57,24 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 {
 	const struct err *unread = &objects->agents->err;
 
-	strv_add(advice, "The servers' address is suitable for lookups and keys. A registered service or a lock "
-	                 "depends on the one server that accepted it.");
+	strv_add(advice, "The servers' address is suitable for service lookups and key/value access. However, a "
+	                 "registered service or a lock depends on the one server that accepted it.");
 	if (has_agents)
-		strv_add(advice, "If the application registers or locks, run this again with --through agent.");
+		strv_add(advice, "If the application registers services or uses locks, run this command again with "
+		                 "--through agent.");
 	else if (agent_view_has_client(&run->caller.server->view))
 		strv_addf(advice,
-		          "If the application registers or locks, give it the address of a client agent. Some run, but "
-		          "no way to them is known%s%s",
+		          "If the application registers services or uses locks, configure it with the address of a "
+		          "client agent. Client agents are running, but their address could not be determined%s%s",
 		          err_is_set(unread) ? ": " : ".", err_is_set(unread) ? unread->message : "");
 	else if (statefulset_is_ours(&run->state.set))
 		advise_on_new_agents(run, advice);
 	else
-		strv_add(advice, "If the application registers or locks, run client agents (in HashiCorp's chart: "
-		                 "client.enabled), and then add --through agent.");
+		strv_add(advice, "If the application registers services or uses locks, run client agents "
+		                 "(client.enabled in HashiCorp's chart), and then add --through agent.");
 	if (json_bool_at(object_of(objects->service), "spec.publishNotReadyAddresses", false))
-		strv_add(
-		    advice,
-		    "The Service at that address also lists servers that are not ready: the application must repeat a "
-		    "request that fails.");
+		strv_add(advice, "The Service at that address also includes servers that are not ready, so the "
+		                 "application must retry failed requests.");
 }
 
 static int choose(struct client_run *run, const struct objects *objects, cJSON *texts, struct strv *advice,
@@ -95,10 +94,11 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	else
 		run->secret.uses_agent = run->options->through == THROUGH_AGENT;
 	if (run->secret.uses_agent && (!address || (!used_agent && objects->agents->err.kind == ERR_NOT_FOUND))) {
-		err_set(err, ERR_REFUSED, "no way to client agents is known: %s",
+		err_set(err, ERR_REFUSED, "cannot determine the address of the client agents: %s",
 		        agents ? "they have no hostPort that works with the servers' CA"
 		               : objects->agents->err.message);
-		return err_hint(err, "give --through servers, or set up the agents: kubectl consul explain clients");
+		return err_hint(err,
+		                "pass --through servers, or set up client agents; see: kubectl consul explain clients");
 	}
 	/* The node's address differs from pod to pod, so it goes into the printed pod spec instead of the Secret. */
 	if (run->secret.uses_agent)
@@ -108,7 +108,7 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	if (!run->secret.uses_agent)
 		advise_on_servers(run, objects, has_agents, advice);
 	else if (!has_agents)
-		strv_add(advice, "Found no client agent that is ready. The pod's node must have one, unless you use "
+		strv_add(advice, "Found no ready client agent. The pod's node must run a client agent, unless you use "
 		                 "--through servers.");
 	return 0;
 }
@@ -200,7 +200,8 @@ int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice
 	struct objects objects;
 
 	if (str_is_empty(service))
-		return err_set(err, ERR_REFUSED, "%s names no Service: its address is not known", set->name);
+		return err_set(err, ERR_REFUSED, "cannot determine the address of %s: it has no serviceName",
+		               set->name);
 	objects.secret =
 	    kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, run->secret.namespace_name, run->secret.name));
 	objects.service = kube_batch_get(&batch, kube_object_path(KUBE_SERVICES, run->state.namespace_name, service));

@@ -11,8 +11,8 @@
 #include "util/json.h"
 
 #define RIGHTS                                                                                                         \
-	"Every program that reaches the servers may read all services and nodes, with their addresses, tags and "      \
-	"health checks, by DNS and by HTTP. This policy gives no right on keys, and none to write."
+	"Any program that can reach the servers can read all services and nodes, with their addresses, tags and "      \
+	"health checks, using DNS or HTTP. This policy grants no access to keys, and no write access."
 
 static const struct acl_grant grant = {
 	.policy = CLIENT_DNS_POLICY,
@@ -64,7 +64,9 @@ static int find_address(struct client_run *run, struct err *err)
 	ip = json_string_at(service, "spec.clusterIP");
 	port = json_int_at(json_named(json_at(service, "spec.ports"), "dns-udp"), "port", 0);
 	if (!ip || !parse_is_ip(ip) || port <= 0) {
-		cmd_notify(run->context, "Warning: no block for CoreDNS: no service/%s has an IP and a port dns-udp.",
+		cmd_notify(run->context,
+		           "Warning: cannot print the CoreDNS block: found no service/%s with a cluster IP and a port "
+		           "named dns-udp.",
 		           name);
 		return 0;
 	}
@@ -83,8 +85,8 @@ static int find_address(struct client_run *run, struct err *err)
  */
 static int set_policy(struct client_run *run, struct err *err)
 {
-	static const char *const changes[2][2] = { { "is not a policy of", "removed from" },
-		                                   { "added to", "is already a policy of" } };
+	static const char *const changes[2][2] = { { "is not attached to", "removed from" },
+		                                   { "added to", "is already attached to" } };
 	const struct client_access *seen = &run->state.diagnostics.clients;
 	const bool wanted = !run->options->remove;
 	bool had = false, is_open;
@@ -96,7 +98,8 @@ static int set_policy(struct client_run *run, struct err *err)
 	if (acl_anonymous_set(&run->caller, &grant, wanted, run->secret.dry_run || is_open, &had, err) < 0)
 		return -1;
 	if (is_open && !had) {
-		cmd_notify(run->context, "DNS finds %s already, so the ACLs stay. No other name was tried.",
+		cmd_notify(run->context,
+		           "DNS already resolves %s, so the ACLs were not changed. No other name was tested.",
 		           seen->dns_name);
 		return 0;
 	}
@@ -114,12 +117,13 @@ static int tell_answer(struct client_run *run, struct err *err)
 	if (client_access_ask_dns(run->caller.client, &run->state, run->caller.deadline_ms, err) < 0)
 		return -1;
 	if (!seen->dns_name)
-		cmd_notify(run->context, "Not checked: whether DNS answers. The leader could not be asked.");
+		cmd_notify(run->context, "Not checked: whether DNS queries succeed. The leader could not be queried.");
 	else if (seen->dns_code != 0 && !run->options->remove)
-		cmd_notify(run->context, "Warning: DNS does not find %s; the servers may use another token for it.",
+		cmd_notify(run->context,
+		           "Warning: DNS does not resolve %s. The servers may use a different token for DNS queries.",
 		           seen->dns_name);
 	else if (seen->dns_code == 0 && run->options->remove)
-		cmd_notify(run->context, "DNS still finds %s, by other rights.", seen->dns_name);
+		cmd_notify(run->context, "DNS still resolves %s, because other permissions allow it.", seen->dns_name);
 	return 0;
 }
 

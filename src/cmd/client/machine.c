@@ -179,8 +179,8 @@ static void print_token(const struct machine_run *run)
 		print_line(run, "  ACL token: none, because ACLs are disabled");
 	else if (run->has_new_token)
 		print_line(run,
-		           "  ACL token: %s; may change the node %s and the services %s and %s-sidecar-proxy, "
-		           "and read all nodes and services",
+		           "  ACL token: %s; can modify the node %s and the services %s and %s-sidecar-proxy, and read "
+		           "all nodes and services",
 		           run->dry_run ? "would be created" : "created", run->name, run->name, run->name);
 	else
 		print_line(run, "  ACL token: unchanged");

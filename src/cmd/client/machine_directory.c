@@ -43,13 +43,13 @@ int machine_directory_check(const struct machine_directory *directory, struct er
 	struct stat info;
 
 	if (!*directory->path)
-		return err_set(err, ERR_CONFIG, "the name of the directory is empty");
+		return err_set(err, ERR_CONFIG, "the directory name is empty");
 	if (lstat(directory->path, &info) < 0)
 		return errno == ENOENT ? 0 : err_set(err, ERR_CONFIG, "cannot write %s: %s", shown, strerror(errno));
 	if (!S_ISDIR(info.st_mode)) {
 		err_set(err, ERR_CONFIG, "%s is %s", shown,
 		        S_ISLNK(info.st_mode) ? "a symbolic link" : "not a directory");
-		return err_hint(err, "give the path of a directory after the machine's name");
+		return err_hint(err, "specify the path of a directory after the machine's name");
 	}
 	for (enum machine_file file = 0; file < MACHINE_FILES; file++)
 		if (check_file(directory, file, err) < 0)

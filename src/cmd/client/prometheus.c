@@ -37,33 +37,36 @@ static const struct option prometheus_option_table[] = {
 static int check_servers(const struct client_run *run, struct err *err)
 {
 	if (!run->self->has_metrics) {
-		err_set(err, ERR_REFUSED,
-		        "%s does not offer the metrics that the rules need: in its telemetry, "
-		        "prometheus_retention_time must be set, disable_hostname true, and metrics_prefix \"consul\"",
-		        run->caller.server->name);
+		err_set(
+		    err, ERR_REFUSED,
+		    "%s does not expose the metrics that the alerting rules need: its telemetry settings must have "
+		    "prometheus_retention_time set, disable_hostname set to true, and metrics_prefix set to \"consul\"",
+		    run->caller.server->name);
 		if (statefulset_is_ours(&run->state.set))
-			return printed_hint_command(err, cluster_target(run->cluster),
-			                            "unless your own settings say otherwise, this sets them (all "
-			                            "servers restart, one at a time)",
-			                            "deploy --metrics");
+			return printed_hint_command(
+			    err, cluster_target(run->cluster),
+			    "to set them, unless your own settings override them (all servers restart, one at a time)",
+			    "deploy --metrics");
 		return err_hint(err,
-		                "add this to the servers' settings, in HashiCorp's chart to server.extraConfig: "
+		                "add this to the servers' configuration (server.extraConfig in HashiCorp's chart): "
 		                "{\"telemetry\":{\"prometheus_retention_time\":\"5m\",\"disable_hostname\":true}}");
 	}
 	if (parse_version_minor(run->self->version) < RULES_MINOR)
 		cmd_notify(run->context,
-		           "Warning: the rules are for Consul 1.%d and newer. With these servers they may fire "
-		           "wrongly, or never.",
+		           "Warning: the alerting rules are written for Consul 1.%d and newer. With these servers, "
+		           "alerts may fire incorrectly or not at all.",
 		           RULES_MINOR);
 	/* The missing metrics are reported in hashicorp/consul, issue 23812. */
 	if (str_starts_with(run->self->version, "2.0."))
-		cmd_notify(run->context, "Warning: the official Consul 2.0.3 offers no metrics of raft, and other 2.0 "
-		                         "releases may not. Then ConsulRepeatedElections and ConsulSlowCommits never "
-		                         "fire: check that Prometheus has consul_raft_commitTime_count.");
+		cmd_notify(
+		    run->context,
+		    "Warning: the official build of Consul 2.0.3 exposes no Raft metrics, and other 2.0 releases may "
+		    "also be affected. Without these metrics, ConsulRepeatedElections and ConsulSlowCommits never "
+		    "fire. Check that Prometheus has the metric consul_raft_commitTime_count.");
 	if (run->state.other_count > 0)
 		cmd_notify(run->context,
-		           "Warning: only the servers of %s are scraped, and the rules take them for the whole "
-		           "cluster.",
+		           "Warning: only the servers of %s are scraped, and the alerting rules treat them as the "
+		           "whole cluster.",
 		           run->state.set.name);
 	return 0;
 }
@@ -127,8 +130,8 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 		if (add_targets(run, err) < 0 || client_add_authority(run, texts, err) < 0 ||
 		    client_secret_write(&run->secret, texts, &changed, &run->token, err) < 0 ||
 		    client_check_rights(run,
-		                        "The token may read the agents' metrics, settings and logs: Consul has no "
-		                        "right for metrics alone.",
+		                        "The token can read the agents' metrics, settings and logs, because Consul has "
+		                        "no permission for metrics alone.",
 		                        &right, 1, err) < 0)
 			return -1;
 	}

@@ -23,11 +23,11 @@ int client_open(struct client_run *run, struct err *err)
 		return -1;
 	run->self = &leader->view.self;
 	if (run->self->role != RAFT_LEADER) {
-		err_set(err, ERR_UNAVAILABLE, "none of the servers that answer is the leader");
+		err_set(err, ERR_UNAVAILABLE, "none of the responding servers is the leader");
 		return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
 	}
 	if (run->self->acls_enabled < 0 || !run->self->datacenter || !run->self->network.dns_domain) {
-		err_set(err, ERR_REFUSED, "%s has not told its settings", leader->name);
+		err_set(err, ERR_REFUSED, "could not read the settings of %s", leader->name);
 		return err_hint(err, "this command needs pods/portforward, and does not work with --via exec");
 	}
 	run->caller = (struct acl_caller){
@@ -69,8 +69,9 @@ int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)
 	if (run->self->https_port <= 0)
 		return 0;
 	if (run->caller.server->agent.wants_certificate)
-		return err_set(err, ERR_REFUSED,
-		               "the servers want a client certificate for HTTPS, and this command makes none");
+		return err_set(
+		    err, ERR_REFUSED,
+		    "the servers require a client certificate for HTTPS, and this command cannot create one");
 	if (client_read_authority(&run->caller, &run->state, &bundle, err) < 0)
 		return -1;
 	json_set(texts, MANIFEST_KEY_AUTHORITY, json_string(bundle));
@@ -85,9 +86,11 @@ void client_tell_rights(const struct client_run *run, const char *rights)
 {
 	if (!run->self->acls_enabled)
 		cmd_notify(run->context,
-		           "ACLs are off: there is no token, and every client may read and write everything.");
+		           "ACLs are disabled, so there is no token, and every client can read and write all data.");
 	else if (run->self->acls_allow == 1)
-		cmd_notify(run->context, "The ACLs allow by default. When they deny: %s", rights);
+		cmd_notify(run->context,
+		           "The default ACL policy is \"allow\". The following applies once it is \"deny\": %s",
+		           rights);
 	else
 		cmd_notify(run->context, "%s", rights);
 }
@@ -108,7 +111,7 @@ int client_check_rights(const struct client_run *run, const char *sentence, stru
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
 		client_tell_rights(run, sentence);
-		cmd_notify(run->context, "That was not checked: %s",
+		cmd_notify(run->context, "These permissions were not checked: %s",
 		           run->token ? failure.message : "this is a dry run.");
 		return 0;
 	}
@@ -116,8 +119,8 @@ int client_check_rights(const struct client_run *run, const char *sentence, stru
 		has_all &= right->is_granted;
 		if (!right->is_granted)
 			cmd_notify(run->context,
-			           "Warning: Consul denies the token %s:%s for %s. The token may have been edited, or "
-			           "one of its policies denies that.",
+			           "Warning: the token is denied the permission %s:%s for %s. The token may have been "
+			           "edited, or one of its policies denies the permission.",
 			           right->resource, right->access, *right->name ? right->name : "all names");
 	}
 	if (has_all)

@@ -201,8 +201,9 @@ void health_all_screen(const struct health_all *all, bool with_header, const str
 	else
 		buf_adds(out, "No Consul servers found.\n");
 	if (all->unread.count > 0)
-		buf_addf(out, "\n%zu namespace%s not checked: you may not read %s.\n", all->unread.count,
-		         all->unread.count == 1 ? " was" : "s were", all->unread.count == 1 ? "it" : "them");
+		buf_addf(out, "\n%zu namespace%s not checked: you do not have permission to read %s.\n",
+		         all->unread.count, all->unread.count == 1 ? " was" : "s were",
+		         all->unread.count == 1 ? "it" : "them");
 }
 
 char *health_all_line(const struct health_all *all)

@@ -68,7 +68,7 @@ static int suggest_clusters(const struct consul_cluster *cluster, const struct f
 	    xasprintf("health --from %s/%s/%s", reference->namespace_name, reference->kind->word, reference->name);
 
 	buf_adds(&hint,
-	         "-n selects the namespace of the Consul servers, and --from can name the application's namespace:");
+	         "-n selects the namespace of the Consul servers. Specify the application's namespace in --from:");
 	for (size_t i = 0; i < CHOICES_MAX && (i == 0 || i < found->names.count); i++) {
 		_cleanup_free_ char *command = NULL;
 		const size_t index = chosen >= 0 ? (size_t)chosen : i;

@@ -88,14 +88,14 @@ static int read_survey(struct reap_run *run, struct survey *survey, struct err *
 	if (choose_server(run->base.context, NULL, &survey->state, &server, err) < 0)
 		return -1;
 	if (run->base.live.term.is_tty)
-		live_show(&run->base.live, "reading Consul's entries, and the pods\n",
-		          "reading Consul's entries, and the pods");
+		live_show(&run->base.live, "reading Consul's entries and the pods\n",
+		          "reading Consul's entries and the pods");
 	status = catalog_read(&request, &survey->catalog, err);
 	survey->read_ms = clock_monotonic_ms();
 	term_live_clear(&run->base.live);
 	if (status < 0 && err->kind == ERR_TOO_LARGE) {
 		err->kind = ERR_REFUSED;
-		return err_hint(err, "for the limits, and ways around them: kubectl consul explain reap");
+		return err_hint(err, "for the limits and workarounds, see: kubectl consul explain reap");
 	}
 	if (status < 0)
 		return err->kind == ERR_UNAVAILABLE
@@ -154,24 +154,24 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 	agent_names = list_names(&agents);
 	if (agents.count > 0)
 		strv_addf(notes,
-		          "dead instances stay at the agents of %s, whose pods were not found beside the servers: "
-		          "deregister them there",
+		          "dead instances on the agents of %s are not removed, because the agents' pods were not found "
+		          "in the servers' namespace; deregister the instances on those agents",
 		          agent_names);
 	if (with_agents > 0)
-		strv_addf(notes, "Consul removes %zu dead service instance%s with these agents", with_agents,
-		          PLURAL(with_agents));
+		strv_addf(notes, "Consul will remove %zu dead service instance%s together with these agents",
+		          with_agents, PLURAL(with_agents));
 	if (by_address > 0)
 		strv_addf(notes,
-		          "%zu %s as dead only if the list of pods is complete: no listed pod has %s. A proxy that "
-		          "filters lists can hide a running pod; no filter was detected, but not every filter can be",
-		          by_address, by_address == 1 ? "entry counts" : "entries count",
+		          "%zu %s considered dead because no listed pod has %s. This is correct only if the pod list "
+		          "is complete. An access proxy that filters lists can hide a running pod. No such filter was "
+		          "detected, but detection is not always possible",
+		          by_address, by_address == 1 ? "entry is" : "entries are",
 		          by_address == 1 ? "its address" : "their addresses");
 	if (plan->unused.count > 0)
-		strv_addf(
-		    notes,
-		    "--dead has no effect for %s: give the name of an unknown entry, as -o wide shows it. Entries "
-		    "that are alive or are not pods are never removed",
-		    unused);
+		strv_addf(notes,
+		          "--dead has no effect for %s: specify the name of an entry with the state \"unknown\", as "
+		          "shown by -o wide. Entries that are alive or are not pods are never removed",
+		          unused);
 	for (size_t i = 0; i < plan->catalog.unchecked.count; i++)
 		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);
 }
@@ -261,7 +261,7 @@ static size_t choose(struct reap_run *run, const struct survey *now, struct cata
 
 static void show_progress(struct reap_run *run)
 {
-	_cleanup_free_ char *line = xasprintf("%zu of %zu entries done", run->done, run->planned),
+	_cleanup_free_ char *line = xasprintf("%zu of %zu entries processed", run->done, run->planned),
 	                    *block = xasprintf("%s\n", line);
 
 	if (!run->base.live.term.is_tty && clock_monotonic_ms() - run->told_ms < LINE_EVERY_MS)
@@ -340,9 +340,9 @@ static int carry_out(struct reap_run *run, struct err *err)
 	term_live_clear(&base->live);
 	cmd_end_line(context, err);
 	print_outcome(run, OUTCOME_REMOVED, "removed");
-	print_outcome(run, OUTCOME_CHANGED, "skipped, because gone or not as in the plan");
+	print_outcome(run, OUTCOME_CHANGED, "skipped (already removed, or changed since the plan)");
 	print_outcome(run, OUTCOME_FAILED, "failed");
-	print_outcome(run, OUTCOME_PLANNED, "not known to be removed");
+	print_outcome(run, OUTCOME_PLANNED, "removal not confirmed");
 	if (status == 0 && err_move(err, &run->refusal) == 0)
 		return 0;
 	if (status == 0)

@@ -88,16 +88,17 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 	if (newest && !is_ambiguous)
 		return newest;
 	if (is_ambiguous)
-		err_set(err, ERR_REFUSED, "%s has snapshots of several schedules: choose with --series or --saved",
+		err_set(err, ERR_REFUSED,
+		        "%s contains snapshots from several schedules: select one with --series or --saved",
 		        places->settings.remote.path);
 	else if (options->saved || options->series)
-		err_set(err, ERR_NOT_FOUND, "no such snapshot was found");
+		err_set(err, ERR_NOT_FOUND, "no matching snapshot was found");
 	else if (options->from.path)
-		err_set(err, ERR_NOT_FOUND, "%s has no snapshot", options->from.path);
+		err_set(err, ERR_NOT_FOUND, "%s contains no snapshots", options->from.path);
 	else
-		err_set(err, ERR_NOT_FOUND, "no snapshot of this schedule was found");
+		err_set(err, ERR_NOT_FOUND, "no snapshot from this schedule was found");
 	if (places->list.count > 0)
-		printed_hint_command(err, cluster_target(places->cluster), "to see those that are there", words);
+		printed_hint_command(err, cluster_target(places->cluster), "to list the available snapshots", words);
 	return NULL;
 }
 
@@ -122,8 +123,10 @@ static int check_no_loss(const struct fetch_options *options, const struct place
 		return 0;
 	before = clock_format_rfc3339(held->saved_at);
 	after = clock_format_rfc3339(newest->saved_at);
-	err_set(err, ERR_REFUSED, "choose a snapshot, because data may have been lost: %s", held->held_because);
-	err_hint(err, "for one from before that: add --saved %s\nfor the newest: add --saved %s", before, after);
+	err_set(err, ERR_REFUSED, "you must select a snapshot, because data may have been lost: %s",
+	        held->held_because);
+	err_hint(err, "for a snapshot from before the loss, add --saved %s\nfor the newest snapshot, add --saved %s",
+	         before, after);
 	return printed_hint_command(err, cluster_target(places->cluster), "to compare them", words);
 }
 
@@ -144,15 +147,15 @@ static int copy(const struct cmd_context *context, const struct places *places, 
 	    temporary_pod_command(pod, item->is_remote ? "read_remote" : "read_claim", item->name);
 	struct snapshot_info info = { 0 };
 
-	cmd_notify(context, "Copying %s from the %s.%s", item->name, item->is_remote ? "remote" : "claim",
-	           item->is_verified ? "" : " No job has verified it.");
+	cmd_notify(context, "Copying %s from the %s.%s", item->name, item->is_remote ? "remote" : "PVC",
+	           item->is_verified ? "" : " The snapshot has not been verified by a job.");
 	if (snapshot_copy(places->cluster->client, &command, &target, clock_later(pod->deadline_ms, target.idle_ms),
 	                  &info, err) < 0)
 		return err_wrap(err, "cannot copy %s", item->name);
 	if (info.saved_at > 0 && info.saved_at != item->saved_at)
 		cmd_notify(context,
-		           "The list shows the time in the file's name, which an earlier release took from the end of "
-		           "the download. --saved accepts both times.");
+		           "`snapshot list` shows a different time for this snapshot, because an earlier release named "
+		           "the file after the time at which its download finished. --saved accepts both times.");
 	return snapshot_file_print_saved(context, path, &info, clock_wall_s(), err);
 }
 

@@ -74,7 +74,7 @@ static int read_all(struct reading *reading, struct err *err)
 	if (status == 0)
 		status = snapshot_check_finish(reading->check, &reading->file->info, err);
 	if (status < 0 && !reading->is_again)
-		return err_wrap(err, "%s is damaged, or not a snapshot of Consul", reading->file->shown);
+		return err_wrap(err, "%s is damaged, or is not a Consul snapshot", reading->file->shown);
 	return status;
 }
 
@@ -159,8 +159,8 @@ int snapshot_file_check_output(const struct cmd_context *context, const char *pa
 {
 	if (!str_equal(path, "-") || !context->output_term.is_tty)
 		return 0;
-	err_set(err, ERR_USAGE, "a snapshot is not text, and standard output is a terminal");
-	return err_hint(err, "name a file, or redirect the output");
+	err_set(err, ERR_USAGE, "cannot write a binary snapshot to a terminal");
+	return err_hint(err, "specify a file name, or redirect the output");
 }
 
 int snapshot_file_print_saved(const struct cmd_context *context, const char *path, const struct snapshot_info *info,
@@ -186,11 +186,11 @@ const char *snapshot_file_open_warning(const struct snapshot_info *info, const s
 	if (info->counts[SNAPSHOT_TOKENS] == 0)
 		return NULL;
 	if (server->acls_enabled == 0)
-		return "Warning: the file has ACL tokens, and this cluster has no ACLs. Every program that reaches the "
-		       "servers can read and change the restored data.";
+		return "Warning: the snapshot contains ACL tokens, but ACLs are disabled in this cluster. Any program "
+		       "that can reach the servers can read and change the restored data.";
 	if (server->acls_allow > 0)
-		return "Warning: the file has ACL tokens, and this cluster's default policy is allow. Programs without "
-		       "a token can read and change the restored data, unless a rule denies that.";
+		return "Warning: the snapshot contains ACL tokens, but this cluster's default ACL policy is \"allow\". "
+		       "Programs without a token can read and change the restored data, unless a rule denies access.";
 	return NULL;
 }
 
@@ -231,7 +231,7 @@ void snapshot_file_describe(const struct snapshot_info *info, int64_t now_s, str
 	add_number(out, "format version", (uint64_t)info->version);
 	add(out, "size", size);
 	if (!info->counted) {
-		add(out, "content", "not known: it is whole, but has data that this program cannot read");
+		add(out, "content", "unknown: the file is intact, but the plugin cannot parse its data");
 		return;
 	}
 	for (enum snapshot_kind kind = 0; kind < SNAPSHOT_KINDS; kind++)

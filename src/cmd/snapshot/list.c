@@ -149,7 +149,8 @@ static void notify_held(const struct cmd_context *context, const struct places *
 		cmd_notify(context, "Snapshots are held because %s.", reasons.items[i]);
 	for (size_t i = 0; i < unheld.count; i++)
 		cmd_notify(context,
-		           "Warning: the limit of --max-holds %" PRId64 " is reached, so this loss is not held: %s.",
+		           "Warning: the limit --max-holds %" PRId64
+		           " has been reached, so no snapshots are held for this data loss: %s.",
 		           places->settings.max_holds, unheld.items[i]);
 	if (places->settings.max_holds == 0)
 		cmd_notify(context, "Holds are disabled for this schedule (--max-holds 0).");
@@ -167,7 +168,8 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 	else if (places.list.count > 0)
 		places_print(context, &places.list, options->output == LIST_WIDE);
 	else
-		cmd_notify(context, "No snapshots found%s.", places.is_partial ? " in the other place" : "");
+		cmd_notify(context, "No snapshots found%s.",
+		           places.is_partial ? " in the location that could be read" : "");
 	if (options->output != LIST_JSON)
 		notify_held(context, &places);
 	if (options->output != LIST_JSON && !options->from.path)

@@ -102,12 +102,11 @@ static int use_schedule(const struct cmd_context *context, struct places *places
 	if (read_object(places, KUBE_CLAIMS, "-snapshots", &claim, err) < 0)
 		return -1;
 	if (claim) {
-		cmd_notify(context, "There is no schedule: reading only persistentvolumeclaim/%s-snapshots.",
+		cmd_notify(context, "No snapshot schedule exists, so only persistentvolumeclaim/%s-snapshots is read.",
 		           cluster_name(cluster));
 		return make_template(NULL, places, err);
 	}
-	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", cluster->namespace_name,
-	        cluster_name(cluster));
+	err_set(err, ERR_NOT_FOUND, "%s/%s has no snapshot schedule", cluster->namespace_name, cluster_name(cluster));
 	return err_hint(err, "to read a remote, add --from REMOTE and --remote-secret NAME");
 }
 
@@ -166,14 +165,14 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 	const bool is_given = !str_is_empty(from->path);
 
 	if (!is_given && (from->secret || from->account || from->image))
-		return err_set(err, ERR_USAGE, "--remote-secret, --service-account and --rclone-image need --from");
+		return err_set(err, ERR_USAGE, "--remote-secret, --service-account and --rclone-image require --from");
 	if (remote_name_check(from->path, "--from", err) < 0 || connect_open(context, &ret->cluster, err) < 0)
 		return -1;
 	if ((is_given ? make_template(from, ret, err) : use_schedule(context, ret, err)) < 0)
 		return -1;
 	ret->settings = snapshot_pod_settings(ret->template);
 	if (!ret->settings.has_claim && !ret->settings.remote.path)
-		return err_set(err, ERR_INVALID, "cronjob.batch/%s-snapshot has neither a claim nor a remote",
+		return err_set(err, ERR_INVALID, "cronjob.batch/%s-snapshot has neither a PVC nor a remote",
 		               cluster_name(ret->cluster));
 	if (!ret->settings.has_claim || !ret->settings.remote.path)
 		return list_place(context, ret, !ret->settings.has_claim, err);

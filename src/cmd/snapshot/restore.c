@@ -73,7 +73,7 @@ static int check_leader(const struct restore_run *run, struct err *err)
 {
 	if (run->leader->view.self.role == RAFT_LEADER)
 		return 0;
-	err_set(err, ERR_UNAVAILABLE, "no server is the leader, and only the leader can restore a snapshot");
+	err_set(err, ERR_UNAVAILABLE, "the cluster has no leader, and only the leader can restore a snapshot");
 	return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
 }
 
@@ -117,8 +117,8 @@ static int read_present(struct restore_run *run, struct err *err)
 	if (run->lacks_token || !token_unknown)
 		return -1;
 	if (access->given && knows_token_of_file(run))
-		return err_add_hint(err, "the cluster has the ACLs of this file",
-		                    "give a management token from the time when it was saved");
+		return err_add_hint(err, "the cluster already has the ACLs from this snapshot",
+		                    "pass a management token that was valid when the snapshot was saved");
 	if (access->given || !access->found || !(access_is_secured(&run->state.set) || knows_token_of_file(run)))
 		return -1;
 	run->lacks_token = true;
@@ -136,7 +136,7 @@ static int read_credentials(struct restore_run *run, struct err *err)
 	if (reads_acls && !access_is_secured(&run->state.set) && access_token(caller.access) &&
 	    (run->leader->view.self.acls_enabled > 0 || run->present.counts[SNAPSHOT_TOKENS] > 0) &&
 	    owner_acls_read(&caller, &run->saved, &run->owner_acls, err) < 0)
-		return err_wrap(err, "cannot tell whether your ACL token would work after the restore");
+		return err_wrap(err, "cannot determine whether your ACL token would work after the restore");
 	run->clients = (struct restore_clients){ .state = &run->state,
 		                                 .saved = &run->file.credentials,
 		                                 .reads_acls = reads_acls,
@@ -149,8 +149,8 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 	if (run->leader->view.self.acls_enabled == 0)
 		return;
 	if (!run->owner_acls.is_reinstalled)
-		strv_add(notes,
-		         "ACL tokens that were revoked since the snapshot work again, and newer ones stop working.");
+		strv_add(notes, "ACL tokens that were revoked after the snapshot will work again, and newer tokens "
+		                "will stop working.");
 	owner_acls_describe(&run->owner_acls, &run->saved, notes);
 }
 
@@ -181,7 +181,7 @@ static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
 	if (lost_services_find(&caller, &run->file.services, &notes, err) < 0 || read_credentials(run, err) < 0)
 		return -1;
 	if (run->present.counts[SNAPSHOT_SESSIONS] > 0)
-		strv_add(&notes, "Sessions and locks that are newer than the snapshot are lost.");
+		strv_add(&notes, "Sessions and locks that are newer than the snapshot will be lost.");
 	note_tokens(run, &notes);
 	if (open)
 		strv_add(&notes, open);
@@ -205,10 +205,11 @@ static void add_datacenter(const struct restore_run *run, struct buf *out)
 
 	if (!*saved || str_equal(present, saved))
 		return;
-	line = present ? xasprintf("Warning: the file is of datacenter %s, and this cluster is %s. It gets the nodes, "
-	                           "services and ACLs of %s.",
-	                           saved, present, saved)
-	               : xasprintf("The file is of datacenter %s. That of this cluster was not checked.", saved);
+	line = present
+	           ? xasprintf("Warning: the snapshot is from datacenter %s, but this cluster is datacenter %s. The "
+	                       "cluster will get the nodes, services and ACLs of %s.",
+	                       saved, present, saved)
+	           : xasprintf("The snapshot is from datacenter %s. This cluster's datacenter was not checked.", saved);
 	buf_addc(out, '\n');
 	cmd_add_line(out, &run->context->output_term, line, "");
 }
@@ -218,13 +219,15 @@ static void add_lacking_token(const struct restore_run *run, struct buf *out)
 	_cleanup_free_ char *secret = access_secret(&run->state.set, &run->state.owner);
 
 	buf_addc(out, '\n');
-	cmd_add_linef(out, &run->context->output_term, "",
-	              "Consul does not know the token in secret/%s, as after an interrupted restore. %s", secret,
-	              access_is_secured(&run->state.set)
-	                  ? "The ACL bootstrap is reset first, to create it again."
-	                  : "It is first created again as a management token, with a token of the file. Tokens that "
-	                    "agents have lost in that restore do not come back: let the chart's ACL job run again, by "
-	                    "an upgrade of the release.");
+	cmd_add_linef(
+	    out, &run->context->output_term, "",
+	    "Consul does not recognize the token in secret/%s, which can happen after an interrupted restore. %s",
+	    secret,
+	    access_is_secured(&run->state.set)
+	        ? "The ACL bootstrap will be reset first, to recreate the token."
+	        : "The token will first be recreated as a management token, using a token from the snapshot. Tokens "
+	          "that agents lost in the earlier restore are not recreated. To recreate them, upgrade the Helm "
+	          "release, which runs the chart's ACL job again.");
 }
 
 static int print_plan(struct restore_run *run, struct err *err)
@@ -252,7 +255,7 @@ static int print_plan(struct restore_run *run, struct err *err)
 		add_count(table, present->known[kind], present->counts[kind]);
 		add_count(table, wanted->counted, wanted->counts[kind]);
 	}
-	buf_addf(&out, "All data of %s/%s will be replaced by that of %s:\n\n", run->state.namespace_name,
+	buf_addf(&out, "All data in %s/%s will be replaced with the data in %s:\n\n", run->state.namespace_name,
 	         run->state.set.name, run->file.shown);
 	table_render(table, &run->context->output_term, true, &out);
 	add_datacenter(run, &out);
@@ -261,9 +264,9 @@ static int print_plan(struct restore_run *run, struct err *err)
 	if (run->lacks_token)
 		add_lacking_token(run, &out);
 	if (run->options->snapshot_path)
-		buf_addf(&out, "\nThe present data is saved to %s first.\n", run->options->snapshot_path);
+		buf_addf(&out, "\nThe current data will be saved to %s first.\n", run->options->snapshot_path);
 	else
-		buf_adds(&out, "\nThe present data is lost then. --snapshot FILE saves a copy first.\n");
+		buf_adds(&out, "\nThe current data will be lost. To save a copy first, add --snapshot FILE.\n");
 	fputs(buf_text(&out), run->context->output);
 	fflush(run->context->output);
 	return 0;
@@ -279,7 +282,7 @@ static int hint_to_go_on(const struct restore_run *run, struct err *err)
 {
 	_cleanup_free_ char *words = resume_arguments(run->context, (const char *const[]){ "snapshot", NULL });
 
-	return printed_hint_command(err, cluster_target(run->cluster), "to finish it", words);
+	return printed_hint_command(err, cluster_target(run->cluster), "to finish the restore", words);
 }
 
 /*
@@ -301,13 +304,14 @@ static int send_file(struct restore_run *run, struct err *err)
 	struct consul_cluster *cluster = run->cluster;
 	bool in_doubt;
 
-	cmd_notify(run->context, "Restoring %s. Consul checks the data, and gives it to all servers.", run->file.shown);
+	cmd_notify(run->context, "Restoring %s. Consul verifies the data and replicates it to all servers.",
+	           run->file.shown);
 	if (restore_send(cluster->client, run->leader, &cluster->access, run->file.fd, run->file.info.bytes,
 	                 run->deadline_ms, idle_ms(run), &in_doubt, err) == 0)
 		return 0;
 	if (!in_doubt)
 		return err_wrap(err, "cannot restore %s", run->file.shown);
-	err_wrap(err, "Consul has not confirmed the restore of %s, but may have replaced all data by it",
+	err_wrap(err, "Consul did not confirm the restore of %s, but may already have replaced all data",
 	         run->file.shown);
 	return hint_to_go_on(run, err);
 }
@@ -361,7 +365,7 @@ static int restore(struct restore_run *run, struct err *err)
 	fflush(output);
 	if (repair(run, &progress, err) == 0)
 		return 0;
-	err_wrap(err, "the data is restored, but does not fit the servers yet");
+	err_wrap(err, "the data was restored, but the repairs after the restore did not finish");
 	return hint_to_go_on(run, err);
 }
 

@@ -70,7 +70,7 @@ static int read_acls(const struct acl_caller *caller, struct restore_clients *cl
 	if (token_holders_list_logins(caller->client, caller->access, caller->server, caller->deadline_ms,
 	                              &clients->logins, err) == 0)
 		predict_logins(clients);
-	else if (note_unchecked(clients, "which pods lose their login token", err) < 0)
+	else if (note_unchecked(clients, "which pods will lose their login token", err) < 0)
 		return -1;
 	if (auth_methods_read(caller, &request, &clients->methods, err) < 0)
 		return note_unchecked(clients, "whether the auth methods keep working", err);
@@ -181,10 +181,11 @@ static void add_restarts(const struct restore_clients *clients, const char *head
 	if (steps.count == 0)
 		return;
 	name_workloads(clients, loses_token,
-	               "The file lacks the login tokens of these workloads, which log in only when their pods start",
+	               "The snapshot does not contain the login tokens of these workloads, which log in only when "
+	               "their pods start",
 	               lines);
-	name_workloads(clients, holds_former_certificate, "These workloads hold certificates of the former mesh CA",
-	               lines);
+	name_workloads(clients, holds_former_certificate,
+	               "These workloads hold certificates signed by the previous mesh CA", lines);
 	name_workloads(clients, gets_new_token, "These workloads must load a reissued token", lines);
 	strv_add(lines, heading);
 	restart_steps_lines(&steps, lines);
@@ -200,8 +201,8 @@ static void add_other_logins(const struct restore_clients *clients, struct strv 
 	list = list_names(&names);
 	if (names.count > 0)
 		strv_addf(lines,
-		          "The file lacks %zu login token%s that no known workload holds: %s. Restart any client that "
-		          "still uses such a token.",
+		          "The snapshot is missing %zu login token%s that no known workload holds: %s. Restart any "
+		          "client that still uses such a token.",
 		          names.count, PLURAL(names.count), list);
 }
 
@@ -229,7 +230,7 @@ static void describe_tokens(const struct client_tokens *tokens, struct strv *lin
 	if (kept.count > 0)
 		strv_addf(lines, "The tokens of these clients are kept: %s.", kept_list);
 	if (others.count > 0)
-		strv_addf(lines, "The tokens of these clients must be reissued, unless the file has them: %s.",
+		strv_addf(lines, "The tokens of these clients must be reissued, unless the snapshot contains them: %s.",
 		          other_list);
 }
 
@@ -240,15 +241,16 @@ static void describe_mesh(const struct restore_clients *clients, struct strv *li
 	if (!clients->mesh.is_replaced)
 		return;
 	if (!saved)
-		strv_add(lines, "The file has no mesh CA, so Consul creates a new mesh CA and trust domain.");
+		strv_add(lines, "The snapshot has no mesh CA, so Consul will create a new mesh CA and trust domain.");
 	else if (current && !str_equal_nocase(current, saved))
 		strv_addf(lines,
-		          "The file comes from another installation. Its mesh CA replaces the current one, and the "
+		          "The snapshot comes from another installation. Its mesh CA replaces the current one, and the "
 		          "trust domain changes from %s to %s.",
 		          current, saved);
 	else
-		strv_add(lines,
-		         "The file has another root certificate of the mesh CA, which replaces the current one.");
+		strv_add(
+		    lines,
+		    "The snapshot has a different root certificate for the mesh CA, which replaces the current one.");
 }
 
 void restore_clients_describe(const struct restore_clients *clients, struct strv *lines)
@@ -278,22 +280,21 @@ static void conclude_mesh(const struct restore_clients *clients, struct strv *li
 
 	if (mesh->stale_servers.count > 0) {
 		strv_addf(lines,
-		          "These servers still use the former mesh CA, so proxies may get no certificates: %s. Agents "
-		          "reload the CA within about 11 minutes. To reload it now, restart the servers:",
+		          "These servers still use the previous mesh CA, so proxies may get no certificates: %s. "
+		          "Agents reload the CA within about 11 minutes. To reload it now, restart the servers:",
 		          servers);
 		add_command(lines, clients->state, "restart");
 		if (inventory_first(&clients->state->inventory, COMPONENT_AGENT))
 			add_command(lines, clients->state, "restart --agents");
 	} else if (err_is_set(&mesh->failure)) {
 		strv_addf(lines,
-		          "The mesh CA does not work: %s. The CA has the provider and settings of the file. To see "
-		          "the servers' errors:",
+		          "The mesh CA does not work: %s. The CA now uses the provider and settings from the snapshot. "
+		          "To see the servers' errors:",
 		          mesh->failure.message);
 		add_command(lines, clients->state, "logs --errors");
 	} else if (mesh->is_replaced && inventory_first(&clients->state->inventory, COMPONENT_AGENT)) {
-		strv_add(lines,
-		         "The client agents were not checked, and may use the former mesh CA for about 11 minutes. "
-		         "To reload the CA now:");
+		strv_add(lines, "The client agents were not checked, and may use the previous mesh CA for about 11 "
+		                "minutes. To reload the CA now:");
 		add_command(lines, clients->state, "restart --agents");
 	}
 }

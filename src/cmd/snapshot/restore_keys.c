@@ -117,9 +117,9 @@ static void print_plan(const struct keys_run *run)
 	print_keys(run, KEY_LOCKED, "Different now, but skipped, because a session holds the lock", most);
 	if (keys_count(keys, KEY_REJECTED) > 0 && will_write(run))
 		print_keys(run, KEY_REJECTED, "Skipped, because Consul refused to list them", most);
-	cmd_add_linef(&tail, term, "", "%s/%s: %zu to write, %zu the same, %zu only in the cluster. No key is deleted.",
-	              run->state.namespace_name, run->state.set.name, writes, keys_count(keys, KEY_SAME),
-	              keys->only_in_cluster);
+	cmd_add_linef(
+	    &tail, term, "", "%s/%s: %zu to write, %zu unchanged, %zu only in the cluster. No key is deleted.",
+	    run->state.namespace_name, run->state.set.name, writes, keys_count(keys, KEY_SAME), keys->only_in_cluster);
 	if (open && writes > 0)
 		cmd_add_line(&tail, term, open, "");
 	fprintf(run->context->output, "\n%s", buf_text(&tail));
@@ -158,14 +158,14 @@ static int read_file(struct keys_run *run, struct err *err)
 		return -1;
 	if (!run->file.info.counted) {
 		err_set(err, ERR_INVALID,
-		        "%s has records that this program cannot read, so keys may be hidden behind them",
+		        "%s contains records that the plugin cannot parse, so some keys may not be found",
 		        run->file.shown);
-		return err_hint(err, "restore all of it into a spare cluster, and export the keys from there");
+		return err_hint(err, "restore the whole snapshot into a spare cluster, and export the keys from there");
 	}
 	if (run->keys.left_out > 0)
 		cmd_notify(run->context,
-		           "Warning: %zu of the file's keys are left out: they are in another namespace or partition "
-		           "than the default, or have a NUL byte in their name.",
+		           "Warning: skipping %zu of the snapshot's keys. Keys are skipped if they are outside the "
+		           "default namespace or partition, or have a NUL byte in their name.",
 		           run->keys.left_out);
 	return check_prefixes(run, err);
 }
@@ -227,8 +227,8 @@ static int write_keys(struct keys_run *run, struct err *err)
 	if (status < 0) {
 		_cleanup_free_ char *words = resume_arguments(run->context, (const char *const[]){ "snapshot", NULL });
 
-		err_wrap(err, "Consul has confirmed %zu of %zu keys", written, wanted);
-		return printed_hint_command(err, cluster_target(run->cluster), "to continue", words);
+		err_wrap(err, "the restore stopped after Consul confirmed %zu of %zu keys", written, wanted);
+		return printed_hint_command(err, cluster_target(run->cluster), "to resume", words);
 	}
 	fprintf(run->context->output, "\n%zu key%s restored\n", written, PLURAL(written));
 	return check_rejected(keys, err);
@@ -244,7 +244,7 @@ static int run_steps(struct keys_run *run, struct err *err)
 	/* Without a token, Consul hides keys without reporting that it does, so all keys would appear to be missing. */
 	if (!access_token(&run->cluster->access) && !run->keys.caller.server->view.self_known) {
 		err_set(err, ERR_FORBIDDEN, "cannot compare the keys: the servers refuse requests without a token");
-		return err_hint(err, "give a token with key:write on the whole prefix: --token-file FILE");
+		return err_hint(err, "pass a token that has key:write on the whole prefix: --token-file FILE");
 	}
 	if (keys_compare(&run->keys, err) < 0)
 		return err_wrap(err, "cannot compare the keys");
@@ -268,7 +268,7 @@ int restore_keys(const struct cmd_context *context, struct err *err)
 	int status;
 
 	if (strv_contains(&options->key_prefixes, ""))
-		return err_set(err, ERR_USAGE, "--key-prefix is empty: for all keys, give /");
+		return err_set(err, ERR_USAGE, "--key-prefix must not be empty; use / for all keys");
 	/* A leading slash is ignored, as it is by `consul kv`. */
 	for (size_t i = 0; i < options->key_prefixes.count; i++) {
 		const char *prefix = options->key_prefixes.items[i];

@@ -100,9 +100,10 @@ static int run_save(const struct cmd_context *context, int *ret_exit_code, struc
 	if (snapshot_source(&state))
 		run.server = snapshot_source(&state);
 	if (run.server->view.self.role != RAFT_LEADER)
-		cmd_notify(context,
-		           "Warning: no server is the leader. The snapshot has what %s knows, which may be old.",
-		           run.server->name);
+		cmd_notify(
+		    context,
+		    "Warning: the cluster has no leader. The snapshot contains the data of %s, which may be stale.",
+		    run.server->name);
 	if (!path)
 		path = default_name(&state);
 	return save(context, &run, &state, path, options->overwrite, err);

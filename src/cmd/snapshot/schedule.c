@@ -119,8 +119,9 @@ static int find_other_way(struct schedule_run *run, struct schedule_settings *se
 	_cleanup_free_ char *authority = NULL;
 
 	if (run->server->view.self.acls_enabled < 0 || !run->server->view.self.datacenter) {
-		err_set(err, ERR_REFUSED, "%s has not told its settings", run->server->name);
-		return err_hint(err, "this command needs pods/portforward, and with ACLs a management token");
+		err_set(err, ERR_REFUSED, "could not read the settings of %s", run->server->name);
+		return err_hint(err, "this command requires the pods/portforward permission, and a management token if "
+		                     "ACLs are enabled");
 	}
 	if (cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_CLIENTS, CLUSTER_OBSERVE_MS, &state, err) <
 	        0 ||
@@ -130,7 +131,7 @@ static int find_other_way(struct schedule_run *run, struct schedule_settings *se
 	if (authority) {
 		job_access_add_authority(&run->access, authority);
 		cmd_notify(run->context,
-		           "The jobs get a copy of the servers' authority: run this again when that changes.");
+		           "The jobs get a copy of the servers' CA. Run this command again if the CA changes.");
 	}
 	servers->environment = run->access.environment;
 	servers->files = run->access.files;
@@ -194,16 +195,16 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	 */
 	ARRAY_FOR_EACH (object, list->items, list->count)
 		if (object->live && !manifest_is_ours(object->live) && (object == job || !manifest_is_ours(run->set))) {
-			err_set(err, ERR_REFUSED, "%s exists, and `snapshot schedule` has not made it",
+			err_set(err, ERR_REFUSED, "%s already exists, and was not created by `snapshot schedule`",
 			        object->resource);
-			return err_hint(err, "a schedule needs that name: give that object another one, or delete it");
+			return err_hint(err, "the schedule needs this name; rename or delete the existing object");
 		}
 	if (options->dry_run != CMD_DRY_RUN_CLIENT &&
 	    (apply_try_new(client, list, run->deadline_ms, err) < 0 ||
 	     preflight_pods(client, run->state.namespace_name, list, run->deadline_ms, err) < 0))
 		return -1;
 	if (options->dry_run != CMD_DRY_RUN_NONE && snapshot_pod_settings(template).remote.path)
-		cmd_notify(run->context, "A dry run does not try the remote.");
+		cmd_notify(run->context, "A dry run does not test access to the remote.");
 	if (options->dry_run != CMD_DRY_RUN_NONE || options->skips_try ||
 	    (options->request.is_of_file && apply_is_part(template, json_at(job->live, SCHEDULE_TEMPLATE))))
 		return 0;
@@ -234,8 +235,8 @@ static int move_hand_edits(const struct schedule_run *run, const struct apply_ob
 	cJSON *edits = hand_edits_moved(job->json, run->last);
 
 	if (edits && kube_patch(run->cluster->client, &patch, edits, NULL, err) < 0)
-		return err_wrap(err,
-		                "the schedule is changed, but lacks your edits of container " SNAPSHOT_POD_CONTAINER);
+		return err_wrap(err, "the schedule was updated, but your manual edits could not be reapplied to "
+		                     "container " SNAPSHOT_POD_CONTAINER);
 	return 0;
 }
 
@@ -262,7 +263,7 @@ static int hint_at_owner(const struct apply_object *object, struct err *err)
 		return err_hint(err,
 		                "%s owns %s: change " SCHEDULE_KEY " in the values file, and commit the new render",
 		                owner.title, object->resource);
-	return err_hint(err, "another tool or user has changed %s: make this change there, or try again",
+	return err_hint(err, "another tool or user has changed %s: make this change with that tool, or try again",
 	                object->resource);
 }
 
@@ -325,8 +326,9 @@ static int warn_of_size(const struct schedule_run *run, int64_t keep, double roo
 	has = size_text((uint64_t)room);
 	needed = size_text(info.bytes * (uint64_t)(keep + 1));
 	cmd_notify(run->context,
-	           "Warning: the claim has %s, but %" PRId64 " snapshots of today's %s and the next one need %s. "
-	           "If it is full, the jobs remove the oldest. Give a larger --storage-size or a lower --keep.",
+	           "Warning: the PVC's size is %s, but %" PRId64
+	           " snapshots of the current size (%s) plus one new snapshot need %s. When the PVC is full, the jobs "
+	           "delete the oldest snapshots. Increase --storage-size or reduce --keep.",
 	           has, keep, size, needed);
 	return 0;
 }
@@ -456,7 +458,8 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 	for (const struct option *option = context->command->options; options.release && option->name; option++)
 		if (option->key && option_was_given(context->words, option->name))
 			return err_set(err, ERR_USAGE,
-			               "--release changes no setting of the schedule: run two commands");
+			               "--release cannot be combined with options that change the schedule; run two "
+			               "separate commands");
 	schedule_note_given(&options.request, context->words);
 	return schedule_run(context, &options, err);
 }

@@ -59,9 +59,9 @@ int schedule_find(const struct cmd_context *context, struct consul_cluster *clus
 
 static int fail_without_schedule(const struct consul_cluster *cluster, const cJSON *last, struct err *err)
 {
-	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots%s", cluster->namespace_name,
-	        cluster_name(cluster), last ? ": `uninstall` has removed it" : "");
-	return printed_hint_command(err, cluster_target(cluster), last ? "to make it again" : "to make one",
+	err_set(err, ERR_NOT_FOUND, "%s/%s has no snapshot schedule%s", cluster->namespace_name, cluster_name(cluster),
+	        last ? ": `uninstall` removed it" : "");
+	return printed_hint_command(err, cluster_target(cluster), last ? "to recreate it" : "to create one",
 	                            "snapshot schedule");
 }
 
@@ -76,7 +76,7 @@ static void warn_of_old_scripts(const struct cmd_context *context, const struct 
 	cmd_notify(context,
 	           "Warning: the backup jobs run the scripts of an earlier release, which can store an incomplete file "
 	           "when two jobs overlap, and %s. To update the scripts and keep all settings:",
-	           settings.judges_by_size ? "notice a loss of data only by the size of a file"
+	           settings.judges_by_size ? "detect a data loss only from the file size"
 	                                   : "hold snapshots without a limit");
 	fprintf(context->messages, "  %s\n", command);
 }
@@ -88,13 +88,14 @@ static void warn_if_off(const struct cmd_context *context, const struct consul_c
 	fflush(context->output);
 	if (schedule_is_removed(last)) {
 		command = printed_command(cluster_target(cluster), "snapshot schedule");
-		cmd_notify(
-		    context,
-		    "Warning: no snapshots are saved: `uninstall` has removed the schedule. To make it again: %s",
-		    command);
+		cmd_notify(context,
+		           "Warning: no snapshots are being saved, because `uninstall` removed the schedule. To "
+		           "recreate it: %s",
+		           command);
 	} else if (json_bool_at(last, "spec.suspend", false)) {
 		command = printed_text(cluster_target(cluster), SCHEDULE_RESUME_COMMAND, cluster_name(cluster));
-		cmd_notify(context, "Warning: no snapshots are saved: the schedule is suspended. To resume it: %s",
+		cmd_notify(context,
+		           "Warning: no snapshots are being saved, because the schedule is suspended. To resume it: %s",
 		           command);
 	}
 	if (!schedule_is_removed(last))
@@ -231,11 +232,11 @@ static int remove_token(const struct cmd_context *context, struct consul_cluster
 	                                        err) == 0)))
 		return schedule_delete_object(context, cluster, KUBE_SECRETS, "secret", is_real, err);
 	if (err->kind != ERR_NOT_FOUND && !err_is_transient(err))
-		return err_wrap(err, "the schedule is removed, but not its ACL token");
+		return err_wrap(err, "the schedule was removed, but its ACL token could not be deleted");
 	fflush(context->output);
-	cmd_notify(context, "Warning: the jobs' ACL token and secret/%s-snapshot stay: %s", cluster_name(cluster),
-	           err->message);
-	cmd_notify(context, "To delete both when the servers are back: %s", again);
+	cmd_notify(context, "Warning: the jobs' ACL token and secret/%s-snapshot were not deleted: %s",
+	           cluster_name(cluster), err->message);
+	cmd_notify(context, "To delete both when the servers are available again: %s", again);
 	err_release(err);
 	return 0;
 }
@@ -263,11 +264,11 @@ int schedule_remove(const struct cmd_context *context, struct consul_cluster *cl
 	    ((settings.acls || manifest_is_ours(secret)) && remove_token(context, cluster, is_real, err) < 0))
 		return -1;
 	if (settings.has_claim)
-		fprintf(context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
+		fprintf(context->output, "The saved snapshots are kept in persistentvolumeclaim/%s-snapshots.\n",
 		        cluster_name(cluster));
 	remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
 	if (remote)
-		fprintf(context->output, "The copied snapshots stay in %s.\n", remote);
+		fprintf(context->output, "The copied snapshots are kept in %s.\n", remote);
 	return 0;
 }
 
@@ -321,9 +322,8 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 		cmd_notify(context, "If the next job finds that this data was lost, it holds the snapshots again.");
 		return 0;
 	}
-	cmd_notify(context,
-	           "Warning: the jobs run the scripts of an earlier release, which do not notice if this data is lost "
-	           "before the next job. To update the scripts:");
+	cmd_notify(context, "Warning: the jobs run the scripts of an earlier release, which cannot detect a loss of "
+	                    "this data before the next job. To update the scripts:");
 	fprintf(context->messages, "  %s\n", command);
 	return 0;
 }
@@ -348,7 +348,8 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 	if (!places.has_cron_job)
 		return fail_without_schedule(places.cluster, NULL, err);
 	if (places.is_partial && !places.settings.spares_remote)
-		return err_set(err, ERR_REFUSED, "no snapshot was released, because one place could not be read");
+		return err_set(err, ERR_REFUSED,
+		               "no snapshots were released, because the PVC or the remote could not be read");
 	until_s = schedule_released_until(places.template);
 	ARRAY_FOR_EACH (item, places.list.items, places.list.count) {
 		if ((!item->held_because && !item->unheld_loss) || !places_is_own(&places, item))

@@ -45,11 +45,11 @@ static int fail_try(const char *what, struct err *err)
 {
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
-	err_wrap(err, "the try of %s has failed", what);
+	err_wrap(err, "the preflight check of %s failed", what);
 	if (err->cause == ERR_CAUSE_AGENT_FAILED)
-		return err_add_hint(err, "the schedule was not changed; for jobs without the rehearsal",
+		return err_add_hint(err, "the schedule was not changed; to run the jobs without a test restore",
 		                    "add --verify=false");
-	return err_add_hint(err, "the schedule was not changed; to make it all the same", "add --skip-preflight");
+	return err_add_hint(err, "the schedule was not changed; to apply it anyway", "add --skip-preflight");
 }
 
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template,
@@ -58,13 +58,13 @@ int schedule_try(const struct cmd_context *context, struct consul_cluster *clust
 	const char *remote = snapshot_pod_settings(template).remote.path;
 
 	if (remote)
-		cmd_notify(context, "Trying %s from a pod.", remote);
+		cmd_notify(context, "Testing access to %s from a pod.", remote);
 	if (remote && try_in_pod(context, cluster, template, true, err) < 0)
 		return fail_try(remote, err);
 	if (try_in_pod(context, cluster, template, false, err) < 0 && err->kind != ERR_FORBIDDEN)
-		return fail_try("a job", err);
+		return fail_try("the snapshot job", err);
 	if (err_is_set(err))
-		cmd_notify(context, "Warning: it was not tried whether a job reaches the servers: %s", err->message);
+		cmd_notify(context, "Warning: could not test whether a job can reach the servers: %s", err->message);
 	err_release(err);
 	return 0;
 }

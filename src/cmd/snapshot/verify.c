@@ -50,7 +50,8 @@ static int read_servers(const struct cmd_context *context, struct consul_cluster
 	if (err->kind != ERR_NOT_FOUND)
 		return -1;
 	if (!options->image)
-		return err_add_hint(err, "without servers, name the image", "--image hashicorp/consul:VERSION");
+		return err_add_hint(err, "if there are no servers, specify the image",
+		                    "--image hashicorp/consul:VERSION");
 	err_release(err);
 	return 0;
 }
@@ -76,12 +77,12 @@ static int rehearse(const struct cmd_context *context, const struct snapshot_fil
 		.environment = &(cJSON){ .type = cJSON_Array },
 	};
 	if (!settings.image)
-		return err_set(err, ERR_USAGE, "cannot tell which container of %s runs Consul: give --image",
+		return err_set(err, ERR_USAGE, "cannot determine which container of %s runs Consul; specify --image",
 		               settings.name);
 	template = snapshot_pod_template(&settings);
 	json_set(json_member(template, "spec"), "tolerations",
 	         cJSON_Duplicate(json_at(set, "spec.template.spec.tolerations"), true));
-	cmd_notify(context, "Restoring %s into a throwaway server of %s.", file->shown, settings.image);
+	cmd_notify(context, "Restoring %s into a temporary server that runs %s.", file->shown, settings.image);
 	pod.deadline_ms =
 	    clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS + RECONCILE_LOAD_MS(file->info.bytes));
 	if (temporary_pod_open(&pod, template, SNAPSHOT_POD_REHEARSAL, err) == 0 &&
@@ -126,20 +127,20 @@ static int report(const struct cmd_context *context, const struct snapshot_file 
 	    rehearsal->has_removed_nodes && restored->counts[SNAPSHOT_TOKENS] >= saved->counts[SNAPSHOT_TOKENS] &&
 	    (restored->counts[SNAPSHOT_KEYS] >= saved->counts[SNAPSHOT_KEYS] || saved->counts[SNAPSHOT_SESSIONS] > 0);
 
-	fprintf(context->output, "%s has restored %s\n\ntime     %.1f s, with the transfer\nmemory   %s\n\n%s", version,
-	        file->shown, (double)rehearsal->restore_ms / 1000, memory, buf_text(&table));
+	fprintf(context->output, "%s restored %s\n\ntime     %.1f s, including the transfer\nmemory   %s\n\n%s",
+	        version, file->shown, (double)rehearsal->restore_ms / 1000, memory, buf_text(&table));
 	fflush(context->output);
 	if (lacks && !is_explained)
 		return err_set(err, ERR_INVALID, "the restored server has less data than %s", file->shown);
 	if (lacks)
 		cmd_notify(context,
-		           "Warning: before the count, the server had begun to remove the file's nodes, which it "
-		           "cannot reach. Their services and ephemeral keys go with them; that this is the "
-		           "whole difference was not checked.");
+		           "Warning: before the data was counted, the temporary server had started to remove the "
+		           "snapshot's nodes, because it cannot reach them. This also removes their services and "
+		           "ephemeral keys. Whether this explains the whole difference was not checked.");
 	else if (restored->counts[SNAPSHOT_SERVICES] == saved->counts[SNAPSHOT_SERVICES] + 1)
-		cmd_notify(context, "The throwaway server registers itself as a service.");
+		cmd_notify(context, "The additional service instance is the temporary server, which registers itself.");
 	else if (!is_counted)
-		cmd_notify(context, "Warning: nothing was counted: there is data that this program cannot read.");
+		cmd_notify(context, "Warning: the data was not compared, because the plugin cannot parse some of it.");
 	return 0;
 }
 

@@ -129,9 +129,9 @@ static int add_tls(struct job_access *access, const struct server *server, const
 	if (!agent->wants_certificate || (add_file(access, server, set, agent->cert_file, "CONSUL_CLIENT_CERT") &&
 	                                  add_file(access, server, set, agent->key_file, "CONSUL_CLIENT_KEY")))
 		return 0;
-	return err_set(
-	    err, ERR_REFUSED,
-	    "the servers want a client certificate for HTTPS, and their own is in no Secret that a job can mount");
+	return err_set(err, ERR_REFUSED,
+	               "the servers require a client certificate for HTTPS, and their own certificate is not in a "
+	               "Secret that a job can mount");
 }
 
 int job_access_find(const struct cluster_state *state, const struct server *server, const cJSON *set,
@@ -148,8 +148,8 @@ int job_access_find(const struct cluster_state *state, const struct server *serv
 		return err_wrap(err, "cannot find the servers' Service");
 	}
 	if (!service) {
-		err_set(err, ERR_REFUSED, "no Service leads to port %" PRId64 " of %s", port, state->set.name);
-		return err_hint(err, "the jobs need one: create it, and run this command again");
+		err_set(err, ERR_REFUSED, "no Service forwards to port %" PRId64 " of %s", port, state->set.name);
+		return err_hint(err, "the jobs need such a Service; create it, and run this command again");
 	}
 	host = xasprintf("%s.%s.svc", service->name, state->namespace_name);
 	ret->environment = cJSON_CreateArray();

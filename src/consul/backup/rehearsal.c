@@ -35,7 +35,7 @@ static int explain(struct temporary_pod *pod, struct err *err)
 	pod->deadline_ms = clock_monotonic_ms() + EXPLAIN_MS;
 	if (temporary_pod_run(pod, "last_words", &words, &unread) < 0) {
 		words = temporary_pod_end(pod);
-		return words ? err_wrap(err, "the temporary pod has ended (%s)", words) : -1;
+		return words ? err_wrap(err, "the temporary pod has terminated (%s)", words) : -1;
 	}
 	if (!*words) {
 		if (err->cause == ERR_CAUSE_AGENT_FAILED)

@@ -60,8 +60,9 @@ static int check_settings(const char *remote, const char *option, struct err *er
 		value = value_at(end);
 		if (is_harmless(key, value))
 			continue;
-		err_set(err, ERR_USAGE, "%s: keep keys and passwords in the Secret of --remote-secret", option);
-		return err_hint(err, "the value of \"%s\" may be secret: write that setting into rclone.conf", key);
+		err_set(err, ERR_USAGE,
+		        "%s: keys and passwords must be stored in the Secret that --remote-secret specifies", option);
+		return err_hint(err, "the value of \"%s\" may be secret; move that setting to rclone.conf", key);
 	}
 	return 0;
 }
@@ -74,8 +75,9 @@ int remote_name_check(const char *remote, const char *option, struct err *err)
 		return -1;
 	if (strchr("-/.", *remote) || !strchr(remote + 1, ':') || strchr(remote, '$') || str_has_control(remote) ||
 	    strstr(remote, "://") == strchr(remote, ':'))
-		return err_set(err, ERR_USAGE,
-		               "%s: \"%s\" is not a remote of rclone without \"$\", such as s3:bucket/folder", option,
-		               remote);
+		return err_set(
+		    err, ERR_USAGE,
+		    "%s: invalid rclone remote \"%s\": expected a form such as s3:bucket/folder, without \"$\"", option,
+		    remote);
 	return 0;
 }

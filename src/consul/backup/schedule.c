@@ -79,7 +79,9 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 	if (schedule_read_object(cluster, path, deadline_ms, &present, err) < 0)
 		return -1;
 	if (present && !manifest_is_ours(present))
-		return err_set(err, ERR_REFUSED, "another tool has made configmap/%s-snapshot", cluster_name(cluster));
+		return err_set(err, ERR_REFUSED,
+		               "configmap/%s-snapshot already exists, and was created by another tool",
+		               cluster_name(cluster));
 	/* clang-format off */
 	return kube_patch(cluster->client, &patch, json_object(
 		"apiVersion", json_string("v1"),
@@ -115,8 +117,8 @@ int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, stru
 	if (names.count <= 1)
 		return 0;
 	list = list_names(&names);
-	return err_set(err, ERR_USAGE, "namespace %s has snapshots of %s: choose with --name", cluster->namespace_name,
-	               list);
+	return err_set(err, ERR_USAGE, "namespace %s has snapshots of several clusters (%s): select one with --name",
+	               cluster->namespace_name, list);
 }
 
 static char *release_text(int64_t time_s, const struct snapshot_info *present)
@@ -268,8 +270,8 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 	if (*settings->remote.path)
 		return 0;
 	if (!str_is_empty(to->secret) || !str_is_empty(to->image))
-		return err_set(err, ERR_USAGE, "rclone's Secret and image need a remote (--to)");
-	return settings->has_claim ? 0 : err_set(err, ERR_USAGE, "a schedule without a claim needs a remote (--to)");
+		return err_set(err, ERR_USAGE, "the rclone Secret and image settings require a remote (--to)");
+	return settings->has_claim ? 0 : err_set(err, ERR_USAGE, "a schedule without a PVC requires a remote (--to)");
 }
 
 /*
@@ -389,8 +391,8 @@ static void list_lost_holds(const struct schedule_settings *before, const struct
 		strv_add(sentences, "holds are disabled, so the next job may remove snapshots that are held now");
 	else
 		strv_addf(sentences,
-		          "the jobs will hold snapshots for at most %" PRId64 " loss%s (--max-holds), and may remove "
-		          "other snapshots that are held now",
+		          "the jobs will hold snapshots for at most %" PRId64
+		          " data loss%s (--max-holds), and may remove other snapshots that are held now",
 		          after->max_holds, after->max_holds == 1 ? "" : "es");
 }
 
@@ -409,19 +411,20 @@ void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old
 		is_covered |= covers(period, after.periods[period], span_before, before.keep);
 	}
 	if (keeps_fewer)
-		strv_addf(sentences, "the next job removes older snapshots: it keeps %s instead of %s", kept,
+		strv_addf(sentences, "the next job will remove older snapshots, and keep %s instead of %s", kept,
 		          kept_before);
 	else if (!is_covered && span > 0 && span * 2 <= span_before)
 		strv_addf(sentences,
-		          "the jobs will remove a snapshot after %s instead of %s; --keep-daily keeps older ones", age,
-		          age_before);
+		          "the jobs will remove each snapshot after %s instead of %s; use --keep-daily to keep older "
+		          "snapshots",
+		          age, age_before);
 	list_lost_holds(&before, &after, sentences);
 	if (has_old_claim && !before.has_claim)
 		strv_addf(sentences,
-		          "the claim exists already: of this cluster's snapshots there, the next job keeps %s and "
-		          "removes the older ones",
+		          "the PVC already exists: the next job will keep %s of this cluster's snapshots in it, and "
+		          "remove the older ones",
 		          kept);
 	if (before.spares_remote && !after.spares_remote && after.remote.path)
-		strv_addf(sentences, "the next job removes older snapshots from the remote: it keeps %s instead of all",
-		          kept);
+		strv_addf(sentences,
+		          "the next job will remove older snapshots from the remote, and keep %s instead of all", kept);
 }

@@ -40,7 +40,7 @@ static int post(struct temporary_pod *pod, enum kube_resource resource, cJSON *o
 	if (kube_client_do(cluster->client, &call, pod->deadline_ms, err) < 0)
 		return -1;
 	if (!json_string_at(call.json, "metadata.name"))
-		return err_set(err, ERR_PROTOCOL, "the API server's answer has no name");
+		return err_set(err, ERR_PROTOCOL, "the API server's response contains no object name");
 	pod->path = kube_object_path(resource, cluster->namespace_name, json_string_at(call.json, "metadata.name"));
 	pod->is_job = resource == KUBE_JOBS;
 	return 0;
@@ -129,7 +129,8 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, bool awaits_
 	    (is_last || !str_equal(reason, "ErrImagePull")))
 		return err_set(err, ERR_FAILED, "%s", container->waiting_message ? container->waiting_message : reason);
 	if (str_equal(server->pod.phase, "Failed") || (container && container->terminated_reason))
-		return err_set(err, ERR_FAILED, "pod %s has ended (%s); its image needs /bin/sh", server->name,
+		return err_set(err, ERR_FAILED, "pod %s has terminated (%s); its image must contain /bin/sh",
+		               server->name,
 		               server->pod.status_reason                   ? server->pod.status_reason
 		               : container && container->terminated_reason ? container->terminated_reason
 		                                                           : "Failed");
@@ -142,7 +143,7 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, bool awaits_
 	return err_set(err, ERR_TIMEOUT, "%s",
 	               warning                           ? warning
 	               : server->pod.unscheduled_message ? server->pod.unscheduled_message
-	                                                 : "it has not started in time");
+	                                                 : "timed out waiting for the pod to start");
 }
 
 static int wait_for_pod(struct temporary_pod *pod, struct err *err)
@@ -191,7 +192,8 @@ static int fail_with_words(const struct pod_command *command, struct err *err)
 	const char *said = buf_text(&command->error_output), *of_script = strstr(said, "error: ");
 	_cleanup_free_ char *words = redact_quote(of_script == said ? said + strlen("error: ") : said);
 
-	return err_set(err, ERR_FAILED, "%s", *words ? words : "the command in the pod has ended without a word");
+	return err_set(err, ERR_FAILED, "%s",
+	               *words ? words : "the command in the pod failed without an error message");
 }
 
 int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **ret_output, struct err *err)

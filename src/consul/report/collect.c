@@ -223,7 +223,7 @@ static void take(struct collect_run *run, size_t index, const char *title, const
 {
 	if (err_is_set(&call->err))
 		report_miss(run->archive, &call->err, "%s%s", title,
-		            index == KIND_SECRETS ? ", to hide its values in logs" : "");
+		            index == KIND_SECRETS ? " (needed to redact its values in logs)" : "");
 	else if (index == KIND_SECRETS)
 		redactor_read_secret(&run->archive->redactor, call->json);
 	else if (kinds[index].find_names && call->json)
@@ -416,7 +416,7 @@ static int decode(struct agent_call *call, cJSON **ret_json, struct err *err)
 	if (call->http_status == HTTP_OK || (call->http_status == HTTP_UNHEALTHY && *buf_text(body) == '{'))
 		return json_parse(buf_text(body), body->len, ret_json, err);
 	words = exec_error_last_line(buf_text(body), body->len);
-	return err_set(err, ERR_UNAVAILABLE, "Consul answers with %ld: %s", call->http_status, words);
+	return err_set(err, ERR_UNAVAILABLE, "Consul responded with HTTP %ld: %s", call->http_status, words);
 }
 
 static void take_answer(struct report_archive *archive, const struct question *question, struct agent_call *call)
@@ -493,7 +493,7 @@ static void take_log(struct report_archive *archive, const struct server *server
 		return;
 	}
 	if (cJSON_IsString(call->json) && strlen(call->json->valuestring) >= LOG_MAX) {
-		err_set(&call->err, ERR_TOO_LARGE, "it has more than 16 MiB; give a lower --tail");
+		err_set(&call->err, ERR_TOO_LARGE, "the log is larger than 16 MiB; use a lower --tail");
 		report_miss(archive, &call->err, "the end of %s of %s", name, server->name);
 	}
 	report_add(archive, server->name, name, cJSON_IsString(call->json) ? TAKE(call->json) : json_string(""));
@@ -532,7 +532,7 @@ static int visit_all(struct servers_run *run, const struct server *servers, size
 		if (is_asked(server, VIA_TUNNEL))
 			make_calls(server, &cluster->access, &calls[i * ARRAY_SIZE(questions)]);
 		else if (!agent_view_answered(&server->view) && agent_view_first_err(&server->view))
-			report_miss(run->archive, agent_view_first_err(&server->view), "answers of %s", server->name);
+			report_miss(run->archive, agent_view_first_err(&server->view), "responses of %s", server->name);
 		if (server->has_pod && run->log_lines > 0)
 			start_logs(run, server, &logs[i]);
 	}

@@ -262,7 +262,7 @@ static int compare_prefix(struct saved_keys *keys, const char *prefix, struct er
 		return compare_by_parent(&comparison, &call, err);
 	if (call.is_filtered) {
 		err_set(err, ERR_FORBIDDEN, "ACLs hide some of these keys from your token");
-		return err_hint(err, "give a token with key:write on the whole prefix: --token-file FILE");
+		return err_hint(err, "pass a token that has key:write on the whole prefix: --token-file FILE");
 	}
 	return check_listed(keys, &call, err);
 }
@@ -481,7 +481,7 @@ int keys_write(void *context, struct msgpack record, struct err *err)
 	if (!key || !needs_write(key) || !can_be_written(record, name))
 		return 0;
 	if (!has_value(key, value.data, value.length))
-		return err_set(err, ERR_FAILED, "the file has changed since it was compared");
+		return err_set(err, ERR_FAILED, "the snapshot file changed after the keys were compared");
 	if (value.length > TRANSACTION_BYTES || !is_utf8(name))
 		return write_alone(keys, key, value.data, value.length, err);
 	return add_to_batch(keys, key, value, err);

@@ -93,7 +93,7 @@ static int check_access(struct agent_call *tokens, bool *ret_token_unknown, stru
 		return agent_refused(tokens, tokens->server, "list its ACL tokens", "acl = \"write\"", err);
 	if (tokens->err.kind == ERR_TIMEOUT || err_move(err, &tokens->err) == 0)
 		return 0;
-	return err_wrap(err, "a restore needs a tunnel (pods/portforward), also with --via exec");
+	return err_wrap(err, "a restore requires a tunnel (pods/portforward), even with --via exec");
 }
 
 int live_counts_read(struct kube_client *client, const struct server *server, const struct access *access,

@@ -11,7 +11,7 @@ static int get(const struct acl_caller *caller, const char *path, cJSON **ret_js
 	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0 ||
 	    agent_json(&call, "list services", "read on all services and nodes", ret_json, err) < 0)
 		return -1;
-	return call.is_filtered ? err_set(err, ERR_FORBIDDEN, "ACLs hide some of them from the token") : 0;
+	return call.is_filtered ? err_set(err, ERR_FORBIDDEN, "ACLs hide some services from the token") : 0;
 }
 
 static int add_if_external(const struct acl_caller *caller, const char *name, struct strv *names, struct err *err)
@@ -35,11 +35,12 @@ static int compare(const struct acl_caller *caller, const struct snapshot_servic
 	_cleanup_json_ cJSON *present = NULL;
 
 	if (saved->is_cut)
-		return err_set(err, ERR_TOO_LARGE, "not all names in the file could be read");
+		return err_set(err, ERR_TOO_LARGE, "not all service names in the snapshot could be read");
 	if (get(caller, "/v1/catalog/services", &present, err) < 0)
 		return -1;
 	if (!json_get(present, "consul"))
-		return err_set(err, ERR_FORBIDDEN, "the catalog does not even show the service consul to this token");
+		return err_set(err, ERR_FORBIDDEN,
+		               "the token cannot read the catalog, not even the service \"consul\"");
 	for (size_t i = 0; i < saved->of_agents.count; i++)
 		if (!json_get(present, saved->of_agents.items[i]) &&
 		    !strv_contains(&saved->external, saved->of_agents.items[i]))
@@ -74,18 +75,18 @@ int lost_services_find(const struct acl_caller *caller, const struct snapshot_se
 	if (compare(caller, saved, &gone, &newer, &lost, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	strv_add_all(&external, &saved->external);
-	add_note(notes, "Services of the file that do not come back", &gone,
-	         "They belong to agents, and no agent reports them now. Unless an agent returns with them, they must "
-	         "be registered again.");
-	add_note(notes, "Services that are lost", &lost,
-	         "They were registered without an agent, and the file does not have them.");
+	add_note(notes, "Services in the snapshot that will not return", &gone,
+	         "They were registered with agents, and no agent reports them now. Unless such an agent returns, you "
+	         "must register them again.");
+	add_note(notes, "Services that will be lost", &lost,
+	         "They were registered without an agent, and are not in the snapshot.");
 	strv_add_except(&late, &newer, &lost);
-	add_note(
-	    notes, "Services that are missing at first", &late,
-	    "Their agents register them again, which can take minutes, and fails if their ACL token no longer works.");
-	add_note(notes, "Services that get the instances and addresses of the file", &external,
-	         "No agent corrects them.");
+	add_note(notes, "Services that will be missing temporarily", &late,
+	         "Their agents will register them again. This can take minutes, and fails if their ACL token no longer "
+	         "works.");
+	add_note(notes, "Services whose instances and addresses will revert to the snapshot", &external,
+	         "They were registered without an agent, so no agent will update them.");
 	if (err_is_set(&failure))
-		strv_addf(notes, "Not fully checked which services will be missing: %s", failure.message);
+		strv_addf(notes, "Could not fully check which services will be missing: %s", failure.message);
 	return 0;
 }

@@ -145,7 +145,7 @@ int restore_repair(struct kube_client *client, const struct cluster_state *state
 	if (names.count == 0)
 		return 0;
 	list = list_names(&names);
-	progress_notify(progress,
-	                "the catalog had other nodes named %s: removed, so that the present ones can register", list);
+	progress_notify(progress, "removed outdated catalog entries for %s, so that the current members can register",
+	                list);
 	return 0;
 }

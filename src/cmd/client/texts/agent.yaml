@@ -1,1 +1,2 @@
-# A Consul client agent on each node. Pods reach the one on their node at http://@name@-agent:8500.
+# This manifest runs a Consul client agent on each node. Pods connect to the
+# agent on their own node at http://@name@-agent:8500.

@@ -1,4 +1,4 @@
-# For the spec of a pod in namespace @secret_namespace@. "app" is your container.
+# Add this to a pod spec in namespace @secret_namespace@. "app" is your container.
 containers:
 - name: app
   envFrom:

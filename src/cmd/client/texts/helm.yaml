@@ -1,1 +1,2 @@
-# Values for the chart hashicorp/consul, with the servers of @name@. Install it in their namespace.
+# These values make the chart hashicorp/consul use the servers of @name@.
+# Install the chart in the servers' namespace.

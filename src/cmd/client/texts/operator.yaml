@@ -1,5 +1,5 @@
-# For the Prometheus operator. If your Prometheus selects PodMonitors and
-# PrometheusRules by a label, add that label to both.
+# These objects require the Prometheus Operator. If your Prometheus selects
+# PodMonitors and PrometheusRules by a label, add that label to both objects.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -45,7 +45,7 @@ groups:
       summary: Prometheus cannot scrape the Consul server {{ $labels.instance }}.
       description: "To see why: @health@"
   - alert: ConsulCertificateExpires
-    # Without TLS the value is 0. Consul updates it once in an hour.
+    # The metric is 0 without TLS. Consul updates it once per hour.
     expr: >-
       min by (job) (consul_agent_tls_cert_expiry{job="@job@"} != 0)
       < @days@ * 86400
@@ -54,7 +54,7 @@ groups:
       summary: The certificate of a Consul server has less than @days@ days left.
       description: "To see what to do: @health@"
   - alert: ConsulCAExpires
-    # From `health -o openmetrics`: Consul has no metric for the servers' CA.
+    # Needs `health -o openmetrics`, because Consul has no metric for this CA.
     expr: >-
       count(
       kubectl_consul_finding{namespace="@namespace@",statefulset="@set@",
@@ -64,7 +64,7 @@ groups:
       summary: A CA of Consul expires soon, or before the next renewal.
       description: "To see what to do: @health@"
   - alert: ConsulSnapshotTooOld
-    # From `health -o openmetrics`, or else from kube-state-metrics.
+    # Needs metrics from `health -o openmetrics` or from kube-state-metrics.
     expr: >-
       count(
       kubectl_consul_finding{namespace="@namespace@",statefulset="@set@",

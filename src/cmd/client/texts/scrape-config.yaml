@@ -1,5 +1,5 @@
-# For prometheus.yml. Prometheus needs the rights to list and watch pods in
-# namespace @namespace@, and secret/@secret@ mounted at
+# Add this to prometheus.yml. Prometheus needs permission to list and watch
+# pods in namespace @namespace@. It also needs secret/@secret@ mounted at
 # /etc/prometheus/secrets/@secret@
 scrape_configs:
 - job_name: "@job@"

@@ -52,7 +52,7 @@ Test(job_access, takes_the_service_of_the_statefulset_or_else_another)
 	state.diagnostics.clients.service_count = 1;
 	EXPECT("http://ui.ns.svc:80");
 	server.view.self.https_port = 8501;
-	EXPECT("no Service leads to port 8501 of consul");
+	EXPECT("no Service forwards to port 8501 of consul");
 }
 
 Test(job_access, mounts_the_authority_from_where_the_servers_have_it)
@@ -75,5 +75,5 @@ Test(job_access, mounts_a_client_certificate_if_the_servers_want_one)
 	EXPECT("\"key\":\"tls.crt\",\"path\":\"CONSUL_CLIENT_CERT\"",
 	       "\"key\":\"tls.key\",\"path\":\"CONSUL_CLIENT_KEY\"");
 	server.agent.key_file = TEXT("/vault/key");
-	EXPECT("want a client certificate");
+	EXPECT("require a client certificate");
 }
