@@ -161,7 +161,8 @@ Test(certificates, deploy_renews_in_the_last_third)
 	start_with_days_left(123);
 	expect_unchanged(running, RUN_ARGV("diff"), NULL, 0, "no object would change");
 	put_certificate("consul-tls", of_deploy(), BOTH, 121);
-	expect_unchanged(running, RUN_ARGV("diff"), NULL, 1, "secret/consul-tls: a new certificate for the one that");
+	expect_unchanged(running, RUN_ARGV("diff"), NULL, 1,
+	                 "secret/consul-tls: a new certificate replaces the one that");
 	expect_unchanged(running, RUN_ARGV("deploy", "--dry-run"), NULL, 0, "gets a new certificate (dry run)");
 	cr_expect_eq(reloads(), 0);
 	kept_expect(running, RUN_ARGV("deploy", "--wait=false"), NULL, 0, "secret/consul-tls has a new certificate");
@@ -182,7 +183,8 @@ Test(certificates, a_renewal_without_the_key_of_the_ca_is_never_skipped_silently
 	start_with_days_left(100);
 	kept_put_tls(&kept, "consul-ca", of_deploy(), &(struct pki_pair){ authority.certificate, NULL }, NULL);
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "Warning: a certificate was not renewed");
-	kept_expect(running, RUN_ARGV("deploy", "--wait=false"), NULL, 0, "is due, and cannot be renewed now");
+	kept_expect(running, RUN_ARGV("deploy", "--wait=false"), NULL, 0,
+	            "is due for renewal, but cannot be renewed now");
 	put_certificate("consul-tls", of_deploy(), BOTH, 20);
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "a certificate is valid only until");
 	cr_expect_eq(days_left(), 20);
@@ -216,7 +218,7 @@ Test(certificates, a_ca_of_20_days_fails_no_deploy_before_its_last_quarter)
 		if (!cluster)
 			start_servers("{}");
 		kept_expect(running, RUN_ARGV("deploy"), NULL, days > 5 ? 0 : 1,
-		            days > 5 ? "needs a new CA" : "its CA ends");
+		            days > 5 ? "needs a new CA" : "its CA also expires");
 	}
 }
 
@@ -227,7 +229,7 @@ Test(certificates, a_secret_that_cert_manager_has_taken_over_is_only_overwritten
 	start_with_days_left(100);
 	json_set(metadata, "annotations", json_object("cert-manager.io/certificate-name", json_string("consul"), NULL));
 	put_certificate("consul-tls", metadata, BOTH, 100);
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "left to cert-manager");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "handled by cert-manager");
 	kept_expect(running, RUN_ARGV("rotate", "ca"), NULL, REFUSED, "add --force");
 	kept_expect(running, RUN_ARGV("rotate", "certs"), NULL, 1, "agent:write");
 	cr_expect_eq(days_left(), 100);
@@ -393,7 +395,7 @@ Test(certificates, the_secret_of_another_tool_is_checked_and_never_written)
 	static const char values[] = "certificateSecret: theirs";
 
 	expect_unchanged(kept.kubeconfig, APPLY, values, REFUSED,
-	                 "secret/theirs, which certificateSecret names, does not exist");
+	                 "secret/theirs, which is specified in certificateSecret, does not exist");
 	put_certificate("theirs", NULL, "serverAuth", 10);
 	expect_unchanged(kept.kubeconfig, APPLY, values, REFUSED, "lacks the usage clientAuth");
 	put_certificate("theirs", NULL, BOTH, 10);
@@ -584,7 +586,7 @@ Test(certificates, a_ca_that_expires_before_the_renewal_is_a_warning_and_later_a
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "the servers are deployed, but");
 	kept_expect(running, RUN_ARGV("health"), NULL, 0, "kubectl patch certificates.cert-manager.io mine");
 	use_root(-20, 70);
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "left to cert-manager");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "handled by cert-manager");
 	cr_expect(!health_finds("authority-expires-first"));
 }
 
@@ -607,7 +609,7 @@ Test(certificates, the_renewal_time_of_cert_manager_replaces_the_assumed_one)
 	use_root(-40, 50);
 	schedule_renewal(10);
 	cr_expect(!health_finds("authority-expires-first"));
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "left to cert-manager");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "handled by cert-manager");
 }
 
 Test(certificates, a_self_signed_certificate_is_refused_unless_the_cluster_already_uses_it)

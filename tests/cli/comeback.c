@@ -127,14 +127,14 @@ static const struct {
 	  { QUOTA(PODS(3), PODS(3)), TRIAL(403, "p is forbidden: exceeded quota: team") },
 	  0,
 	  "replace consul-0" },
-	{ RESTART, NULL, { QUOTA(PODS(2), PODS(3)) }, 4, "resourcequota/team has no room for the new pods" },
-	{ SCALE, NULL, { QUOTA(PODS(4), PODS(3)) }, 4, "has room for 4 servers (pods: 3 of 4 used)" },
+	{ RESTART, NULL, { QUOTA(PODS(2), PODS(3)) }, 4, "resourcequota/team has no capacity for the new pods" },
+	{ SCALE, NULL, { QUOTA(PODS(4), PODS(3)) }, 4, "has capacity for only 4 servers (pods: 3 of 4 used)" },
 	{ DRY("scale", "5"), NULL, { QUOTA(PODS(5), PODS(3)) }, 0, "4 -> 5" },
 	{ SCALE,
 	  NULL,
 	  { QUOTA("\"persistentvolumeclaims\":\"4\"", "\"persistentvolumeclaims\":\"3\"") },
 	  4,
-	  "room for 4" },
+	  "capacity for only 4" },
 	{ SCALE, NULL, { TRIAL(403, "p is forbidden: exceeded quota: scoped") }, 4, "exceeded quota: scoped" },
 
 	/* objects */
@@ -198,12 +198,12 @@ static const struct {
 	  NULL,
 	  { CLAIM, CLASSES(MANUAL_CLASS), GET("/api/v1/persistentvolumes", "{\"items\":[]}") },
 	  4,
-	  "volumes of class \"local\" are created manually, and 0 of the 1 required ones are free" },
+	  "volumes of class \"local\" are created manually, and only 0 of the 1 required volumes are available" },
 	{ DRY("replace", "consul-1"),
 	  NULL,
 	  { CLAIM, QUOTA("\"persistentvolumeclaims\":\"2\"", "\"persistentvolumeclaims\":\"3\"") },
 	  4,
-	  "resourcequota/team has no room for the new claims (persistentvolumeclaims)" },
+	  "resourcequota/team has no capacity for the new PVCs (persistentvolumeclaims)" },
 	{ DRY("replace", "consul-1"),
 	  NULL,
 	  { CLAIM,
@@ -211,7 +211,7 @@ static const struct {
 	      .path = "*/selfsubjectaccessreviews",
 	      .answer.body = "{\"status\":{\"allowed\":false}}" } },
 	  4,
-	  "you may not delete the servers' pods" },
+	  "you do not have permission to delete the servers' pods" },
 };
 
 /* The StatefulSet of a cluster, with more in the spec of its pod template. */

@@ -194,7 +194,7 @@ Test(deploy, a_preflight_tells_and_writes_nothing)
 	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--preflight"), &result);
 	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
 	cli_assert_says(&result, "namespace \"consul\" exists");
-	cli_assert_says(&result, "the pods fit the level restricted");
+	cli_assert_says(&result, "the pods meet the Pod Security level restricted");
 	cli_assert_says(&result, "no problems found, and nothing was changed");
 	cr_assert_eq(writes(server), 0);
 	run_result_release(&result);
@@ -251,7 +251,7 @@ Test(deploy, acls_need_wait)
 
 	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--acls", "--wait=false"), &result);
 	cr_assert_eq(result.exit_code, 4);
-	cli_assert_says(&result, "--wait=false cannot be used: ACLs are set up when there is a leader");
+	cli_assert_says(&result, "--wait=false cannot be used: ACLs can be set up only after a leader is elected");
 	cr_assert_eq(writes(server), 0);
 	run_result_release(&result);
 
@@ -285,7 +285,7 @@ Test(deploy, bad_input_writes_nothing)
 		{ { "-f", "/nope.yaml" }, "error: stat /nope.yaml: no such file or directory" },
 		{ { "-f", "/dev/null" }, "error: no objects passed to apply" },
 		{ { "-f", "/dev/null", "--image", "x" }, "error: --image cannot be used with -f" },
-		{ { "-f", "https://example.com/x" }, "error: -f takes files" },
+		{ { "-f", "https://example.com/x" }, "error: -f accepts files" },
 		{ { "-f", "/dev/null", "--rollback" }, "error: --rollback cannot be used with -f" },
 		{ { "--tls", "--no-tls" }, "error: --tls and --no-tls cannot be combined" },
 		{ { "--tls-ca-cert", "/dev/null" }, "error: --tls-ca-cert and --tls-ca-key must be used together" },
@@ -295,7 +295,7 @@ Test(deploy, bad_input_writes_nothing)
 		{ { "--set-config", "/nope" }, "error: --set-config: " },
 		{ { "--set-config", "/dev/null" }, "error: --set-config /dev/null" },
 		{ { "--license-file", "/nope" }, "error: --license-file: " },
-		{ { "--license-file", "/dev/null" }, "error: --license-file /dev/null: there is no license in it" },
+		{ { "--license-file", "/dev/null" }, "error: --license-file /dev/null: the file contains no license" },
 		{ { "--license-file", "a", "--license-secret", "b" }, "error: --license-file and --license-secret" },
 		{ { "--license-secret", "B" }, "error: invalid value \"B\" for --license-secret" },
 		{ { "-f", "/dev/null", "--license-secret", "x" }, "error: --license-secret cannot be used with -f" },
@@ -506,7 +506,7 @@ Test(deploy, without_permission_the_command_to_delete_them_is_printed_once)
 	                         "it never ran, and blocks the update: cannot delete pod/consul-1: pods "
 	                         "is forbidden; to delete it: kubectl delete pod consul-1 consul-0 -n consul"));
 	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
-	cli_assert_says(&result, "hint: Kubernetes does not replace these pods by itself; to have them recreated: "
+	cli_assert_says(&result, "hint: Kubernetes does not replace these pods automatically; to recreate them: "
 	                         "kubectl delete pod consul-1 consul-0 -n consul");
 	run_result_release(&result);
 }
@@ -529,7 +529,7 @@ Test(deploy, an_interrupt_leaves_what_was_applied)
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
 	cr_assert_eq(result.exit_code, 130, "%s", result.output);
-	cli_assert_says(&result, "what was applied stays");
+	cli_assert_says(&result, "the applied changes remain");
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "DELETE", "*"), 0);
 	run_result_release(&result);
 	cluster_stop(cluster);

@@ -86,7 +86,7 @@ Test(deploy_again, without_acls_the_last_word_is_a_warning)
 
 	begin(&kept);
 	run_deploy(&kept, &result);
-	cli_assert_says(&result, "Warning: every program that reaches the servers may read and write everything");
+	cli_assert_says(&result, "Warning: anyone who can reach the servers can read and write everything");
 	cli_assert_says(&result, "kubectl consul deploy --acls -n consul");
 	run_result_release(&result);
 	kept_end(&kept);

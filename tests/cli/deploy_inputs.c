@@ -90,7 +90,7 @@ Test(deploy_inputs, wrong_settings_are_named)
 		{ "\xff\xfe"
 		  "a",
 		  "damaged UTF-16" },
-		{ " \n", "it is empty" },
+		{ " \n", "the input is empty" },
 		{ "[1]", "a name is missing" },
 		{ "log_level: debug\n", "\"config:\" of a file for --values" },
 		{ "{\n  \"log_level\": \"debug\",\n}\n", "line 2 has a comma before \"}\"" },
@@ -225,7 +225,7 @@ Test(deploy_inputs, wrong_manifests_are_named)
 		const char *says;
 	} rows[] = {
 		{ "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: a}\nspec: {replicas: \"3\"}\n",
-		  "spec.replicas must be a number, but \"3\" is a text" },
+		  "spec.replicas must be a number, but \"3\" is a string" },
 		{ "apiVersion: apps/v1beta1\nkind: StatefulSet\nmetadata: {name: a}\n",
 		  "no matches for kind \"StatefulSet\" in version \"apps/v1beta1\"" },
 		{ "kind: ConfigMap\nmetadata:\n\tname: c\n", "there is a tab: indent with spaces" },
@@ -296,7 +296,7 @@ Test(deploy_inputs, settings_that_consul_refuses_change_nothing)
 	kept_start(&kept);
 	start_with_pod(&kept, &pod, &server, &kubeconfig);
 	cli_run(kubeconfig, RUN_ARGV("deploy", "--set-config", "log_levle = \"DEBUG\"", "--wait=false"), &result);
-	cli_assert_error(&result, 4, "error: Consul refuses the settings: invalid config key log_levle");
+	cli_assert_error(&result, 4, "error: Consul rejects the settings: invalid config key log_levle");
 	cr_assert_eq(apiserver_count(server, "PATCH", "*"), 0);
 	cr_assert_eq(apiserver_count(server, "DELETE", "*/pods/consul-check-*"), 1);
 	run_result_release(&result);
@@ -353,7 +353,7 @@ Test(deploy_inputs, a_preflight_tries_the_image_and_deletes_the_pod)
 	kept_start(&kept);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--image", "mine/consul:1.14.0", "--preflight"), &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
-	cli_assert_says(&result, "A short-lived pod checks the image mine/consul:1.14.0");
+	cli_assert_says(&result, "Checking the image mine/consul:1.14.0 in a temporary pod");
 	cli_assert_says(&result, "no problems found");
 	cr_expect_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 1);
 	cr_expect_eq(kept_patches(&kept), 0);
@@ -373,7 +373,7 @@ Test(deploy_inputs, an_image_whose_pull_secret_is_in_the_files_is_not_checked_fi
 	                             "apiVersion: v1\nkind: Secret\nmetadata: {name: pull}\n",
 	              0, "--wait=false", &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
-	cli_assert_says(&result, "Warning: the image was not checked first: secret/pull");
+	cli_assert_says(&result, "Warning: the image was not checked in advance, because secret/pull");
 	cr_expect_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 0);
 	run_result_release(&result);
 	kept_end(&kept);
@@ -475,7 +475,7 @@ Test(deploy_inputs, a_values_file_after_f_names_the_right_option)
 
 		run_with_file(&kept, "-f", "replicas: 5\n", 0, more[i], &result);
 		cr_expect_eq(result.exit_code, 1);
-		cli_assert_says(&result, "give a values file with --values");
+		cli_assert_says(&result, "specify a values file with --values");
 		run_result_release(&result);
 	}
 	cr_expect_eq(apiserver_count(kept.server, "PATCH", "*"), 0);

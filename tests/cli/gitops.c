@@ -54,10 +54,10 @@ Test(gitops, the_render_without_secrets_is_the_same_each_time_and_asks_no_cluste
 	for (size_t i = 0; i < ARRAY_SIZE(absent); i++)
 		cr_expect_null(strstr(first, absent[i]), "%s", absent[i]);
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-o", "yaml", "-n", "consul"), NULL, 0,
-	            "no image is given");
+	            "no image is specified");
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=only", "--diff"), NULL, 1, "cannot be used with");
 	kept_expect(kept.kubeconfig, RENDER, "", 1, "the file is empty");
-	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-n", "consul"), NULL, 1, "give -o yaml");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-n", "consul"), NULL, 1, "specify -o yaml");
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-o", "yaml"), NULL, 1, "-n NAMESPACE");
 	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=only", "-o", "yaml"), NULL, 1,
 	            "cannot be used with -o");
@@ -131,7 +131,7 @@ Test(gitops, the_render_with_keys_warns_of_a_sync)
 {
 	const char *const *print = RUN_ARGV("deploy", "-o", "yaml");
 
-	expect_unchanged(print, NULL, 0, "each render has other keys, so a second sync would replace them");
+	expect_unchanged(print, NULL, 0, "each render has different keys, so a second sync would replace them");
 	kept_expect(kept.kubeconfig, APPLY, "{}", 0, "created");
 	expect_unchanged(print, NULL, 0, "a sync that prunes may delete them. For GitOps, use --secrets=none");
 }
@@ -234,7 +234,7 @@ Test(gitops, diff_lists_what_the_cluster_keeps_after_a_revert)
 	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
 	same = kept_output(kept.kubeconfig, DIFF, file, 0, "no object would change");
 	cr_expect_null(strstr(same, "keeps them"), "%s", same);
-	reverted = kept_output(kept.kubeconfig, DIFF, "acls: true", 0, "the cluster keeps them");
+	reverted = kept_output(kept.kubeconfig, DIFF, "acls: true", 0, "the cluster keeps their current values");
 	cr_expect(strstr(reverted, "aclDefaultPolicy: allow") && strstr(reverted, "metrics: true") &&
 	              !strstr(reverted, "acls:"),
 	          "%s", reverted);
@@ -283,7 +283,7 @@ Test(gitops, a_refused_deploy_does_not_bring_a_cluster_back)
 	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageSize: 1Gi", 4,
 	                 "do not shrink");
 	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageClass: fast", 4,
-	                 "needs 3 or more servers");
+	                 "requires 3 or more servers");
 	kept_expect(kept.kubeconfig, APPLY, "storageSize: 2Gi", 0, "statefulset.apps/consul created");
 }
 

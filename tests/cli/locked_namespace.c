@@ -179,7 +179,7 @@ static cJSON *printed_role(const char *values)
 	const char *from, *to;
 
 	apiserver_add(kept.server, routes, NULL, NULL);
-	output = kept_output(kept.kubeconfig, PREFLIGHT, values, 4, "what this deploy and later ones need");
+	output = kept_output(kept.kubeconfig, PREFLIGHT, values, 4, "the permissions for this deploy and later ones");
 	from = strstr(output, "apiVersion: rbac");
 	to = from ? strstr(from, "\nEOF") : NULL;
 	cr_assert(to && yaml_parse(from, (size_t)(to - from), &documents, &err) == 0, "%s", output);

@@ -286,10 +286,10 @@ Test(remembered, what_would_harm_the_data_is_refused)
 	struct kept kept;
 
 	begin(&kept, "--acls --image 1.14.11 --datacenter north");
-	expect_run(&kept, "deploy --acls=false", REFUSED, "does not turn them off");
+	expect_run(&kept, "deploy --acls=false", REFUSED, "cannot disable them");
 	json_set(kept.objects, SET, NULL);
-	expect_run(&kept, "deploy --acls=false", REFUSED, "does not turn them off");
-	expect_run(&kept, "deploy --datacenter dc1", REFUSED, "is of datacenter \"north\"");
+	expect_run(&kept, "deploy --acls=false", REFUSED, "cannot disable them");
+	expect_run(&kept, "deploy --datacenter dc1", REFUSED, "belongs to datacenter \"north\"");
 	expect_run(&kept, "deploy --image 1.8.7", REFUSED, "Consul 1.14.11 cannot be downgraded to 1.8.7");
 	expect_run(&kept, "deploy --image 2.1.0", REFUSED, "deploy --image hashicorp/consul:2.1.0 --via-versions");
 	expect_run(&kept, "deploy --replicas 2", REFUSED, "use an odd number");
@@ -306,7 +306,7 @@ Test(remembered, a_record_that_is_older_than_the_acls_does_not_open_the_data)
 	begin(&kept, "");
 	json_set(kept.objects, CORE "secrets/consul-acl", cJSON_Parse("{\"kind\":\"Secret\"}"));
 	json_set(kept.objects, SET, NULL);
-	expect_run(&kept, "deploy", REFUSED, "give --acls, or --acls=false");
+	expect_run(&kept, "deploy", REFUSED, "specify --acls, or --acls=false");
 	cr_expect(has(&kept, "--acls", ACLS_DENY));
 	kept_end(&kept);
 }
@@ -391,7 +391,7 @@ Test(remembered, claims_that_may_not_be_listed_may_have_data)
 	json_set(kept.objects, SET, NULL);
 	cr_expect(has(&kept, "", "\"image\": \"hashicorp/consul:1.14.11\""));
 	json_set(kept.objects, RECORD, NULL);
-	expect_run(&kept, "deploy", REFUSED, "there may be data of an earlier cluster");
+	expect_run(&kept, "deploy", REFUSED, "there may be data from an earlier cluster");
 	cr_expect(has(&kept, "--image 1.14.11", "\"replicas\": 3"));
 	kept_end(&kept);
 }
@@ -457,7 +457,7 @@ Test(remembered, pods_that_are_left_say_what_the_cluster_is)
 		if (with_revision)
 			cr_expect(has(&kept, "", "\"disk\": \"nvme\"") && has_label(&kept, "team"));
 		else
-			expect_run(&kept, "deploy --skip-preflight", 1, "values and edits of the pod template");
+			expect_run(&kept, "deploy --skip-preflight", 1, "values and edits to the pod template");
 
 		expect_run(&kept, "uninstall --yes", 0, "service/consul deleted");
 		cr_expect_null(json_get(kept.objects, CORE "pods/consul-4"));

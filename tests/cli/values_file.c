@@ -263,7 +263,7 @@ Test(values_file, more_names_for_the_certificate)
 	cr_expect(strv_contains(&certificate.names, "203.0.113.7") && strv_contains(&certificate.names, "2001:db8::1"));
 	expect_run(&kept, diff, file, 0, "no object would change");
 	expect_run(&kept, diff, "certificateNames: [lb.example, b.example]", 1,
-	           "a new certificate, also for b.example");
+	           "a new certificate, also valid for b.example");
 	expect_run(&kept, diff, "{}", 1, "secret/consul-tls: a new certificate");
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
 		_cleanup_free_ char *typed = xasprintf("certificateNames: [%s]", wrong[i]);

@@ -108,7 +108,7 @@ Test(versions, an_upgrade_that_is_too_far_is_refused_with_the_next_step)
 		  4,
 		  { "error: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step",
 		    "next step: kubectl consul upgrade " REPOSITORY "1.10.12 -n consul",
-		    "all 3 steps in turn: kubectl consul upgrade " REPOSITORY "1.14.11 --via-versions -n consul" } },
+		    "to run all 3 steps: kubectl consul upgrade " REPOSITORY "1.14.11 --via-versions -n consul" } },
 		{ "1.21.5",
 		  { "--image", REPOSITORY "2.1.0", "--skip-preflight" },
 		  4,
@@ -136,7 +136,7 @@ Test(versions, showing_a_refused_change_is_a_warning)
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--diff" },
 		  0,
-		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step: deploy refuses this",
+		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step; deploy would refuse this change",
 		    "image: " REPOSITORY "1.14.11", "restarts consul-2, consul-1, then consul-0" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "-o", "yaml" },
@@ -174,11 +174,11 @@ Test(versions, what_is_allowed_and_what_is_forced)
 		{ "1.8.7",
 		  { "--image", REPOSITORY "latest", "--dry-run" },
 		  0,
-		  { "does not name a version. Check that it has Consul 1.8 to 1.10" } },
+		  { "has no version in its tag. Check that it contains Consul 1.8 to 1.10" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "latest", "--via-versions" },
 		  4,
-		  { "--via-versions: the steps to \"" REPOSITORY "latest\" are not known" } },
+		  { "--via-versions: the upgrade path to \"" REPOSITORY "latest\" is unknown" } },
 		{ "1.8.7", { "--dry-run", "--via-versions", "--image", REPOSITORY "1.8.7" }, 0, { "unchanged" } },
 	};
 
@@ -434,7 +434,7 @@ Test(versions, an_interrupted_upgrade_goes_on_with_the_same_command)
 	run_finish(running, &result);
 	cr_assert_eq(result.exit_code, 130, "%s%s", result.output, result.error_output);
 	cli_assert_says(&result, TO_GO_ON);
-	cr_expect_not(cli_says(&result, "to go back"), "%s", result.error_output);
+	cr_expect_not(cli_says(&result, "to roll back"), "%s", result.error_output);
 	run_result_release(&result);
 
 	run_finish(walk_start(&walk), &result);
@@ -479,7 +479,7 @@ Test(versions, a_lost_api_server_prints_the_command_to_continue)
 	run_finish(walk_start(&walk), &result);
 	cr_assert_eq(result.exit_code, 1, "%d: %s%s", result.exit_code, result.output, result.error_output);
 	cli_assert_says(&result, TO_GO_ON);
-	cr_expect_not(cli_says(&result, "to go back"), "%s", result.error_output);
+	cr_expect_not(cli_says(&result, "to roll back"), "%s", result.error_output);
 	cr_expect_eq(walk.rollout.deleted, SERVERS + 1);
 	run_result_release(&result);
 	walk_end(&walk);
@@ -493,13 +493,13 @@ Test(versions, acls_are_turned_on_only_where_servers_with_and_without_them_work_
 		{ "1.8.7",
 		  { "--acls" },
 		  4,
-		  { "runs Consul 1.8.7: ACLs can be turned on in a running cluster from Consul 1.14 on",
-		    "upgrade Consul first; this shows the way: kubectl consul upgrade -n consul" } },
+		  { "runs Consul 1.8.7, but enabling ACLs in a running cluster requires Consul 1.14 or later",
+		    "upgrade Consul first; to see the upgrade path: kubectl consul upgrade -n consul" } },
 		{ "1.14.11",
 		  { "--acls", "--dry-run" },
 		  0,
 		  { "1. restart the servers to enable ACLs with the policy allow",
-		    "2. wait until all servers vote, and create the ACL tokens",
+		    "2. wait until all servers are voters, and create the ACL tokens",
 		    "kubectl consul deploy --acl-default-policy deny -n consul" } },
 		{ "1.14.11",
 		  { "--acl-default-policy", "deny", "--dry-run" },

@@ -17,20 +17,20 @@ anonymous_is_refused() { ! anonymous 3 2>"$scratch/refused" && grep -i 'permissi
 
 new_namespace acls-on
 deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
-check 'deploy warns that everybody may write' grep -q '^Warning: every program that reaches the servers may' "$scratch/deploy"
+check 'deploy warns that everybody may write' grep -q '^Warning: anyone who can reach the servers can' "$scratch/deploy"
 check 'a client without a token writes' anonymous 1
 
 measure_start -e -t "$scratch/late"
 measure_skip
 plugin deploy -n "$namespace" --acls --timeout 9m
 expect 'deploy --acls in a running cluster' 0 'enable ACLs with the policy allow' 'ACLs bootstrapped' 'HEALTHY' '3/3 voters' \
-	'requests without an ACL token may still'
+	'requests without an ACL token can still'
 check 'three voters' exactly 3
 measured 'ACLs are turned on' "$one_second"
 check 'the client gets a token' until_true 30 client_gets_token
 check 'a client without a token still writes' anonymous 2
 plugin deploy -n "$namespace"
-expect 'a second deploy changes nothing' 0 'statefulset.apps/consul unchanged' 'requests without an ACL token may still'
+expect 'a second deploy changes nothing' 0 'statefulset.apps/consul unchanged' 'requests without an ACL token can still'
 
 measure_skip
 plugin deploy -n "$namespace" --acl-default-policy deny --timeout 9m

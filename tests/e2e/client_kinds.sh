@@ -18,7 +18,7 @@ denied='Permission denied|lacks permission'
 
 new_namespace kinds
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 9m --acls
-expect 'deploy says that DNS answers nothing' 0 "^DNS .*answers nothing until: kubectl consul client dns -n $namespace"
+expect 'deploy says that DNS answers nothing' 0 "^DNS .*no results; run: kubectl consul client dns -n $namespace"
 [ "$code" = 0 ] || exit 1
 read_token
 consul_in consul-0 kv put private yes >/dev/null

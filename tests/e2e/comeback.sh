@@ -65,7 +65,7 @@ expect 'a quota that is just full lets servers restart' 0 'replace consul-'
 plugin deploy -n "$namespace" --values "$scratch/small.yaml" --dry-run
 expect 'and be changed' 0 'replace consul-'
 plugin scale 5 -n "$namespace" --yes
-expect 'but has no room for more' 4 'has room for 3 servers'
+expect 'but has no room for more' 4 'has capacity for only 3 servers'
 k delete quota team >/dev/null
 
 if [ -n "$apart" ]; then

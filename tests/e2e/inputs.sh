@@ -8,7 +8,7 @@ pods() { kubectl -n "$namespace" get pods consul-0 consul-1 consul-2 -o jsonpath
 no_check_is_left() { ! kubectl -n "$namespace" get pods -o name | grep -q -- -check-; }
 
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --set-config 'log_levle = "DEBUG"'
-expect 'a new cluster: Consul checks the settings in a pod' 4 'Consul refuses the settings: invalid config key log_levle'
+expect 'a new cluster: Consul checks the settings in a pod' 4 'Consul rejects the settings: invalid config key log_levle'
 check 'nothing was made' test -z "$(kubectl -n "$namespace" get statefulsets,persistentvolumeclaims,services -o name 2>/dev/null)"
 check 'the pod is deleted' until_true 60 no_check_is_left
 
@@ -17,7 +17,7 @@ check 'settings in HCL are taken' grep -qx 'log_level = "DEBUG"' <(in_pod consul
 before=$(pods)
 printf '\xef\xbb\xbf{"log_levle": "DEBUG"}\r\n' >"$scratch/settings.json"
 plugin deploy -n "$namespace" --set-config "$scratch/settings.json"
-expect 'a running cluster: a server checks the settings' 4 'Consul refuses the settings: invalid config key log_levle'
+expect 'a running cluster: a server checks the settings' 4 'Consul rejects the settings: invalid config key log_levle'
 plugin deploy -n "$namespace" --image kubectl-consul/pause:1
 expect 'an image without Consul is found first' 4 'the image kubectl-consul/pause:1 cannot be used'
 check 'no server was replaced for that' test "$before" = "$(pods)"

@@ -34,7 +34,7 @@ check 'the administrator revokes the optional permissions' revoke_reading_of_iss
 check 'the Certificate has only fields that cert-manager defines' kube apply --dry-run=server --validate=strict \
 	-f <("$KUBECTL_CONSUL" deploy -n "$namespace" --values "$file" --secrets=none -o json | jq -e '.items[] | select(.kind == "Certificate")')
 ci deploy --values "$file" --yes --timeout 10m
-expect 'deploy waits for the issuer' 0 '^certificate.cert-manager.io/consul created' '^HEALTHY' '^renewal +left to cert-manager'
+expect 'deploy waits for the issuer' 0 '^certificate.cert-manager.io/consul created' '^HEALTHY' '^renewal +handled by cert-manager'
 check 'deploy has created no CA of its own' test -z "$(kube get secret consul-ca consul-tls --ignore-not-found -o name)"
 check 'the certificate has the names from the values' \
 	grep 'consul.example.org.*203.0.113.7' <(presented_by consul-0 | openssl x509 -noout -ext subjectAltName)

@@ -30,13 +30,13 @@ check 'deploy leaves no Certificate and no Secret' has_no_certificate
 
 add_ca_issuer same-ca consul-ca >/dev/null
 deploy_values 'certificateIssuer: {name: same-ca}'
-expect "an issuer with the cluster's CA takes over" 0 '3/3 voters' '^renewal +left to cert-manager'
+expect "an issuer with the cluster's CA takes over" 0 '3/3 voters' '^renewal +handled by cert-manager'
 check 'all servers present its certificate' on_all presents consul-issued-tls
 check 'the Certificate owns the Secret' test "$(owner_of_secret)" = Certificate
 
 echo 'certificateIssuer: {name: consul}' >"$file"
 on_terminal n
-expect 'on a terminal, deploy asks before it changes the issuer' 1 'if that issuer has another CA' 'Do you want to continue'
+expect 'on a terminal, deploy asks before it changes the issuer' 1 'if the new issuer has a different CA' 'Do you want to continue'
 check 'after a no, the issuer is unchanged' test "$(kube get certificate consul -o 'jsonpath={.spec.issuerRef.name}')" = same-ca
 echo '{}' >"$file"
 on_terminal y
@@ -59,7 +59,7 @@ expect 'health reports that the Secret is newer' 0 'CON529' 'next +kubectl consu
 check 'the printed command works' follow_advice
 check "the server presents the other tool's certificate" test "$(presented_by consul-0)" = "$renewed"
 deploy_values 'certificateSecret: consul-tls'
-expect 'the values name the Secret' 0 '^renewal +left to another tool'
+expect 'the values name the Secret' 0 '^renewal +handled by another tool'
 renewed=$(reissued_certificate '500 days' server.dc1.consul 2>/dev/null)
 put_secret consul-tls tls.crt "$renewed" >/dev/null && refresh_volumes >/dev/null
 check 'the server loads the next renewal without help' until_true 600 presents consul-0 consul-tls

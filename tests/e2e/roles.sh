@@ -177,8 +177,8 @@ test_read_only() {
 		"${cluster_wide[@]}"
 		'not checked: room on volumes and in memory \(you may not exec into the pods\)( and|,) certificate authorities \(you may not get secret/consul-tls\)'
 		'needed to redact its values in logs\): secrets "[^"]+" is forbidden'
-		"not checked whether the servers' certificate is due for renewal: you may not get its Secret"
-		'Not checked: its defaults, admission'
+		"could not check whether the server certificate is due for renewal: no permission to get its Secret"
+		'Not checked: server-side defaults, admission'
 	)
 	from_manual read-only.hcl | create_token read-only >"$scratch/read-only.token"
 	CONSUL_HTTP_TOKEN_FILE=$scratch/read-only.token
@@ -255,7 +255,7 @@ operator_uses_consul() {
 	allowed 'health' 0 '^HEALTHY'
 	run_report
 	allowed 'report' 0 '^report saved'
-	local withheld='dryRun=All' announced=('Not checked: its defaults, admission')
+	local withheld='dryRun=All' announced=('Not checked: server-side defaults, admission')
 	run diff --values "$file"
 	allowed 'diff predicts what the operator cannot change' 1 'replicas: 3 -> 5'
 }

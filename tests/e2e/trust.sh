@@ -40,7 +40,7 @@ check 'and no other' is_named second.example.com 60
 
 file=$(values 'certificateNames: ["*.example.org", second.example.com, 203.0.113.7, "2001:DB8:0::1"]')
 ours diff --values "$file"
-expect 'diff shows other names' 1 'a new certificate, also for \*.example.org, second' 'no server is restarted'
+expect 'diff shows other names' 1 'a new certificate, also valid for \*.example.org, second' 'no server is restarted'
 ours deploy --values "$file" --yes
 expect 'deploy changes them' 0
 for name in second.example.com any.example.org 203.0.113.7 '[2001:db8::1]' "consul-client.$namespace.svc"; do

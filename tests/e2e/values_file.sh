@@ -114,7 +114,7 @@ values() {
 
 	kube annotate service consul-client example.com/by=hand >/dev/null
 	with_file diff
-	expect 'an edit that deploy keeps is listed, and is no difference' 0 'deploy leaves them alone' 'example.com/by'
+	expect 'an edit that deploy keeps is listed, and is no difference' 0 'and deploy keeps them' 'example.com/by'
 }
 
 cluster() {
@@ -162,13 +162,13 @@ cluster() {
 	cp "$file" "$file.good"
 	edit '.snapshotSchedule.keep = 1'
 	with_file deploy
-	expect 'a file that keeps fewer snapshots needs an answer' 1 'deletes all snapshots but the newest 1' 'nothing was changed'
+	expect 'a file that keeps fewer snapshots needs an answer' 1 'deletes all snapshots except the newest 1' 'nothing was changed'
 	edit '.snapshotSchedule = {remove: true}'
 	with_file deploy --dry-run=server
 	expect 'a dry run says that the schedule goes' 0 'no more snapshots are saved'
 	edit 'del(.snapshotSchedule) | .tls = false'
 	with_file diff
-	expect 'jobs that are not in the file are named' 1 'do not follow this change' 'snapshot schedule'
+	expect 'jobs that are not in the file are named' 1 'are not updated by this change' 'snapshot schedule'
 	mv "$file.good" "$file"
 
 	check 'the printed file would change nothing' round_trip -n "$namespace"

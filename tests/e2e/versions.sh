@@ -26,7 +26,7 @@ before=$(set_and_pods)
 plugin deploy -n "$namespace" --image "$E2E_IMAGE"
 expect "$old to $new is refused with the next step" 4 \
 	"Consul $old cannot be upgraded to $new in one step" 'next step: .*upgrade docker.io/hashicorp/consul:1\.10\.12 ' \
-	"all [0-9]+ steps in turn: .*upgrade $E2E_IMAGE --via-versions"
+	"to run all [0-9]+ steps: .*upgrade $E2E_IMAGE --via-versions"
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --via-versions --diff
 expect 'deploy --via-versions --diff shows all steps' 0 "upgrade: Consul $old to 1\.10\.12, then to .*$new"
 check 'nothing is changed' unchanged

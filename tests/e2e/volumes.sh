@@ -40,7 +40,7 @@ expect 'replace shows its steps' 0 "delete claim data-$victim" "replace $victim"
 check 'and changes nothing' test "$(uids pvc "data-$victim")" = "$before"
 role_for reader portforward
 ours replace "$victim" --yes --as reader
-expect 'no claim goes without the right to delete its pod' 4 'may not delete'
+expect 'no claim goes without the right to delete its pod' 4 'do not have permission to delete'
 ours replace "$victim" --yes
 done_well 'a follower is replaced' 'all servers have replicated the data and are voting'
 check 'it has another claim' test "$(uids pvc "data-$victim")" != "$before"
@@ -90,7 +90,7 @@ before=$(uids pods,pvc)
 drive 3Gi &
 ours deploy --storage-size 3Gi --yes
 wait $!
-done_well 'a class that expands' 'no data moves'
+done_well 'a class that expands' 'no data is moved'
 check 'volumes and template have the size' test "$(volumes) $(template)" = "3Gi $namespace 3Gi"
 check 'pods and claims are the same' diff <(echo "$before") <(uids pods,pvc)
 measured 'another size, by expansion'

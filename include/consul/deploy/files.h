@@ -8,7 +8,7 @@
 #define DEPLOY_FILE_MAX ((size_t)16 * 1024 * 1024)
 
 /* This hint is for users of Helm, where -f specifies a values file. */
-#define DEPLOY_FILES_HINT "-f takes Kubernetes objects; give a values file with --values"
+#define DEPLOY_FILES_HINT "-f expects Kubernetes objects; specify a values file with --values"
 
 /*
  * Reads objects as kubectl does. A file can be YAML or JSON, and can contain several documents and Lists. For a

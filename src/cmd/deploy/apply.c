@@ -105,7 +105,7 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 			break;
 		if (deploy_is_news(run, "record"))
 			cmd_notify(run->context,
-			           "Warning: this change is not remembered if statefulset.apps/%s is deleted: %s", name,
+			           "Warning: this change will be lost if statefulset.apps/%s is deleted: %s", name,
 			           err->message);
 		err_release(err);
 	}
@@ -199,11 +199,10 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 	if (deploy_update_license(run->cluster->client, &run->request, deploy_deadline_ms(run), &changed, err) < 0)
 		return -1;
 	if (changed)
-		cmd_notify(
-		    run->context,
-		    "secret/%s-license has the new license; servers read it at their next start, or a few minutes "
-		    "from now with `consul reload`",
-		    run->request.name);
+		cmd_notify(run->context,
+		           "secret/%s-license has the new license; the servers load it when they restart, or if you "
+		           "run `consul reload` in a few minutes",
+		           run->request.name);
 	return 0;
 }
 

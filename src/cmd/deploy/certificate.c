@@ -70,7 +70,7 @@ static int renew_servers(struct deploy_run *run, const struct deploy_wanted *wan
 static int change_names(struct deploy_run *run, const struct deploy_wanted *wanted, bool is_test, struct err *err)
 {
 	return renew_servers(run, wanted, false, is_test, err) < 0
-	           ? err_wrap(err, "cannot change the names of the certificate")
+	           ? err_wrap(err, "cannot change the names in the certificate")
 	           : 0;
 }
 
@@ -96,7 +96,7 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *
 	if (err->kind != ERR_REFUSED && err->kind != ERR_FORBIDDEN)
 		return err_wrap(err, "cannot renew the certificate");
 	if (is_test || !run->options->wait)
-		cmd_notify(run->context, "Warning: the certificate is due, and cannot be renewed now: %s",
+		cmd_notify(run->context, "Warning: the certificate is due for renewal, but cannot be renewed now: %s",
 		           err->message);
 	err_release(err);
 	return 0;
@@ -186,7 +186,7 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wan
 	if ((renewal->has_failed || renewal->authority_ends) && renewal->ends_s > 0 &&
 	    renewal->ends_s - run->request.now_s < CERTIFICATE_WARN_S) {
 		if (status == 0) {
-			err_set(err, ERR_FAILED, "its CA ends, too");
+			err_set(err, ERR_FAILED, "its CA also expires");
 			if (renewal->renewer)
 				err_hint(err, DEPLOY_RENEW_ISSUERS_CA);
 			else
@@ -213,13 +213,12 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_rene
 	_cleanup_free_ char *authority_end = clock_format_rfc3339(renewal->early_expiry.authority.not_after);
 
 	if (early_expiry_precedes_renewal(&renewal->early_expiry))
-		fprintf(run->context->output, "%-8s issue the certificate again before its CA expires on %.10s\n",
+		fprintf(run->context->output, "%-8s reissue the certificate before its CA expires on %.10s\n",
 		        "renewal", authority_end);
 	else if (renewal->renewer && renewal->ends_s - run->request.now_s >= renewal->window_s)
 		fprintf(run->context->output,
-		        "%-8s left to %s; the client agents' certificate expires on\n"
-		        "%-8s %.10s: run deploy after %.10s, with --tls-ca-cert\n"
-		        "%-8s and --tls-ca-key\n",
+		        "%-8s handled by %s; the client agents' certificate expires on\n%-8s %.10s: run deploy after "
+		        "%.10s, with --tls-ca-cert\n%-8s and --tls-ca-key\n",
 		        "renewal", renewal->renewer, "", end, from, "");
 	else if (renewal->ends_s - run->request.now_s >= renewal->window_s)
 		fprintf(run->context->output, "%-8s run deploy after %.10s; a certificate expires on %.10s\n",
@@ -228,7 +227,7 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_rene
 		fprintf(run->context->output, "%-8s %s; a certificate expires on %.10s\n", "renewal",
 		        renewal->has_failed ? "overdue" : "needs a new CA", end);
 	else if (renewal->renewer)
-		fprintf(run->context->output, "%-8s left to %s\n", "renewal", renewal->renewer);
+		fprintf(run->context->output, "%-8s handled by %s\n", "renewal", renewal->renewer);
 }
 
 /* ---------------------------------------------------------------------------------------- an issuer */
@@ -280,8 +279,8 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_wan
 		    "the Certificate, and run deploy again: kubectl delete certificates.cert-manager.io %s {namespace}",
 		    run->request.name);
 	return printed_hint(err, cluster_target(run->cluster),
-	                    "no server was changed, and the Certificate stays. Fix the cause and run deploy again; for "
-	                    "details: kubectl describe issuers.cert-manager.io,certificaterequests {namespace}");
+	                    "no server was changed, and the Certificate was kept. Fix the cause and run deploy again; "
+	                    "for details: kubectl describe issuers.cert-manager.io,certificaterequests {namespace}");
 }
 
 /*
@@ -308,7 +307,8 @@ int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round
 	int64_t explain_ms = clock_monotonic_ms() + EXPLAIN_MS;
 
 	if (!certificate)
-		return err_set(err, ERR_REFUSED, "secret/%s does not exist, and the servers need it until TLS is off",
+		return err_set(err, ERR_REFUSED,
+		               "secret/%s does not exist, and the servers need it until TLS is disabled",
 		               wanted->tls_secret);
 	if (apply_send(run->cluster->client, certificate, &options, err) < 0)
 		return -1;
@@ -346,7 +346,7 @@ static void take_back(const struct deploy_run *run, enum kube_resource resource,
 	if (kube_get_optional(run->cluster->client, path, deploy_deadline_ms(run), &live, &failure) < 0 ||
 	    (live && kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
 	                                 deploy_deadline_ms(run), &deleted, &failure) < 0))
-		cmd_notify(run->context, "Warning: %s/%s stays, although no server uses it: %s", kind, name,
+		cmd_notify(run->context, "Warning: could not delete %s/%s, which no server uses: %s", kind, name,
 		           failure.message);
 	if (deleted)
 		fprintf(run->context->output, "%s/%s deleted\n", kind, name);

@@ -17,12 +17,12 @@ static void notify_former(const struct deploy_run *run, const struct deploy_exis
 	const struct cluster_settings was = deploy_definition(&(struct deploy_request){ 0 }, existing);
 	_cleanup_free_ char *image = str_visible(was.image, 0), *datacenter = str_visible(was.datacenter, 0);
 
-	cmd_notify(
-	    run->context,
-	    "Cluster \"%s\" has left its %s. It keeps its settings: %lld server%s of %s, datacenter %s, %s, %s%s.",
-	    run->request.name, existing->state == DEPLOY_ORPHANED ? "pods" : "data", (long long)was.replicas,
-	    PLURAL(was.replicas), image, datacenter, was.tls == TRISTATE_YES ? "TLS" : "no TLS",
-	    was.acls == TRISTATE_YES ? "ACLs" : "no ACLs", was.mesh == TRISTATE_YES ? ", service mesh" : "");
+	cmd_notify(run->context,
+	           "Cluster \"%s\" has no StatefulSet, but still has its %s. It keeps its settings: %lld server%s with "
+	           "image %s, datacenter %s, %s, %s%s.",
+	           run->request.name, existing->state == DEPLOY_ORPHANED ? "pods" : "data", (long long)was.replicas,
+	           PLURAL(was.replicas), image, datacenter, was.tls == TRISTATE_YES ? "TLS" : "no TLS",
+	           was.acls == TRISTATE_YES ? "ACLs" : "no ACLs", was.mesh == TRISTATE_YES ? ", service mesh" : "");
 }
 
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses)
@@ -32,7 +32,7 @@ void deploy_print_losses(struct deploy_run *run, const struct strv *losses)
 	for (size_t i = 0; i < losses->count; i++)
 		is_news |= deploy_is_news(run, losses->items[i]);
 	if (is_news)
-		cmd_notify(run->context, "This deploy removes or overwrites what users or other tools have set:");
+		cmd_notify(run->context, "This deploy removes or overwrites settings made by users or other tools:");
 	for (size_t i = 0; is_news && i < losses->count; i++)
 		cmd_notify(run->context, "  %s", losses->items[i]);
 }

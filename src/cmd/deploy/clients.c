@@ -34,8 +34,9 @@ int deploy_print_client(struct deploy_run *run, struct err *err)
 	manual_print_text(context->output, deploy_client_choices[kind], values, "");
 	fputs(text, context->output);
 	if (has_secret)
-		cmd_notify(context, "dry run: secret/%s-%s, which this refers to, was not read, created or renewed",
-		           name, deploy_client_choices[kind]);
+		cmd_notify(context,
+		           "dry run: the output refers to secret/%s-%s, which was not read, created or renewed", name,
+		           deploy_client_choices[kind]);
 	return 0;
 }
 
@@ -50,13 +51,13 @@ void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls)
 		return;
 	if (allows)
 		cmd_notify(context,
-		           "Warning: requests without an ACL token may still read and write everything; when all "
-		           "clients have tokens: %s",
+		           "Warning: requests without an ACL token can still read and write everything; when all "
+		           "clients have tokens, run: %s",
 		           command);
 	else
 		cmd_notify(context,
-		           "Warning: every program that reaches the servers may read and write everything, because "
-		           "ACLs are off; to turn them on: %s",
+		           "Warning: anyone who can reach the servers can read and write everything, because ACLs are "
+		           "disabled; to enable them: %s",
 		           command);
 }
 
@@ -76,9 +77,9 @@ static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 		if (deploy_observe(run, run->request.name, &state, &ignored) < 0 ||
 		    client_access_ask_dns(run->cluster->client, &state, deploy_deadline_ms(run), &ignored) < 0 ||
 		    !seen->dns_name || (seen->dns_code != 0 && seen->dns_code != DNS_NXDOMAIN))
-			text = ", not checked; under ACLs it needs";
+			text = ", not checked; with ACLs, run";
 		else if (seen->dns_code != 0)
-			text = ", answers nothing until";
+			text = ", no results; run";
 	}
 	fprintf(run->context->output, "%-8s port %d%s: %s\n", "DNS", PORT_DNS, text, command);
 }

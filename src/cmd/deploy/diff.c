@@ -17,7 +17,8 @@ int deploy_add_differences(struct deploy_run *run, const struct deploy_objects *
 		if (object->result)
 			*ret_differs |= difference_add(object->resource, object->live, object->result, &text);
 		else
-			cmd_notify(run->context, "%s exists and cannot be read: it is not changed", object->resource);
+			cmd_notify(run->context, "%s exists but cannot be read; it will not be changed",
+			           object->resource);
 	}
 	difference_screen_add(buf_text(&text), &run->context->output_term, out);
 	return 0;
@@ -29,8 +30,8 @@ void deploy_print_differences(struct deploy_run *run, const struct buf *text, bo
 	fflush(run->context->output);
 	if (run->is_predicted)
 		cmd_notify(run->context,
-		           "Warning: you may only read, so the API server has not tested this. Not checked: its "
-		           "defaults, admission%s.",
+		           "Warning: you have read-only access, so the API server has not tested these changes. Not "
+		           "checked: server-side defaults, admission%s.",
 		           unchecked);
 	run->exit_code = run->options->is_diff && differs ? CMD_EXIT_DIFFERS : CMD_EXIT_FINE;
 }

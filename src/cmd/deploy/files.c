@@ -140,9 +140,10 @@ static int show_difference(struct deploy_run *run, struct pass *pass, struct err
 		if (!has_servers(set))
 			continue;
 		if (difference_restarts(set->live, set->result))
-			buf_addf(&out,
-			         "%s gets another pod template; its updateStrategy decides how servers are replaced\n",
-			         set->resource);
+			buf_addf(
+			    &out,
+			    "%s gets a new pod template; its updateStrategy determines how the servers are replaced\n",
+			    set->resource);
 		else if (set->live)
 			buf_adds(&out, "no server is restarted\n");
 	}
@@ -212,7 +213,7 @@ static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err
 	if (has_next && strv_contains(&run->history.steps, pass->steps.items[0])) {
 		err_set(err, ERR_FAILED, "the servers still report Consul %s after the update of %s",
 		        pass->upgrade.from, pass->steps.items[0]);
-		return err_hint(err, "check which version your registry has under this tag");
+		return err_hint(err, "check which Consul version the image with this tag contains in your registry");
 	}
 	if (save_snapshots(run, pass, err) < 0)
 		return -1;

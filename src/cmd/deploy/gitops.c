@@ -120,7 +120,7 @@ static int add_snapshot_token(const struct deploy_run *run, struct err *err)
 	    choose_server(run->context, NULL, &state, &server, err) < 0 ||
 	    snapshot_token_add(cluster->client, &state, server, &cluster->access, &(struct lease_check){ 0 },
 	                       deploy_deadline_ms(run), err) < 0)
-		return err_wrap(err, "the jobs for snapshots have no ACL token yet");
+		return err_wrap(err, "the snapshot jobs have no ACL token yet");
 	return 0;
 }
 
@@ -176,7 +176,7 @@ int deploy_secrets_only(struct deploy_run *run, struct err *err)
 	if (exists && run->options->wait)
 		return complete_setup(run, &round, err);
 	cmd_notify(run->context,
-	           "After the sync, run this command again%s: it waits for the servers, and completes their set-up.",
+	           "After the sync, run this command again%s to wait for the servers and complete their setup.",
 	           run->options->wait ? "" : " without --wait=false");
 	return deploy_print_ca_steps(run, err);
 }

@@ -60,7 +60,7 @@ int deploy_print_ca_steps(const struct deploy_run *run, struct err *err)
 	if (cluster_observe(run->cluster, CA_NOTES_WANTS, CLUSTER_OBSERVE_MS, &state, &failure) < 0) {
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		cmd_notify(run->context, "Warning: not checked which clients still have the old CA: %s",
+		cmd_notify(run->context, "Warning: could not check which clients still have the old CA: %s",
 		           failure.message);
 		return 0;
 	}

@@ -249,11 +249,11 @@ static int check_secrets(const struct cmd_context *context, struct err *err)
 		return 0;
 	if (options->mode != DEPLOY_PRINT || options->dry_run == CMD_DRY_RUN_SERVER || !context->global->namespace_name)
 		return err_set(err, ERR_USAGE,
-		               "--secrets=none prints objects and asks no cluster: give -o yaml and -n NAMESPACE, and "
-		               "no --dry-run=server");
+		               "--secrets=none prints objects without contacting a cluster: specify -o yaml and -n "
+		               "NAMESPACE, and omit --dry-run=server");
 	if (options->file.is_blank)
 		return err_set(err, ERR_CONFIG,
-		               "--values: the file is empty; for a cluster with only the defaults, write {} into it");
+		               "--values: the file is empty; to use only the defaults, write {} in the file");
 	return 0;
 }
 
@@ -277,8 +277,9 @@ static int check(const struct cmd_context *context, struct err *err)
 	if (!options->authority.certificate != !options->authority.key)
 		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls-ca-key must be used together");
 	if (options->authority.certificate && options->rotate_authority)
-		return err_set(err, ERR_USAGE,
-		               "--rotate-ca creates a CA: to change to the one in --tls-ca-cert, use --rotate-certs");
+		return err_set(
+		    err, ERR_USAGE,
+		    "--rotate-ca creates a new CA; to switch to the CA in --tls-ca-cert, use --rotate-certs");
 	if (options->via_versions && !options->given.image && options->files.count == 0 &&
 	    context->words->operands.count == 0)
 		return err_set(err, ERR_USAGE, "--via-versions needs --image or -f");

@@ -66,18 +66,17 @@ static void warn_of_render(const struct deploy_run *run, const struct deploy_rou
 
 	if (run->options->secrets == DEPLOY_SECRETS_NONE) {
 		if (!run->request.given.image)
-			cmd_notify(
-			    context,
-			    "Warning: no image is given, so another version of this plugin may print another one");
+			cmd_notify(context, "Warning: no image is specified, so a different version of this plugin may "
+			                    "print a different image");
 		return;
 	}
 	if (has_keys)
 		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
 	if (round->wanted.sets_up_acls && round->observed.existing.state != DEPLOY_LIVE)
-		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
+		cmd_notify(context, "Warning: after you apply these objects, run deploy again to set up the ACLs");
 	cmd_notify(context, "Warning: %s. For GitOps, use --secrets=none: kubectl consul explain gitops",
-	           has_keys ? "each render has other keys, so a second sync would replace them"
-	                    : "existing Secrets are left out, so a sync that prunes may delete them");
+	           has_keys ? "each render has different keys, so a second sync would replace them"
+	                    : "existing Secrets are omitted, so a sync that prunes may delete them");
 }
 
 static int prepare(struct deploy_run *run, struct deploy_round *round, struct err *err)
@@ -110,9 +109,10 @@ static int check_volumes(const struct deploy_round *round, struct err *err)
 	if (!template.size ||
 	    !volumes_differ(&template, &(struct volume_spec){ definition->storage_size, definition->storage_class }))
 		return 0;
-	err_set(err, ERR_REFUSED, "statefulset.apps/%s has other volumes, and no apply can change its claim template",
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s has different volume settings, and an apply cannot change its PVC template",
 	        round->wanted.request.name);
-	return err_hint(err, "omit -o, and deploy changes the volumes in several steps; --dry-run shows them");
+	return err_hint(err, "omit -o to let deploy change the volumes in several steps; --dry-run shows the steps");
 }
 
 static bool has_later_change(const struct deploy_plan *plan, const struct deploy_stage *stage)
@@ -133,8 +133,10 @@ static struct deploy_objects *first_objects(struct deploy_round *round)
 		if (stage->objects.applied.count == 0)
 			continue;
 		if (!stage->is_final && has_later_change(&round->plan, stage))
-			strv_addf(&round->plan.warnings, "these are the objects of the first of several stages, to %s",
-			          stage->title);
+			strv_addf(
+			    &round->plan.warnings,
+			    "this change needs several stages, and these are only the objects of the first stage: %s",
+			    stage->title);
 		return &stage->objects;
 	}
 	return &round->wanted.objects;

@@ -108,7 +108,7 @@ static int hint_to_go_back(struct deploy_run *run, const cJSON *former, struct e
 	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || run->options->rollback ||
 	    !can_go_back(run, former))
 		return -1;
-	return printed_hint_command(err, cluster_target(run->cluster), "to go back", "upgrade --rollback");
+	return printed_hint_command(err, cluster_target(run->cluster), "to roll back", "upgrade --rollback");
 }
 
 /*

@@ -22,13 +22,14 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	const cJSON *item;
 
 	if (options->remove && present) {
-		strv_add(&wanted->changes, SCHEDULE_KEY ": removed, with its token; the saved snapshots stay");
+		strv_add(&wanted->changes, SCHEDULE_KEY ": removed, with its token; the saved snapshots are kept");
 		strv_add(&wanted->losses, SCHEDULE_KEY ": no more snapshots are saved");
 	}
 	if (options->remove || !present)
 		return;
 	if (options->request.keep > 0 && options->request.keep < json_int_at(present, "keep", 0))
-		strv_addf(&wanted->losses, SCHEDULE_KEY ".keep: the next job deletes all snapshots but the newest %lld",
+		strv_addf(&wanted->losses,
+		          SCHEDULE_KEY ".keep: the next job deletes all snapshots except the newest %lld",
 		          (long long)options->request.keep);
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
 		if (options->request.says_period[period] &&
@@ -88,7 +89,7 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 	    cJSON_Duplicate(json_get(present, "storageClass"), true), NULL);
 
 	if (present && !said)
-		strv_add(&wanted->unsaid, SCHEDULE_KEY ": the schedule for snapshots");
+		strv_add(&wanted->unsaid, SCHEDULE_KEY ": the snapshot schedule");
 	JSON_FOR_EACH (item, present) {
 		_cleanup_free_ char *text = json_text(item);
 
@@ -144,7 +145,7 @@ static void note_other_schedule(const struct deploy_run *run, struct deploy_want
 	    schedule_read(run->cluster, deploy_deadline_ms(run), &present, &unread) < 0)
 		return;
 	if (present && wanted->affects_jobs)
-		strv_addf(&wanted->warnings, "the jobs for snapshots do not follow this change. Afterwards run: %s",
+		strv_addf(&wanted->warnings, "the snapshot jobs are not updated by this change. Afterwards, run: %s",
 		          command);
 	if (lists)
 		list_unsaid(run, present, wanted);

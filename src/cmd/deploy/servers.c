@@ -28,7 +28,7 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 			run->exit_code = exit_code;
 	}
 	if (has_next && run->exit_code == CMD_EXIT_CRITICAL)
-		return err_set(err, ERR_REFUSED, "the cluster has no quorum: the next step does not start");
+		return err_set(err, ERR_REFUSED, "the next step was not started, because the cluster has no quorum");
 	return 0;
 }
 
@@ -83,5 +83,7 @@ int deploy_create_tokens(struct deploy_run *run, struct err *err)
 	live_begin(&live, run->cluster, run->context->messages, &run->context->messages_term);
 	status = set_up(run, &live, err);
 	live_end(&live, run->cluster);
-	return status < 0 ? err_wrap(err, "the servers would refuse requests before their tokens exist") : 0;
+	return status < 0 ? err_wrap(err, "cannot create the servers' ACL tokens, which they need before requests "
+	                                  "without a token are denied")
+	                  : 0;
 }

@@ -113,14 +113,16 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 		return -1;
 	add_list(run, "In short:", &wanted->changes, &out);
 	differs |= add_stages(run, round, differs, &out);
-	add_list(run, "The file does not have these keys, and the cluster keeps them:", &wanted->unsaid, &out);
-	add_list(run, "Neither the values nor the defaults have these, and deploy leaves them alone:", &wanted->kept,
+	add_list(run, "The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
 	         &out);
-	deploy_print_differences(
-	    run, &out, differs,
-	    volumes_plan_is_empty(&round->observed.volumes)
-	        ? ""
-	        : ", whether new volumes can be made, and whether claims can expand; if not, they are replaced");
+	add_list(run,
+	         "These settings come from neither the values nor the defaults, and deploy keeps them:", &wanted->kept,
+	         &out);
+	deploy_print_differences(run, &out, differs,
+	                         volumes_plan_is_empty(&round->observed.volumes)
+	                             ? ""
+	                             : ", whether new volumes can be created, and whether the PVCs can be expanded; if "
+	                               "not, they are replaced");
 	return 0;
 }
 

@@ -168,7 +168,7 @@ static int delete_set(struct deploy_run *run, const struct deploy_existing *exis
 		return -1;
 	if (kube_delete_alone(run->cluster->client, set->path, json_string_at(existing->set, "metadata.uid"),
 	                      deadline_ms, err) < 0)
-		return err_wrap(err, "cannot delete %s to change its claim template", set->resource);
+		return err_wrap(err, "cannot delete %s to change its PVC template", set->resource);
 	cJSON_Delete(TAKE(run->sent_set));
 	fprintf(run->context->output, "%s deleted, without its pods\n", set->resource);
 	fflush(run->context->output);
@@ -182,7 +182,7 @@ static int apply_schedule(const struct deploy_run *run, struct err *err)
 	schedule.overwrites = run->overwrites_schedule;
 	schedule.skips_try = run->options->skip_preflight;
 	if (schedule_run(run->context, &schedule, err) < 0)
-		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
+		return err_wrap(err, "the servers are deployed, but the snapshot schedule is not");
 	return 0;
 }
 
@@ -229,12 +229,12 @@ static void advise_agents(const struct deploy_run *run, const struct deploy_chan
 
 	if (!changeover->agents_must_follow)
 		return;
-	cmd_notify(run->context,
-	           "Warning: the client agents still have their former addresses or ports. To update them, "
-	           "which restarts them:");
+	cmd_notify(
+	    run->context,
+	    "Warning: the client agents still use their previous addresses or ports. To update and restart them:");
 	cmd_notify(run->context, "  %s", command);
 	if (json_get(changeover->ports_after, "open"))
-		cmd_notify(run->context, "Then run deploy again, to close the former ports in the NetworkPolicies.");
+		cmd_notify(run->context, "Then run deploy again to close the previous ports in the NetworkPolicies.");
 }
 
 static void print_result(struct deploy_run *run, const struct deploy_round *round)

@@ -46,7 +46,7 @@ static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
 	if (read_settings(value, &text, err) < 0)
 		return err_wrap(err, "--set-config");
 	if (strspn(buf_text(&text), " \t\n") == text.len)
-		err_set(err, ERR_CONFIG, "it is empty; to remove the settings: --set-config '{}'");
+		err_set(err, ERR_CONFIG, "the input is empty; to remove the settings: --set-config '{}'");
 	else if (user_config_from_text(buf_text(&text), ret_extra, err) == 0)
 		return 0;
 	return is_settings(value) ? err_wrap(err, "--set-config") : err_wrap(err, "--set-config %s", value);
@@ -67,7 +67,7 @@ static int read_license(const char *path, char **ret_license, struct err *err)
 		end--;
 	*ret_license = xstrndup(text + begin, end - begin);
 	free_secret(text);
-	return end > begin ? 0 : err_set(err, ERR_CONFIG, "--license-file %s: there is no license in it", path);
+	return end > begin ? 0 : err_set(err, ERR_CONFIG, "--license-file %s: the file contains no license", path);
 }
 
 static int read_inputs(const struct deploy_options *options, int64_t now_s, struct inputs *ret, struct err *err)

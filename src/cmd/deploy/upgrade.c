@@ -47,8 +47,8 @@ char *deploy_next_versions(struct command_target target, const struct deploy_opt
 	if (images->count == 0) {
 		next = command_for(target, options, upgrade, upgrade->image, " --force");
 		if (upgrade->of_data)
-			return xasprintf("%s\nomit --image to keep the version\nto do it anyway: %s", upgrade->advice,
-			                 next);
+			return xasprintf("%s\nomit --image to keep the current version\nto do it anyway: %s",
+			                 upgrade->advice, next);
 		if (upgrade->mixed && options->files.count == 0)
 			all = printed_command(target, "deploy");
 		return xasprintf("%s%s%s\nto do it anyway: %s", upgrade->advice, all ? "\nto finish the upgrade: " : "",
@@ -61,7 +61,7 @@ char *deploy_next_versions(struct command_target target, const struct deploy_opt
 	if (strv_contains(&options->files, "-"))
 		return xasprintf("next step: %s", next);
 	all = command_for(target, options, upgrade, upgrade->image, " --via-versions");
-	return xasprintf("next step: %s\nall %zu steps in turn: %s", next, images->count, all);
+	return xasprintf("next step: %s\nto run all %zu steps: %s", next, images->count, all);
 }
 
 int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upgrade, struct err *err)
@@ -74,7 +74,7 @@ int deploy_hint_versions(const struct deploy_run *run, const struct upgrade *upg
 void deploy_warn_of_image(const struct deploy_run *run, const struct upgrade *upgrade)
 {
 	if (upgrade->refusal)
-		cmd_notify(run->context, "Warning: %s: deploy refuses this", upgrade->refusal);
+		cmd_notify(run->context, "Warning: %s; deploy would refuse this change", upgrade->refusal);
 }
 
 void deploy_print_upgrade_path(const struct deploy_run *run, const struct upgrade *upgrade)

@@ -47,19 +47,20 @@ static int conclude(struct deploy_run *run, const struct apply_object *set, cons
 	if (validation->outcome == VALIDATE_ACCEPTED)
 		strv_take(&run->validated, key_of(set));
 	if (validation->outcome == VALIDATE_REFUSED) {
-		err_set(err, ERR_REFUSED, "Consul refuses the settings: %s", words);
+		err_set(err, ERR_REFUSED, "Consul rejects the settings: %s", words);
 		return err_hint(err, "no server was changed; correct the settings, and run the command again");
 	}
 	if (validation->outcome != VALIDATE_NO_IMAGE && validation->outcome != VALIDATE_UNFIT)
 		return 0;
 	err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
 	if (validation->outcome == VALIDATE_UNFIT)
-		return err_hint(err, "no server was changed; use an image that has it, such as " MANIFEST_IMAGE
-		                     ", or your own manifests with another readiness probe (-f)");
+		return err_hint(
+		    err, "no server was changed; use an image that contains this program, such as " MANIFEST_IMAGE
+		         ", or your own manifests with a different readiness probe (-f)");
 	err_set_cause(err, ERR_CAUSE_OPTION, "image");
 	return err_hint(
 	    err, "no server was changed; check the name and the tag, and whether the nodes can reach the registry%s",
-	    set->source ? "" : "; --image IMAGE chooses another one");
+	    set->source ? "" : "; use --image IMAGE to choose a different image");
 }
 
 /* ------------------------------------------------------------------------------------------ in a server */
@@ -172,7 +173,8 @@ static int ask_pod(struct deploy_run *run, const struct apply_list *objects, con
 	int status;
 
 	if (run->options->mode == DEPLOY_PREFLIGHT)
-		cmd_notify(context, "A short-lived pod checks the image %s. It is deleted afterwards.", image_of(set));
+		cmd_notify(context, "Checking the image %s in a temporary pod, which is deleted afterwards.",
+		           image_of(set));
 	checking.line = xasprintf("waiting for a pod that checks the image %s", image_of(set));
 	live_begin(&checking.live, cluster, context->messages, &context->messages_term);
 	status = validate_in_pod(cluster->client, &options, &path, &validation, err);
@@ -186,7 +188,7 @@ static int ask_pod(struct deploy_run *run, const struct apply_list *objects, con
 	if (status < 0 || conclude(run, set, &validation, err) < 0)
 		return -1;
 	if (validation.outcome == VALIDATE_UNKNOWN) {
-		cmd_notify(context, "Warning: Consul did not check the settings and the image first: %s",
+		cmd_notify(context, "Warning: Consul could not validate the settings and the image in advance: %s",
 		           validation.words ? validation.words : "no reason was given");
 		strv_take(&run->validated, key_of(set));
 	}
@@ -207,16 +209,15 @@ int deploy_validate(struct deploy_run *run, const struct apply_list *objects, co
 	if (!in_pod)
 		return set->live ? ask_server(run, set, err) : 0;
 	if (run->options->dry_run != CMD_DRY_RUN_NONE)
-		strv_addf(
-		    &run->unchecked,
-		    "not checked, since a dry run starts no pod: whether the nodes can pull %s, and whether it accepts "
-		    "the settings; --preflight checks that",
-		    image_of(set));
+		strv_addf(&run->unchecked,
+		          "not checked, because a dry run starts no pod: whether the nodes can pull %s, and whether it "
+		          "accepts the settings; use --preflight to check both",
+		          image_of(set));
 	else if (waits_for)
-		cmd_notify(
-		    run->context,
-		    "Warning: the image was not checked first: %s, which nodes need to pull it, does not exist yet",
-		    waits_for);
+		cmd_notify(run->context,
+		           "Warning: the image was not checked in advance, because %s, which the nodes need to pull "
+		           "the image, does not exist yet",
+		           waits_for);
 	else
 		return ask_pod(run, objects, set, err);
 	return 0;

@@ -128,7 +128,7 @@ static void print_health(struct set_wait *wait, const struct observation *observ
 
 static int hint_by_hand(const struct set_wait *wait, struct err *err)
 {
-	return err_hint(err, "Kubernetes does not replace these pods by itself; to have them recreated: %s",
+	return err_hint(err, "Kubernetes does not replace these pods automatically; to recreate them: %s",
 	                wait->by_hand);
 }
 
@@ -223,7 +223,7 @@ static void notify_line(void *context, const char *line)
 static void notify_acl_failure(struct set_wait *wait, const struct err *failure)
 {
 	_cleanup_free_ char *text = err_text(failure), *shown = str_visible(text, 0);
-	_cleanup_free_ char *line = xasprintf("ACLs are not changed: %s%s%s", shown, failure->hint ? "; " : "",
+	_cleanup_free_ char *line = xasprintf("ACLs were not changed: %s%s%s", shown, failure->hint ? "; " : "",
 	                                      failure->hint ? failure->hint : "");
 
 	live_log(&wait->live, line);
@@ -361,7 +361,8 @@ static int time_is_up(struct set_wait *wait, struct err *err)
 	        wait->acl_failure ? wait->acl_failure : "");
 	if (wait->by_hand)
 		return hint_by_hand(wait, err);
-	return err_hint(err, "what was applied stays, and Kubernetes continues; to see what is wrong: %s", health);
+	return err_hint(
+	    err, "the applied changes remain, and Kubernetes continues the rollout; to see what is wrong: %s", health);
 }
 
 /*
@@ -375,7 +376,7 @@ static void hint_to_go_on(const struct set_wait *wait, struct err *err)
 	    printed_command(cluster_target(wait->cluster), wait->acls ? command : "health --wait");
 
 	cmd_end_line(wait->context, err);
-	err_hint(err, "what was applied stays, and Kubernetes continues; to resume: %s", again);
+	err_hint(err, "the applied changes remain, and Kubernetes continues the rollout; to resume: %s", again);
 }
 
 int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,

@@ -52,7 +52,7 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	struct kube_pod_test test;
 
 	if (!clients_keep_registrations(settings, daemon_set)) {
-		*ret_reason = xstrdup("the pods have no runAsUser who could own a hostPath volume");
+		*ret_reason = xstrdup("the pods have no runAsUser that could own a hostPath volume");
 		return 0;
 	}
 	if (try_pod(batch, daemon_set, &test, err) < 0)
@@ -61,7 +61,7 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
 		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
 	if (refusal)
-		*ret_reason = xasprintf("a pod with the volume for them was refused: %s", refusal);
+		*ret_reason = xasprintf("a pod with the hostPath volume for registrations was rejected: %s", refusal);
 	else if (test.admission == KUBE_ADMISSION_UNKNOWN && keep == AGENT_CHOICE_AUTO)
 		*ret_reason = xasprintf("add --keep-registrations if the namespace allows a hostPath volume, which "
 		                        "could not be checked: %s",
@@ -77,16 +77,17 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
                           const struct kube_call *live, cJSON *daemon_set, char **ret_reason, struct err *err)
 {
 	if (keep == AGENT_CHOICE_NO)
-		*ret_reason = xstrdup("--keep-registrations=false was given");
+		*ret_reason = xstrdup("--keep-registrations=false was specified");
 	else if (keep == AGENT_CHOICE_YES || live->err.kind == ERR_NOT_FOUND ||
 	         json_named(json_at(live->json, "spec.template.spec.volumes"), CLIENTS_SERVICES_VOLUME))
 		return try_to_keep(batch, settings, err_is_set(&live->err) ? keep : AGENT_CHOICE_YES, daemon_set,
 		                   ret_reason, err);
 	else
-		*ret_reason = xasprintf("%s; if the namespace allows a hostPath volume, --keep-registrations adds one, "
-		                        "with one more such rollout",
-		                        err_is_set(&live->err) ? "the DaemonSet cannot be read"
-		                                               : "the agents that run keep them in their pods");
+		*ret_reason =
+		    xasprintf("%s; if the namespace allows a hostPath volume, --keep-registrations adds one, which "
+		              "erases the registrations one last time",
+		              err_is_set(&live->err) ? "the DaemonSet cannot be read"
+		                                     : "the running agents store registrations only in their pods");
 	return 0;
 }
 
@@ -244,7 +245,7 @@ int agents_manifest_text(struct kube_batch *batch, const struct manifest_setting
 	if (try_pod(batch, daemon_set, &test, err) < 0)
 		return -1;
 	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ROOM)
-		progress_notify(progress, "Warning: the namespace would refuse a new pod of this manifest: %s",
+		progress_notify(progress, "Warning: the namespace would reject a new pod from this manifest: %s",
 		                test.reason);
 	if (reason && choices.keep_registrations == AGENT_CHOICE_YES)
 		return err_set(err, ERR_REFUSED, "--keep-registrations: %s", reason);
@@ -255,8 +256,8 @@ int agents_manifest_text(struct kube_batch *batch, const struct manifest_setting
 		                reason);
 	else
 		progress_notify(progress,
-		                "Agents of this manifest keep registered services and checks in %s of their node. A "
-		                "rollout still ends their sessions.",
+		                "With this manifest, the agents keep registered services and checks in %s on their "
+		                "node. A rollout still ends their sessions.",
 		                path);
 	tell_host_port(settings, daemon_set, progress);
 	tell_rollout(kube_client_target(batch->client, settings->namespace_name, settings->name), live->json,

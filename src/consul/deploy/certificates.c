@@ -43,8 +43,8 @@ static void plan_names(const struct deploy_existing *existing, const struct mani
 	if (renewal->added.count + renewal->dropped.count == 0)
 		return;
 	list = strv_join(&renewal->added, ", ", " and ");
-	strv_addf(&wanted->changes, "secret/%s-tls: a new certificate%s%s", settings->name, *list ? ", also for " : "",
-	          list);
+	strv_addf(&wanted->changes, "secret/%s-tls: a new certificate%s%s", settings->name,
+	          *list ? ", also valid for " : "", list);
 	renewal->is_due = has_servers;
 }
 
@@ -127,13 +127,13 @@ static bool plan_age(const struct deploy_request *request, const struct deploy_e
 		fix = existing->renewer
 		          ? xstrdup(DEPLOY_RENEW_ISSUERS_CA)
 		          : printed_text(deploy_target(request), "to change the CA: kubectl consul rotate ca {set}");
-		strv_addf(&wanted->warnings, "secret/%s%s cannot be renewed beyond %.10s, because its CA ends; %s",
+		strv_addf(&wanted->warnings, "secret/%s%s cannot be renewed beyond %.10s, because its CA expires; %s",
 		          request->name, suffix, end, fix);
 		return false;
 	}
-	strv_addf(&wanted->changes, "secret/%s%s: a new certificate for the one that %s on %.10s%s", request->name,
+	strv_addf(&wanted->changes, "secret/%s%s: a new certificate replaces the one that %s on %.10s%s", request->name,
 	          suffix, ends_s < request->now_s ? "expired" : "expires", end,
-	          has_key ? "" : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
+	          has_key ? "" : "; this requires --tls-ca-cert and --tls-ca-key");
 	return true;
 }
 
@@ -155,7 +155,7 @@ static bool plan_agents_trust(const struct deploy_request *request, const struct
 	    verifies(existing->agents_certificate, existing->bundle))
 		return false;
 	strv_addf(&wanted->changes, "secret/%s-agent: a new certificate, because the servers have a new CA%s",
-	          request->name, has_key ? "" : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
+	          request->name, has_key ? "" : "; this requires --tls-ca-cert and --tls-ca-key");
 	return true;
 }
 
@@ -168,8 +168,8 @@ static void plan_renewal(const struct deploy_request *request, const struct depl
 	if (settings->tls_wanted == MANIFEST_TLS_OFF || (existing->tls.known ? !existing->tls.there : !existing->set))
 		return;
 	if (!existing->tls.known)
-		strv_add(&wanted->warnings,
-		         "not checked whether the servers' certificate is due for renewal: you may not get its Secret");
+		strv_add(&wanted->warnings, "could not check whether the server certificate is due for renewal: no "
+		                            "permission to get its Secret");
 	signer = signer_of(request, existing);
 	renewal->renewer = existing->renewer;
 	renewal->authority_ends = ends_soon(signer, request->now_s);
@@ -215,11 +215,9 @@ static void warn_of_new_ca(const struct deploy_existing *existing, struct deploy
 	if (!existing->renewer || !serves_tls(existing) || existing->unpublished || existing->mounted.name ||
 	    !published || !existing->certificate || verifies(existing->certificate, published))
 		return;
-	strv_take(
-	    &wanted->warnings,
-	    printed_text(
-	        deploy_target(&wanted->request),
-	        "the issuer has a new CA, which all clients need; to list them: kubectl consul health --deep {set}"));
+	strv_take(&wanted->warnings, printed_text(deploy_target(&wanted->request),
+	                                          "the issuer has a new CA, which all clients need; to list the "
+	                                          "clients: kubectl consul health --deep {set}"));
 }
 
 /*
@@ -245,17 +243,16 @@ static void plan_issuer(const struct deploy_existing *existing, struct manifest_
 	warn_of_issuer(existing, issuer, wanted);
 	warn_of_new_ca(existing, wanted);
 	if (issuer && before && !cJSON_Compare(issuer, before, true))
-		strv_add(&wanted->losses, VALUES_ISSUER ": if that issuer has another CA, the servers load it at once, "
-		                                        "and clients with the old CA cannot connect");
+		strv_add(&wanted->losses, VALUES_ISSUER ": if the new issuer has a different CA, the servers load it "
+		                                        "immediately, and clients with the old CA cannot connect");
 	if (settings->reloads && manifest_names_of_image(settings->image) < MANIFEST_NAMES_1_12)
-		strv_add(&wanted->warnings, "the servers load a renewed certificate by themselves only if the image's "
-		                            "tag is 1.12 or newer: run deploy after each renewal");
+		strv_add(&wanted->warnings, "the servers reload a renewed certificate automatically only if the image "
+		                            "tag is 1.12 or newer; run deploy after each renewal");
 	else if (existing->renewer && !settings->reloads && !cJSON_IsTrue(by_user))
-		strv_addf(
-		    &wanted->warnings,
-		    "%s renews secret/%s; the servers load each renewal by themselves only with \"" VALUES_TLS_SECRET
-		    ": %s\" in the values",
-		    existing->renewer, wanted->tls_secret, wanted->tls_secret);
+		strv_addf(&wanted->warnings,
+		          "%s renews secret/%s; the servers reload the renewed certificate automatically only with "
+		          "\"" VALUES_TLS_SECRET ": %s\" in the values",
+		          existing->renewer, wanted->tls_secret, wanted->tls_secret);
 	if (existing->renewer && existing->certificate &&
 	    !certificate_has_name(&(struct certificate){ .names = existing->certified_names }, service))
 		strv_addf(
@@ -298,12 +295,12 @@ static int check_own_ca(const struct deploy_request *request, const struct deplo
 	        "the certificate in secret/%s is its own CA (self-signed), so " TLS_SECRET_OWN_CA_EFFECT, name);
 	if (!json_get(settings->values, VALUES_ISSUER))
 		return err_hint(err, TLS_SECRET_OWN_CA_FIX ": kubectl consul explain certificates");
-	return printed_hint(err, deploy_target(request),
-	                    TLS_SECRET_OWN_CA_FIX
-	                    ": kubectl consul explain certificates\n"
-	                    "if an earlier issuer has left the Secret, delete it: kubectl delete "
-	                    "certificates.cert-manager.io/%s secret/%s --ignore-not-found {namespace}",
-	                    request->name, name);
+	return printed_hint(
+	    err, deploy_target(request),
+	    TLS_SECRET_OWN_CA_FIX
+	    ": kubectl consul explain certificates\nif the Secret is left over from an earlier issuer, delete it: "
+	    "kubectl delete certificates.cert-manager.io/%s secret/%s --ignore-not-found {namespace}",
+	    request->name, name);
 }
 
 static int check_content(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -313,11 +310,11 @@ static int check_content(const struct deploy_request *request, const struct depl
 	const struct server_tls tls = { existing->certificate, existing->key, existing->bundle, name, true };
 
 	if (!existing->bundle || !existing->certificate)
-		return err_set(err, ERR_INVALID, "it lacks " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
+		return err_set(err, ERR_INVALID, "it is missing " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
 	if (certificate_verify(existing->certificate, existing->bundle, request->now_s + TLS_SECRET_SKEW_S, err) < 0 ||
 	    server_tls_check(&tls, request->now_s, err) < 0)
 		return -1;
-	return existing->key ? 0 : err_set(err, ERR_INVALID, "it lacks " MANIFEST_KEY_KEY);
+	return existing->key ? 0 : err_set(err, ERR_INVALID, "it is missing " MANIFEST_KEY_KEY);
 }
 
 int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -328,10 +325,10 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 	if (check_content(request, existing, settings->datacenter, err) == 0)
 		return check_own_ca(request, existing, settings, name, err);
 	err->kind = ERR_REFUSED;
-	err_wrap(err, "secret/%s exists already, but the servers cannot use it", name);
+	err_wrap(err, "secret/%s already exists, but the servers cannot use it", name);
 	if (values_name_tls_secret(settings->values))
-		return err_hint(err,
-		                "let its issuer correct it; for what it needs: kubectl consul explain certificates");
+		return err_hint(err, "have the issuer correct the Secret; for the requirements, see: kubectl consul "
+		                     "explain certificates");
 	if (existing->mounted.name)
 		return printed_hint(err, deploy_target(request),
 		                    "no server uses it; if you delete it, deploy creates a new one: kubectl delete "
@@ -360,6 +357,6 @@ int deploy_check_trust(const struct deploy_existing *existing, const struct mani
 		return 0;
 	err_set(err, ERR_REFUSED, "servers with secret/%s and servers with secret/%s would not trust each other's CA",
 	        existing->mounted.name, name);
-	return err_hint(err,
-	                "no server was changed; for the ways to another issuer: kubectl consul explain certificates");
+	return err_hint(
+	    err, "no server was changed; to learn how to switch issuers, see: kubectl consul explain certificates");
 }

@@ -32,10 +32,10 @@ static int check_cluster(const struct deploy_request *request, const struct depl
 
 	if (!existing->set) {
 		err_set(err, ERR_NOT_FOUND, "%s does not exist", resource);
-		return err_hint(err, "deploy the servers first, or choose others with -n and --name");
+		return err_hint(err, "deploy the servers first, or select another cluster with -n and --name");
 	}
 	if (!manifest_is_ours(existing->set) || !existing->config) {
-		err_set(err, ERR_REFUSED, "%s was not created by kubectl consul: its Secrets are not known", resource);
+		err_set(err, ERR_REFUSED, "%s was not created by kubectl consul, so its Secrets are unknown", resource);
 		return err_hint(err, "see the documentation of the tool that created it; HashiCorp's chart has "
 		                     "client.enabled for client agents");
 	}
@@ -55,10 +55,10 @@ int deploy_read_for_clients(struct kube_client *client, const struct deploy_requ
 
 static int refuse_without_mesh(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "the service mesh of statefulset.apps/%s is off: its servers have no gRPC port",
-	        request->name);
+	err_set(err, ERR_REFUSED,
+	        "the service mesh is disabled in statefulset.apps/%s, so its servers have no gRPC port", request->name);
 	return printed_hint(err, deploy_target(request),
-	                    "turn it on (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
+	                    "to enable it (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
 }
 
 static int refuse_without_key(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -71,10 +71,11 @@ static int refuse_without_key(const struct deploy_request *request, const struct
 		        existing->renewer);
 	else
 		err_set(err, ERR_REFUSED,
-		        "secret/%s-ca has no key of the CA, which must sign the client agents' certificate",
+		        "secret/%s-ca does not contain the CA's key, which is needed to sign the client agents' "
+		        "certificate",
 		        request->name);
-	return err_hint(err, "give your CA with --tls-ca-cert and --tls-ca-key; or turn on the service mesh (deploy "
-	                     "--mesh): then the servers give client agents their certificates");
+	return err_hint(err, "specify your CA with --tls-ca-cert and --tls-ca-key, or enable the service mesh (deploy "
+	                     "--mesh) so that the servers issue certificates to client agents");
 }
 
 int deploy_find_agents_authority(const struct deploy_request *request, const struct deploy_existing *existing,

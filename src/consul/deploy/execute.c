@@ -37,11 +37,11 @@ static const struct kube_claim *find_growing(const struct cluster_state *state, 
 static int give_up(const struct cluster_state *state, const struct kube_claim *claim, enum err_kind kind,
                    struct err *err)
 {
-	err_set(err, kind, "the volume of claim %s still has %s, not %s%s%s", claim->name, claim->capacity,
+	err_set(err, kind, "the volume of PVC %s still has %s, not %s%s%s", claim->name, claim->capacity,
 	        claim->requested, claim->growth ? ": " : "", claim->growth ? claim->growth : "");
 	return printed_hint(err, cluster_state_target(state),
-	                    "details: kubectl describe persistentvolumeclaim %s {namespace}\n"
-	                    "if it waits for a new pod: kubectl consul restart {set}",
+	                    "details: kubectl describe persistentvolumeclaim %s {namespace}\nif the expansion requires "
+	                    "a new pod: kubectl consul restart {set}",
 	                    claim->name);
 }
 
@@ -92,8 +92,9 @@ static int restart_sealed(const struct deploy_ops *ops, struct err *err)
 		has_sealed |= goal_replaces(&goal, &state, server);
 		if (!err_is_set(unread))
 			continue;
-		line = xasprintf("Warning: not checked whether %s must restart after a full volume (CON138): %s",
-		                 server->name, unread->message);
+		line =
+		    xasprintf("Warning: could not check whether %s must restart after its volume was full (CON138): %s",
+		              server->name, unread->message);
 		ops->notify(ops->context, line);
 	}
 	return has_sealed ? ops->pursue(ops->context, &goal, err) : 0;
@@ -114,7 +115,7 @@ static int check_claims(const struct deploy_ops *ops, const struct volume_spec *
 	claim = volumes_plan_claim(&left);
 	if (!claim)
 		return 0;
-	err_set(err, ERR_FAILED, "claim %s still has another size or class", claim);
+	err_set(err, ERR_FAILED, "PVC %s still has a different size or StorageClass", claim);
 	return printed_hint(err, cluster_state_target(&state),
 	                    "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
 }
@@ -172,8 +173,9 @@ static int roll(const struct deploy_ops *ops, const struct deploy_round *round, 
 	if (ops->apply_set(ops->context, &stage->objects, err) < 0)
 		return err->hint
 		           ? -1
-		           : err_hint(err,
-		                      "all servers are replaced; run deploy again to let Kubernetes update pods again");
+		           : err_hint(
+		                 err,
+		                 "all servers were replaced; run deploy again to restore Kubernetes' rolling updates");
 	return ops->record(ops->context, false, err);
 }
 
@@ -206,7 +208,7 @@ static int note_start(struct executor *executor, const struct deploy_stage *stag
 	const struct deploy_round *round = executor->round;
 
 	if (stage->kind == STAGE_DELETE_SET && deploy_has_started(history, stage->kind))
-		return owner_fail_reverted(&round->observed.servers.owner, round->wanted.request.name, "claim template",
+		return owner_fail_reverted(&round->observed.servers.owner, round->wanted.request.name, "PVC template",
 		                           err);
 	if (stage->kind == STAGE_OBJECTS && !stage->is_final && strv_contains(&history->steps, stage->title)) {
 		err_set(err, ERR_FAILED, "the stage \"%s\" has had no effect", stage->title);

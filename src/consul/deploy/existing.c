@@ -297,7 +297,7 @@ static int read_named_tls(const struct deploy_source *source, const struct deplo
 	mounted = &reads.calls[1];
 	if (deploy_has_servers(existing) && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF &&
 	    err_move(err, &mounted->err) < 0)
-		return err_wrap(err, "cannot tell which CA the servers trust: secret/%s", present);
+		return err_wrap(err, "cannot determine which CA the servers trust: secret/%s", present);
 	existing->mounted.name = TAKE(present);
 	existing->mounted.bundle = secret_value(mounted->json, MANIFEST_KEY_AUTHORITY);
 	existing->mounted.certificate = secret_value(mounted->json, MANIFEST_KEY_CERTIFICATE);
@@ -332,7 +332,7 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 	 * access to it.
 	 */
 	if (calls[READ_PUBLISHED].err.kind == ERR_FORBIDDEN)
-		existing->unpublished = "you may not get it";
+		existing->unpublished = "permission denied (verb \"get\")";
 	else if (calls[READ_PUBLISHED].json && !manifest_is_ours(calls[READ_PUBLISHED].json))
 		existing->unpublished = "it was not created by kubectl consul";
 	existing->record_known = calls[READ_RECORD].err.kind != ERR_FORBIDDEN;
@@ -459,8 +459,8 @@ int deploy_read_cluster(const struct deploy_source *source, const struct deploy_
 	if (read_named(source, request, ret, err) < 0)
 		return -1;
 	if (!ret->set && request->rollback)
-		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s does not exist: there is nothing to go back to",
-		               request->name);
+		return err_set(err, ERR_NOT_FOUND,
+		               "statefulset.apps/%s does not exist, so there is nothing to roll back", request->name);
 	if ((!ret->set && deploy_read_former(source, request, ret, err) < 0) ||
 	    read_named_tls(source, request, ret, err) < 0)
 		return -1;

@@ -65,7 +65,7 @@ static int check_replicas(cJSON *json, struct err *err)
 		return 0;
 	shown = str_visible(replicas->valuestring, 64);
 	return err_set(err, ERR_INVALID,
-	               "spec.replicas must be a number, but \"%s\" is a text: write it without quotes", shown);
+	               "spec.replicas must be a number, but \"%s\" is a string: write it without quotes", shown);
 }
 
 /* Adds one object to list, and validates it. Takes ownership of json and source. */
@@ -151,7 +151,7 @@ static int read_directory(const char *path, bool recursive, size_t depth, const 
 	_cleanup_strv_ struct strv names = STRV_INIT, directories = STRV_INIT;
 
 	if (depth > DEPTH_MAX)
-		return err_set(err, ERR_TOO_LARGE, "read %s: more than %zu directories inside each other", path,
+		return err_set(err, ERR_TOO_LARGE, "read %s: more than %zu levels of nested directories", path,
 		               DEPTH_MAX);
 	if (file_list(path, &names, err) < 0 || (recursive && file_list_directories(path, &directories, err) < 0))
 		return -1;
@@ -190,7 +190,7 @@ static int read_top(const char *path, bool recursive, const char *namespace_name
 static int check_path(const char *path, struct err *err)
 {
 	if (str_starts_with(path, "http://") || str_starts_with(path, "https://"))
-		return err_set(err, ERR_USAGE, "-f takes files and directories, not URLs: download the file first");
+		return err_set(err, ERR_USAGE, "-f accepts files and directories, not URLs: download the file first");
 	return str_equal(path, "-") ? 0 : file_stat(path, err);
 }
 

@@ -40,10 +40,11 @@ static int refuse_new_key(const struct deploy_request *request, struct err *err)
 	    err, ERR_REFUSED,
 	    "statefulset.apps/%s exists, but its secret/%s-gossip does not; with a new key, new servers could not join",
 	    name, name);
-	return printed_hint(err, deploy_target(request),
-	                    "the key in use is the first one in: kubectl exec {namespace} %s-0 -c consul -- cat "
-	                    "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
-	                    name, MANIFEST_GOSSIP_FILE);
+	return printed_hint(
+	    err, deploy_target(request),
+	    "the key in use is the first one printed by: kubectl exec {namespace} %s-0 -c consul -- cat "
+	    "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
+	    name, MANIFEST_GOSSIP_FILE);
 }
 
 /*
@@ -66,7 +67,7 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 
 static int refuse_open(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs, and deploy does not turn them off", request->name);
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs enabled, and deploy cannot disable them", request->name);
 	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
 	                            "deploy --acl-default-policy allow");
 }
@@ -84,7 +85,7 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 		return err_hint(err, "omit --datacenter to keep it");
 	}
 	err_set(err, ERR_REFUSED,
-	        "the data of cluster \"%s\" is of datacenter \"%s\"; a Consul datacenter cannot be renamed",
+	        "the data of cluster \"%s\" belongs to datacenter \"%s\"; a Consul datacenter cannot be renamed",
 	        request->name, shown);
 	err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 	return printed_hint(err, deploy_target(request),
@@ -94,8 +95,10 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 
 static int refuse_reset(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "statefulset.apps/%s has no ACLs to reset that deploy has set up", request->name);
-	return err_hint(err, "omit --reset-acls; for a new token of other ACLs see: kubectl consul explain acl-denied");
+	err_set(err, ERR_REFUSED, "cannot reset the ACLs: statefulset.apps/%s has no ACLs that were set up by deploy",
+	        request->name);
+	return err_hint(err, "omit --reset-acls; to get a new token for ACLs that were set up another way, see: "
+	                     "kubectl consul explain acl-denied");
 }
 
 /*
@@ -140,8 +143,8 @@ static int check_signer(const struct deploy_request *request, const struct deplo
 	    certificate_verify(existing->certificate, request->authority->certificate, CERTIFICATE_ANY_TIME, &reason) ==
 	        0)
 		return 0;
-	err_set(err, ERR_REFUSED, "the certificate in secret/%s-tls is not signed by the given CA: %s", request->name,
-	        reason.message);
+	err_set(err, ERR_REFUSED, "the certificate in secret/%s-tls is not signed by the specified CA: %s",
+	        request->name, reason.message);
 	return hint_to_rotate(request, err);
 }
 
@@ -161,7 +164,7 @@ static int check_authority(const struct deploy_request *request, const struct de
 		return -1;
 	if (str_equal(given.fingerprint, live.fingerprint))
 		return 0;
-	err_set(err, ERR_REFUSED, "secret/%s-ca contains another CA: %s", request->name, live.subject);
+	err_set(err, ERR_REFUSED, "secret/%s-ca contains a different CA: %s", request->name, live.subject);
 	return hint_to_rotate(request, err);
 }
 
@@ -177,8 +180,7 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 	    certificate_same_domain(request->given.cluster_domain, existing->certified_domain))
 		return 0;
 	word = shell_quote(request->given.cluster_domain);
-	err_set(err, ERR_REFUSED,
-	        "the certificate in secret/%s-tls has the names of the cluster domain %s, not those of %s",
+	err_set(err, ERR_REFUSED, "the certificate in secret/%s-tls was issued for the cluster domain %s, not for %s",
 	        request->name, existing->certified_domain, request->given.cluster_domain);
 	err_set_cause(err, ERR_CAUSE_OPTION, "cluster-domain");
 	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
@@ -192,9 +194,10 @@ static int check_signs(const struct deploy_request *request, const struct deploy
 {
 	if (!request->authority || deploy_definition(request, existing).tls == TRISTATE_YES)
 		return 0;
-	err_set(err, ERR_REFUSED, "cluster \"%s\" has no TLS: --tls-ca-cert would sign nothing", request->name);
+	err_set(err, ERR_REFUSED, "cluster \"%s\" does not use TLS, so --tls-ca-cert would have no effect",
+	        request->name);
 	err_set_cause(err, ERR_CAUSE_OPTION, "tls");
-	return err_hint(err, "add --tls to turn TLS on");
+	return err_hint(err, "add --tls to enable TLS");
 }
 
 /* ----------------------------------------------------------------------------------------- licence */
@@ -218,9 +221,8 @@ int deploy_check_license(const struct deploy_existing *existing, const struct ma
 	if (!manifest_needs_license(settings->image) || has_license(existing, settings))
 		return 0;
 	err_set(err, ERR_REFUSED, "%s is Consul Enterprise, which does not start without a license", settings->image);
-	return err_hint(err,
-	                "give it with --license-file FILE, or --license-secret NAME for a Secret that has it under "
-	                "the key \"" MANIFEST_KEY_LICENSE "\"");
+	return err_hint(err, "specify the license with --license-file FILE, or with --license-secret NAME for a Secret "
+	                     "that contains it under the key \"" MANIFEST_KEY_LICENSE "\"");
 }
 
 /* -------------------------------------------------------------------------------------------- all */
@@ -267,10 +269,11 @@ static int check_address(const struct deploy_request *request, const struct appl
 			continue;
 		err_set(err, ERR_REFUSED, "%s has the clusterIP %s, which cannot be changed to %s", object->resource,
 		        live, wanted);
-		return printed_hint(err, deploy_target(request),
-		                    "write that address in the values; or deploy again after this command, which cuts "
-		                    "off its clients until then: kubectl delete service %s-client {namespace}",
-		                    request->name);
+		return printed_hint(
+		    err, deploy_target(request),
+		    "use the current address in the values, or delete the Service and deploy again, which disconnects "
+		    "its clients in the meantime: kubectl delete service %s-client {namespace}",
+		    request->name);
 	}
 	return 0;
 }
@@ -304,7 +307,7 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 		return refuse_open(request, err);
 	if (request->has_blank_file && json_first(existing->values)) {
 		err_set(err, ERR_CONFIG, "--values: the file is empty, and would remove all values of %s", resource);
-		return err_hint(err, "if that is what you want, write {} into the file");
+		return err_hint(err, "to remove all values, write {} in the file");
 	}
 	return deploy_has_servers(existing) && !request->awaits_keys ? check_secrets(request, existing, err) : 0;
 }

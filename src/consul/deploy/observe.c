@@ -59,7 +59,7 @@ static int observe_volumes(const struct deploy_ops *ops, const struct deploy_req
 	struct volumes_plan *volumes = &observed->volumes;
 
 	if (!template.size)
-		return is_live ? err_set(err, ERR_REFUSED, "statefulset.apps/%s has no claim template", request->name)
+		return is_live ? err_set(err, ERR_REFUSED, "statefulset.apps/%s has no PVC template", request->name)
 		               : 0;
 	observed->volume =
 	    (struct volume_spec){ request->given.storage_size ? request->given.storage_size : template.size,

@@ -157,8 +157,8 @@ static void note_kept_claims(const struct deploy_observed *observed, const struc
 		const char *claim = observed->volumes.unused.items[i];
 
 		if (strv_contains(added, cluster_state_claim_pod(&observed->servers, claim)))
-			strv_addf(&stage->losses, "%s still has another size or class; the next deploy changes it",
-			          claim);
+			strv_addf(&stage->losses,
+			          "%s still has a different size or StorageClass; the next deploy changes it", claim);
 	}
 }
 
@@ -215,12 +215,12 @@ static void plan_wait(struct stage_planner *planner)
 		const bool sets_up = creates_tokens && !deploy_find_stage(planner->plan, STAGE_TOKENS) &&
 		                     !deploy_has_started(planner->history, STAGE_TOKENS);
 
-		stage = stage_add(planner, STAGE_WAIT, "wait until all servers vote%s",
+		stage = stage_add(planner, STAGE_WAIT, "wait until all servers are voters%s",
 		                  sets_up ? ", and create the ACL tokens" : "");
 		stage->is_routine = !sets_up;
 	}
 	if (wanted->sets_up_acls && (!deploy_has_servers(existing) || wanted->secrets.any || creates_tokens))
-		stage->needs_wait = "ACLs are set up when there is a leader";
+		stage->needs_wait = "ACLs can be set up only after a leader is elected";
 }
 
 static void plan_schedule(struct stage_planner *planner)
@@ -232,7 +232,7 @@ static void plan_schedule(struct stage_planner *planner)
 		return;
 	stage = stage_add(planner, STAGE_SCHEDULE, "%s the snapshot schedule",
 	                  wanted->removes_schedule ? "remove" : "apply");
-	stage->needs_wait = "the schedule for snapshots is set up when there is a leader";
+	stage->needs_wait = "the snapshot schedule can be set up only after a leader is elected";
 	ARRAY_FOR_EACH (object, wanted->schedule.items, wanted->schedule.count)
 		if (deploy_object_changes(object))
 			strv_add(&stage->writes, object->resource);
@@ -260,7 +260,7 @@ static void plan_renewal(struct stage_planner *planner)
 	if (renewal->agents_are_old)
 		stage_writes(planner, stage, "secret", "-agent");
 	if (renames && renewal->added.count > 0 && planner->existing->state != DEPLOY_ORPHANED)
-		stage->needs_wait = "the certificate gets its names when the servers run";
+		stage->needs_wait = "names can be added to the certificate only after the servers are running";
 	stage->is_routine = stage->writes.count == 0;
 }
 

@@ -133,7 +133,7 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 		manifest_set_rolling(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json, false);
 	list_writes(planner, stage);
 	if (existing->state == DEPLOY_STOPPED)
-		stage->needs_wait = "the servers first start as they were, and are changed after that";
+		stage->needs_wait = "the servers must start with their previous settings before they can be changed";
 	return 0;
 }
 
@@ -188,11 +188,12 @@ static int check_acl_version(const struct stage_planner *planner, struct err *er
 
 	if (!version)
 		return 0;
-	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s runs Consul %s: ACLs can be turned on in a running cluster from Consul 1.%d on",
-	        planner->request->name, version, ACLS_FIRST_MINOR);
-	return printed_hint_command(err, deploy_target(planner->request), "upgrade Consul first; this shows the way",
-	                            "upgrade");
+	err_set(
+	    err, ERR_REFUSED,
+	    "statefulset.apps/%s runs Consul %s, but enabling ACLs in a running cluster requires Consul 1.%d or later",
+	    planner->request->name, version, ACLS_FIRST_MINOR);
+	return printed_hint_command(err, deploy_target(planner->request),
+	                            "upgrade Consul first; to see the upgrade path", "upgrade");
 }
 
 /*
@@ -211,7 +212,7 @@ static const char *purpose_of_addresses(const struct stage_planner *planner)
 		return "advertise their pod IPs";
 	if (!host_ports_of(planner->existing->values).enabled)
 		return "advertise their nodes' addresses";
-	return "use other host ports";
+	return "use different host ports";
 }
 
 static void add_address_losses(const struct stage_planner *planner, struct deploy_stage *stage)

@@ -65,7 +65,7 @@ void stage_predict(struct stage_planner *planner, struct deploy_stage *stage, co
 		return;
 	}
 	if (last.rule != RULE_DATA && objects && !objects->is_routine)
-		err_add_hint(&reason, "no object was changed; to apply them all the same", "add --skip-preflight");
+		err_add_hint(&reason, "no object was changed; to apply the objects anyway", "add --skip-preflight");
 	stage_refuse(planner, stage, last.is_transient ? OBSTACLE_TRANSIENT : OBSTACLE_SERVERS, &reason);
 }
 
@@ -77,13 +77,13 @@ void stage_restarts_too(struct deploy_stage *stage, const char *server)
 
 static int refuse_silence(const struct cluster_state *state, const struct err *reason, struct err *err)
 {
-	err_set(
-	    err, ERR_REFUSED,
-	    "the servers of statefulset.apps/%s run but do not answer, so they cannot be replaced one at a time: %s",
-	    state->set.name, reason->message ? reason->message : "no answer");
+	err_set(err, ERR_REFUSED,
+	        "the servers of statefulset.apps/%s are running but do not respond, so they cannot be replaced one at "
+	        "a time: %s",
+	        state->set.name, reason->message ? reason->message : "no response");
 	if (reason->hint)
 		err_hint(err, "%s", reason->hint);
-	return printed_hint_command(err, cluster_state_target(state), "to see more", "health");
+	return printed_hint_command(err, cluster_state_target(state), "for details", "health");
 }
 
 int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err)
@@ -117,7 +117,7 @@ static int check_path(const struct upgrade *upgrade, const struct deploy_history
 	_cleanup_free_ char *reasons = strv_join(&upgrade->before, "; ", "; and ");
 
 	if (upgrade->images.count == 0) {
-		err_set(err, ERR_REFUSED, "--via-versions: the steps to \"%s\" are not known", upgrade->image);
+		err_set(err, ERR_REFUSED, "--via-versions: the upgrade path to \"%s\" is unknown", upgrade->image);
 		return err_hint(err, "%s", upgrade->warning ? upgrade->warning : "no server reports its version");
 	}
 	if (history->has_upgraded && upgrade->before.count > 0)
@@ -155,10 +155,10 @@ int deploy_judge_image(const struct deploy_request *request, const struct cluste
 			return -1;
 	}
 	if (ret->refusal && !state)
-		replace_string(&ret->refusal, xasprintf("the data of cluster \"%s\" is of Consul %s: %s", request->name,
-		                                        ret->from, ret->refusal));
+		replace_string(&ret->refusal, xasprintf("the data of cluster \"%s\" was written by Consul %s: %s",
+		                                        request->name, ret->from, ret->refusal));
 	if (ret->refusal && request->forces_image) {
-		strv_addf(warnings, "%s (--force: it is deployed anyway)", ret->refusal);
+		strv_addf(warnings, "%s (deploying anyway because of --force)", ret->refusal);
 		if (ret->risk)
 			strv_add(warnings, ret->risk);
 		replace_string(&ret->refusal, NULL);

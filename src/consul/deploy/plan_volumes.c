@@ -27,7 +27,7 @@ static void plan_expansion(struct stage_planner *planner)
 	if (claims->count == 0 || deploy_has_started(planner->history, STAGE_EXPAND))
 		return;
 	stage =
-	    stage_add(planner, STAGE_EXPAND, "expand %s to %s; no data moves", list, planner->observed->volume.size);
+	    stage_add(planner, STAGE_EXPAND, "expand %s to %s; no data is moved", list, planner->observed->volume.size);
 	write_claims(stage, claims);
 	stage->needs = NEED_EXPAND;
 }
@@ -83,13 +83,14 @@ static char *title_of(const struct volumes_plan *volumes, const struct volume_sp
 	add_task(&tasks, &volumes->replaced, "delete", replacing);
 	if (volumes->replaced.count == 0)
 		add_task(&tasks, &volumes->sealed, "restart",
-		         ", because after a full volume the write-ahead log stores nothing until a restart");
+		         ", because after a volume was full, the write-ahead log accepts no writes until the server "
+		         "restarts");
 	if (volumes->has_former_id)
 		strv_add(&tasks,
 		         "remove a Raft peer that belongs to no server; a server with a new volume has a new ID");
 	if (volumes->has_registrations)
-		strv_add(&tasks, "give a server the services and checks that an unfinished run has copied");
-	add_task(&tasks, &volumes->unused, "keep", " unchanged, because no server uses such a PVC");
+		strv_add(&tasks, "restore the services and checks that an interrupted run saved from a server");
+	add_task(&tasks, &volumes->unused, "keep", " unchanged, because unused PVCs are not modified");
 	return strv_join(&tasks, "; ", "; ");
 }
 
@@ -111,17 +112,17 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	 */
 	strv_add_all(&planner->plan->questions, uids);
 	write_claims(stage, claims);
-	strv_add(&stage->losses, "a PVC is replaced if it cannot be expanded, or has another class");
+	strv_add(&stage->losses, "a PVC is replaced if it cannot be expanded, or has a different StorageClass");
 	stage->needs = NEED_NEW_VOLUMES | NEED_RESTART;
 	if (err_is_set(&observed->new_volumes_err)) {
 		err_copy(&reason, &observed->new_volumes_err);
 	} else if (!planner->can_predict && observed->servers.set.replicas < 3) {
-		err_set(&reason, ERR_REFUSED, "claim %s would have to be replaced, and that needs 3 or more servers",
+		err_set(&reason, ERR_REFUSED, "PVC %s would have to be replaced, which requires 3 or more servers",
 		        claims->items[0]);
 		err_hint(&reason, "deploy with the current volumes; then see: kubectl consul explain volumes");
 	} else if (!planner->can_predict && observed->has_servers) {
 		strv_add(&planner->plan->warnings,
-		         "you may not query the servers. Not checked: whether replacing their "
+		         "you do not have permission to query the servers. Not checked: whether replacing their "
 		         "volumes is safe for the quorum and the data.");
 	}
 	if (err_is_set(&reason))

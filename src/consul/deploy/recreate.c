@@ -258,9 +258,10 @@ static int check_acls(const struct deploy_request *request, const struct deploy_
 	    manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF)
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        "the record of cluster \"%s\" has no ACLs, but secret/%s-acl exists: the data may need them",
+	        "the stored record of cluster \"%s\" has ACLs disabled, but secret/%s-acl exists, so the data may "
+	        "require ACLs",
 	        request->name, request->name);
-	return err_hint(err, "give --acls, or --acls=false if that Secret is not in use");
+	return err_hint(err, "specify --acls, or --acls=false if that Secret is not in use");
 }
 
 int deploy_read_former(const struct deploy_source *source, const struct deploy_request *request,
@@ -298,17 +299,18 @@ static int refuse_unknown(const struct deploy_request *request, const struct dep
 	const bool is_seen = existing->data.known;
 
 	err_set(err, ERR_REFUSED,
-	        "there %s data of an earlier cluster \"%s\"%s, but %sconfigmap/%s" RECORD_SUFFIX
-	        " %s: its %s %s unknown",
+	        "there %s data from an earlier cluster \"%s\"%s, but %sconfigmap/%s" RECORD_SUFFIX
+	        " %s, so its %s %s unknown",
 	        is_seen ? "is" : "may be", request->name,
-	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", existing->record ? "" : "no ",
-	        request->name, existing->record ? "is damaged, or is not from deploy" : "that says what it was", what,
+	        is_seen ? "" : " (its Secrets exist, and you do not have permission to list PVCs)",
+	        existing->record ? "" : "no ", request->name,
+	        existing->record ? "is damaged or was not created by deploy" : "describes that cluster", what,
 	        unknown->count == 1 ? "is" : "are");
-	return printed_hint(err, deploy_target(request),
-	                    "give the options that it had, at least: %s\n"
-	                    "also --mesh, --metrics, --set-config and --values, if it had them\n"
-	                    "if you do not need the data: kubectl consul uninstall --delete-data {set}",
-	                    words);
+	return printed_hint(
+	    err, deploy_target(request),
+	    "specify the options that the cluster had, at least: %s\nalso specify --mesh, --metrics, --set-config and "
+	    "--values, if it had them\nif you do not need the data: kubectl consul uninstall --delete-data {set}",
+	    words);
 }
 
 /* Refuses the request if a setting that the data depends on, or that protects the data, is unknown. */
@@ -337,17 +339,18 @@ static void add_unknown(const struct deploy_request *request, const struct deplo
                         struct strv *losses)
 {
 	if (!names_acls(request) && existing->acl.there)
-		strv_add(losses, "the ACL default policy allow, if the cluster had it (give --acl-default-policy)");
+		strv_add(losses,
+		         "the default ACL policy \"allow\", if the cluster had it (specify --acl-default-policy)");
 	if (request->given.tls == TRISTATE_UNSET && !existing->tls.known)
-		strv_add(losses, "plain HTTP, if the cluster had no TLS (give --tls or --no-tls)");
+		strv_add(losses, "plain HTTP, if the cluster had no TLS (specify --tls or --no-tls)");
 	if (!existing->data.known && !request->given.replicas)
-		strv_add(losses, "the number of servers, if it was not the default (give --replicas)");
+		strv_add(losses, "the number of servers, if it was not the default (specify --replicas)");
 	if (request->given.mesh == TRISTATE_UNSET)
-		strv_add(losses, "the service mesh, if the cluster had it (give --mesh or --mesh=false)");
+		strv_add(losses, "the service mesh, if the cluster had it (specify --mesh or --mesh=false)");
 	if (!request->extra && !json_get(request->values, "config"))
-		strv_add(losses, "Consul settings, if the cluster had any (give --set-config FILE or '{}')");
+		strv_add(losses, "Consul settings, if the cluster had any (specify --set-config FILE or '{}')");
 	if (!request->values)
-		strv_add(losses, "values, if the cluster had any (give --values FILE)");
+		strv_add(losses, "values, if the cluster had any (specify --values FILE)");
 }
 
 int deploy_complete_request(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)
@@ -364,7 +367,7 @@ int deploy_complete_request(const struct deploy_existing *existing, struct deplo
 		add_unknown(request, existing, &wanted->losses);
 	if ((has_some || !data->known) && !names_acls(request) && existing->acl.there) {
 		request->given.acls = TRISTATE_YES;
-		strv_addf(&wanted->warnings, "ACLs stay on, because secret/%s-acl exists", request->name);
+		strv_addf(&wanted->warnings, "ACLs remain enabled, because secret/%s-acl exists", request->name);
 	}
 	if (!has_some)
 		return 0;

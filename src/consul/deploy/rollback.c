@@ -23,8 +23,8 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 
 	if (manifest_next_tls(live, settings->tls) != settings->tls) {
 		err_set(err, ERR_REFUSED,
-		        "the earlier pod template has TLS %s, and the servers have it %s: they could not talk to each "
-		        "other",
+		        "the earlier pod template has TLS %s, but the servers have TLS %s, so they could not "
+		        "communicate during the rollback",
 		        manifest_tls_name(settings->tls), manifest_tls_name(live));
 		return printed_hint(err, deploy_target(request),
 		                    "change TLS step by step first: kubectl consul deploy %s {set}",
@@ -32,9 +32,10 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 	}
 	if (!str_equal(then, now)) {
 		err_set(err, ERR_REFUSED,
-		        "the earlier pod template has its certificate from secret/%s, not from secret/%s", then, now);
-		return err_hint(err,
-		                "deploy the earlier values instead: that checks whether the servers trust each other");
+		        "the earlier pod template uses the certificate from secret/%s, not from secret/%s", then, now);
+		return err_hint(
+		    err,
+		    "deploy the earlier values instead, so that deploy checks whether the servers trust each other");
 	}
 	if (settings->tls != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there)
 		return err_set(err, ERR_REFUSED, "the earlier pod template needs secret/%s, which does not exist",

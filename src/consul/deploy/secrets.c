@@ -28,7 +28,7 @@ static int must_be_readable(const struct deploy_request *request, const struct d
 {
 	if (secret->known)
 		return 0;
-	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot keep what it contains", name,
+	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot preserve its contents", name,
 	        suffix);
 	return printed_hint(
 	    err, deploy_target(request),
@@ -59,7 +59,7 @@ static int make_authority(const struct deploy_request *request, const struct dep
 	if (!existing->authority_pair.certificate || !existing->authority_pair.key) {
 		err_set(err, ERR_REFUSED, "secret/%s-ca has no %s: the CA's key is stored elsewhere", request->name,
 		        existing->authority_pair.certificate ? MANIFEST_KEY_KEY : MANIFEST_KEY_CERTIFICATE);
-		return err_hint(err, "give it with --tls-ca-cert and --tls-ca-key");
+		return err_hint(err, "specify the CA with --tls-ca-cert and --tls-ca-key");
 	}
 	secrets->authority.certificate = xstrdup(existing->authority_pair.certificate);
 	*ret_signer = &existing->authority_pair;
@@ -96,8 +96,8 @@ static int check_absent(const struct deploy_existing *existing, const struct man
 
 	if (!name || existing->is_blind)
 		return 0;
-	err_set(err, ERR_REFUSED, "secret/%s, which " VALUES_TLS_SECRET " names, does not exist", name);
-	return err_hint(err, "create it first; for what it needs: kubectl consul explain certificates");
+	err_set(err, ERR_REFUSED, "secret/%s, which is specified in " VALUES_TLS_SECRET ", does not exist", name);
+	return err_hint(err, "create the Secret first; for the requirements, see: kubectl consul explain certificates");
 }
 
 /* Creates the server certificate if the TLS Secret does not exist. An existing Secret is used unchanged. */

@@ -141,14 +141,14 @@ static void refuse(enum upgrade_verdict verdict, const struct running *running, 
 		break;
 	case UPGRADE_BACK:
 		upgrade->refusal = xasprintf("Consul %s cannot be downgraded to %s", newest, to);
-		upgrade->advice =
-		    "servers may not start with data of a newer Consul; the supported way back is a snapshot "
-		    "from before the upgrade, restored into a new cluster";
+		upgrade->advice = "servers may fail to start with data from a newer Consul version; the supported way "
+		                  "to downgrade is to restore a snapshot from before the upgrade into a new cluster";
 		break;
 	case UPGRADE_TO_COMMUNITY:
 		upgrade->refusal =
 		    xasprintf("Consul Enterprise %s cannot be replaced by Community Edition %s", newest, to);
-		upgrade->advice = "servers of Community Edition do not start with data that only Enterprise knows";
+		upgrade->advice =
+		    "Community Edition servers do not start with data that is specific to Consul Enterprise";
 		break;
 	}
 }
@@ -159,13 +159,13 @@ static char *untold_warning(const char *image, const struct running *running)
 
 	if (running->count == 0)
 		return xasprintf(
-		    "no server reports its version: it is unknown whether an upgrade to \"%s\" is supported", image);
+		    "no server reports its version, so it is unknown whether an upgrade to \"%s\" is supported", image);
 	allowed = upgrade_followers(&running->oldest, &running->newest);
 	if (running->other_tag)
-		return xasprintf(
-		    "the image tags are not versions of Consul: \"%s\" runs Consul %s. Check that \"%s\" has Consul %s",
-		    running->other_tag, running->other_version, image, allowed);
-	return xasprintf("\"%s\" does not name a version. Check that it has Consul %s", image, allowed);
+		return xasprintf("the image tags are not Consul versions: \"%s\" runs Consul %s. Check that \"%s\" "
+		                 "contains Consul %s",
+		                 running->other_tag, running->other_version, image, allowed);
+	return xasprintf("\"%s\" has no version in its tag. Check that it contains Consul %s", image, allowed);
 }
 
 static char *warning_of(const struct upgrade_version *from, const struct upgrade_version *target)
@@ -210,13 +210,13 @@ static void note_versions(const struct running *running, const struct upgrade_ve
 {
 	if (target->enterprise && reaches(&running->newest, target, 2, 0))
 		strv_add(reaches(&running->newest, next, 2, 0) ? &upgrade->before : &upgrade->notes,
-		         "Consul Enterprise 2.0 does not start with a license from HashiCorp: change to one from IBM "
-		         "first, on 1.21.7 or later (your license was not checked)");
+		         "Consul Enterprise 2.0 does not start with a license from HashiCorp: first switch to a "
+		         "license from IBM, on 1.21.7 or later (your license was not checked)");
 	if (running->has_mesh && reaches(&running->oldest, target, 2, 1))
-		strv_add(&upgrade->notes, "with Consul 2.1, sidecars close long connections once; gateways with "
-		                          "TLS.Enabled and no certificate change to HTTPS; and API gateways "
-		                          "can answer 503 for services with a router, until the feature gate "
-		                          "api-gateway-upstream-routing is on");
+		strv_add(&upgrade->notes,
+		         "with Consul 2.1, sidecars close long-lived connections once; gateways with TLS.Enabled and "
+		         "no certificate switch to HTTPS; and API gateways can return 503 for services with a router, "
+		         "until the feature gate api-gateway-upstream-routing is enabled");
 }
 
 static void note_proxies(const struct running *running, const struct upgrade_version *next, struct upgrade *upgrade)
@@ -228,15 +228,16 @@ static void note_proxies(const struct running *running, const struct upgrade_ver
 		return;
 	names = list_names(&running->proxies->names);
 	if (has_proxies(running))
-		strv_addf(&upgrade->before,
-		          "the mesh's proxies (%s) must first run the Envoy or dataplane for Consul %s: %s may refuse "
-		          "older ones, and there is no way back (their versions were not checked)",
-		          names, from, to);
-	else if (err_is_set(&running->proxies->err))
 		strv_addf(
-		    &upgrade->notes,
-		    "not checked whether a service mesh has proxies, which allow only one minor version at a time: %s",
-		    running->proxies->err.message);
+		    &upgrade->before,
+		    "the mesh's proxies (%s) must first run the Envoy or dataplane version for Consul %s, because %s "
+		    "may reject older proxies and cannot be downgraded (their versions were not checked)",
+		    names, from, to);
+	else if (err_is_set(&running->proxies->err))
+		strv_addf(&upgrade->notes,
+		          "could not check whether the service mesh has proxies, which limit upgrades to one minor "
+		          "version at a time: %s",
+		          running->proxies->err.message);
 }
 
 /*
@@ -266,7 +267,7 @@ static void note_agents(const struct running *running, const struct upgrade_vers
 	if (is_too_far)
 		strv_addf(&upgrade->notes,
 		          "client agents run Consul %s, more than one supported step behind %s: upgrade them after "
-		          "each step of the servers",
+		          "each server upgrade step",
 		          list, to);
 	else if (versions.count > 0)
 		strv_addf(&upgrade->notes, "client agents run Consul %s: upgrade them after the servers", list);
@@ -276,7 +277,7 @@ static void note_agents(const struct running *running, const struct upgrade_vers
 static void refuse_for_proxies(struct upgrade *upgrade)
 {
 	replace_string(&upgrade->refusal, xasprintf("%s while the service mesh has proxies", upgrade->refusal));
-	upgrade->risk = "the servers may refuse the proxies, which then get no new endpoints or certificates";
+	upgrade->risk = "the servers may reject the proxies, which then get no new endpoints or certificates";
 }
 
 /* -------------------------------------------------------------------------------------------- judging */
@@ -292,7 +293,7 @@ static void judge(const struct running *running, const char *image, struct upgra
 			upgrade->warning = untold_warning(image, running);
 		if (has_proxies(running))
 			strv_add(&upgrade->notes,
-			         "the service mesh has proxies, which allow only one minor version at a time");
+			         "the service mesh has proxies, which limit upgrades to one minor version at a time");
 		return;
 	}
 	target.enterprise |= running->edition_untold;

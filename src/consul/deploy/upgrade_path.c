@@ -53,7 +53,7 @@ static const struct {
 	const char *why;
 } bad[] = {
 	{ { 1, 10 }, 0, 11, true, "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only" },
-	{ { 1, 13 }, 0, 0, true, "1.13.0 does not load data of older versions that has mesh proxies; 1.13.9 does" },
+	{ { 1, 13 }, 0, 0, true, "1.13.0 cannot load data from older versions that contains mesh proxies; 1.13.9 can" },
 	{ { 1, 15 },
 	  0,
 	  1,
@@ -62,7 +62,7 @@ static const struct {
 	{ { 1, 16 }, 0, 1, false, "1.16.0 and 1.16.1 cannot restore every snapshot of a service mesh; 1.16.6 can" },
 	{ { 1, 16 }, 5, 5, false, "1.16.5 can break terminating gateways; 1.16.6 does not" },
 	{ { 1, 17 }, 2, 2, false, "1.17.2 can break terminating gateways; 1.17.3 does not" },
-	{ { 1, 22 }, 4, 4, false, "1.22.4 cuts long answers off after 30 s, snapshots included; 1.22.7 does not" },
+	{ { 1, 22 }, 4, 4, false, "1.22.4 truncates long responses after 30 s, including snapshots; 1.22.7 does not" },
 };
 
 static int compare_numbers(int64_t a, int64_t b)
@@ -183,9 +183,9 @@ const char *upgrade_warning(const struct upgrade_version *from, const struct upg
 		    target->fix <= bad[i].last && (arrives || !bad[i].on_arrival))
 			return bad[i].why;
 	if (!arrives && upgrade_version_compare(target, from) < 0)
-		return "it is an older patch release, without the later fixes";
+		return "the target is an older patch release, without the later fixes";
 	if (compare_lines(line_of(target), lines[ARRAY_SIZE(lines) - 1].line) > 0 && arrives)
-		return "this program does not know it yet: read its upgrade notes first";
+		return "the target version is newer than this plugin knows; read its upgrade notes first";
 	return NULL;
 }
 

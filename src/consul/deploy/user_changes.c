@@ -55,12 +55,12 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
 	    !json_get(before, VALUES_NETWORK_POLICY))
 		strv_add(&wanted->losses, VALUES_NETWORK_POLICY
-		         ": only the connections that it or another NetworkPolicy allows go on working");
+		         ": only connections that it or another NetworkPolicy allows will continue to work");
 	network_policies_warn(request->values, &wanted->warnings);
 	if (!request->extra)
 		settings->extra = wanted->extra = values_config(before, request->values, existing->extra);
 	if (!has_config && !request->extra && settings->extra)
-		strv_add(&wanted->kept, "config: the settings that --set-config has given");
+		strv_add(&wanted->kept, "config: the settings from an earlier --set-config");
 	list_changed(before, request->values, &changes);
 	if ((settings->extra || existing->extra) && !user_config_is_same(settings->extra, existing->extra))
 		strv_add(&changes, "config: changed");

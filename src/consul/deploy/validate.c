@@ -350,7 +350,7 @@ static void read_end(const cJSON *pod, const cJSON *terminated, struct validatio
 	else
 		set(ret_validation, VALIDATE_UNKNOWN,
 		    *line ? str_visible(line, WORDS_SHOWN)
-		          : str_visible(reason ? reason : "it was ended", WORDS_SHOWN));
+		          : str_visible(reason ? reason : "the container was terminated", WORDS_SHOWN));
 }
 
 static void read_waiting(const cJSON *waiting, struct validation *ret_validation)

@@ -242,7 +242,7 @@ static void warn_of_tls(const struct deploy_existing *existing, struct deploy_wa
 	    wanted->request.given.tls == TRISTATE_UNSET)
 		strv_add(
 		    &wanted->warnings,
-		    "RPC and the HTTP API of this cluster are not encrypted; --tls turns TLS on, one server at a time");
+		    "RPC and the HTTP API of this cluster are not encrypted; --tls enables TLS, one server at a time");
 	if (existing->unpublished && goal != MANIFEST_TLS_OFF)
 		strv_addf(&wanted->warnings, "deploy does not write the CA certificate to configmap/%s-ca: %s",
 		          wanted->request.name, existing->unpublished);
@@ -301,13 +301,13 @@ static int check_former(const struct deploy_existing *existing, struct deploy_wa
 	const struct deploy_request *request = &wanted->request;
 
 	if (deploy_starts_unchanged(request, existing) && deploy_moves_certificate(existing)) {
-		err_set(err, ERR_REFUSED, "cluster \"%s\" must come back with secret/%s, which it had", request->name,
-		        existing->mounted.name);
+		err_set(err, ERR_REFUSED, "cluster \"%s\" must first be recreated with secret/%s, which it used before",
+		        request->name, existing->mounted.name);
 		return err_hint(err, "run deploy without --values first");
 	}
 	if (existing->known_by_pod && !request->values)
-		strv_add(&wanted->losses, "values and edits of the pod template, if the cluster had any (give --values "
-		                          "FILE, or allow list on controllerrevisions)");
+		strv_add(&wanted->losses, "values and edits to the pod template, if the cluster had any (specify "
+		                          "--values FILE, or grant permission to list controllerrevisions)");
 	return 0;
 }
 

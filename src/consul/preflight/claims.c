@@ -180,36 +180,37 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 	if (makes_new(input, leftovers->set, "-gossip")) {
 		check_say(
 		    check, PREFLIGHT_PROBLEM,
-		    "data of an earlier cluster is in %s: servers with its gossip key could not join the new ones",
+		    "data from an earlier cluster is in %s: servers with its gossip key could not join the new servers",
 		    shown);
 		hint_delete(input, leftovers, "to use the data, first restore the Secrets of that cluster", check);
 	} else if (may_be_too_old(input, leftovers) && away > rejoin_age_max_s(input)) {
 		_cleanup_free_ char *age = clock_format_age(away);
 
 		check_say(check, PREFLIGHT_PROBLEM,
-		          "the servers of the data in %s stopped %s ago: Consul does not start after more than %" PRId64
-		          " hours",
+		          "the servers that wrote the data in %s stopped %s ago: Consul does not start after a "
+		          "downtime of more than %" PRId64 " hours",
 		          shown, age, rejoin_age_max_s(input) / HOUR_S);
 		hint_rejoin_age(check, PREFLIGHT_PROBLEM, "to use the data", away);
 	} else if (leftovers->servers <= servers / 2) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "data of an earlier cluster is in %s, but not for a majority of %" PRId64
-		          " servers: those with data and those without would wait for each other",
+		          "data from an earlier cluster is in %s, but not for a majority of the %" PRId64
+		          " servers: servers with data and servers without data would wait for each other",
 		          shown, servers);
-		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+		check_hint(check, PREFLIGHT_NOTE, "delete the PVCs if you do not need that data");
 	} else if (input->request->acls && makes_new(input, leftovers->set, "-acl-bootstrap")) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "data of an earlier cluster is in %s; if it had ACLs, its tokens are lost", shown);
-		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+		          "data from an earlier cluster is in %s; if that cluster had ACLs, its tokens are lost",
+		          shown);
+		check_hint(check, PREFLIGHT_NOTE, "delete the PVCs if you do not need that data");
 	} else if (may_be_too_old(input, leftovers) && away < 0) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "the servers will use the data of an earlier cluster: %s; Consul does not start with it if "
-		          "they were away for more than %" PRId64 " hours",
+		          "the servers will use the data of an earlier cluster: %s; Consul does not start with that "
+		          "data if the servers were down for more than %" PRId64 " hours",
 		          shown, rejoin_age_max_s(input) / HOUR_S);
-		hint_rejoin_age(check, PREFLIGHT_NOTE, "if they were", leftovers->oldest_s);
+		hint_rejoin_age(check, PREFLIGHT_NOTE, "in that case", leftovers->oldest_s);
 	} else {
 		check_say(check, PREFLIGHT_NOTE, "the servers will use the data of an earlier cluster: %s", shown);
-		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+		check_hint(check, PREFLIGHT_NOTE, "delete the PVCs if you do not need that data");
 	}
 }
 
@@ -221,9 +222,9 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
 
 	check_say(check, PREFLIGHT_UNKNOWN,
-	          "%s exist, but it is unknown whether statefulset.apps/%s does: its servers may need them", shown,
-	          preflight_name(leftovers->set));
-	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete them before you know that");
+	          "found %s, but it is unknown whether statefulset.apps/%s exists: its servers may need this data",
+	          shown, preflight_name(leftovers->set));
+	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete the PVCs until you know whether they are in use");
 }
 
 /* Reports the data of servers that have no pod in an existing StatefulSet. */
@@ -234,10 +235,11 @@ static void say_of_existing(const struct preflight_input *input, const struct le
 
 	if (may_be_too_old(input, leftovers)) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "servers without a pod will use their own data: %s; Consul does not start with it if they "
-		          "were away for more than %" PRId64 " hours",
+		          "servers without a pod will use their own data: %s; Consul does not start with that data if "
+		          "the servers were down for more than %" PRId64 " hours",
 		          shown, rejoin_age_max_s(input) / HOUR_S);
-		check_hint(check, PREFLIGHT_NOTE, "`kubectl consul health {set}` shows since when a server is gone");
+		check_hint(check, PREFLIGHT_NOTE,
+		           "`kubectl consul health {set}` shows how long a server has been down");
 	} else {
 		check_say(check, PREFLIGHT_FINE, "servers without a pod will use their own data: %s", shown);
 	}
@@ -259,7 +261,7 @@ static void judge_leftovers(const struct preflight_input *input, const struct ap
 		_cleanup_free_ char *names = strv_join(&leftovers.going, ", ", " and ");
 
 		check_say(check, PREFLIGHT_NOTE, "still being deleted: %s", names);
-		check_hint(check, PREFLIGHT_NOTE, "their servers start after that");
+		check_hint(check, PREFLIGHT_NOTE, "the servers start after these PVCs have been deleted");
 	}
 }
 
@@ -277,7 +279,7 @@ void check_leftover_claims(const struct preflight_input *input, struct preflight
 		if (apply_is_kind(&objects->items[i], "StatefulSet"))
 			judge_leftovers(input, &objects->items[i], claims.items, check);
 	if (claims.is_cut || pods.is_cut)
-		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many claims or pods to check all");
+		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many PVCs or pods to check them all");
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "none");
 }

@@ -128,7 +128,8 @@ void check_host_ports(const struct preflight_input *input, struct preflight_chec
 	if (check->text)
 		return;
 	if (pods.is_cut || nodes.is_cut)
-		check_say(check, PREFLIGHT_UNKNOWN, "too many pods or nodes to check all");
+		check_say(check, PREFLIGHT_UNKNOWN, "too many pods or nodes to check them all");
 	else
-		check_say(check, PREFLIGHT_FINE, "no other pod uses them; the nodes' own processes were not checked");
+		check_say(check, PREFLIGHT_FINE,
+		          "no other pod uses these ports; the nodes' own processes were not checked");
 }

@@ -328,7 +328,8 @@ static void judge_owner(const struct apply_object *object, struct preflight_chec
 	}
 	if (manager) {
 		check_say(check, PREFLIGHT_NOTE, "%s is managed by %s", object->resource, manager);
-		check_hint(check, PREFLIGHT_NOTE, "it may undo changes that are made here: make them there, too");
+		check_hint(check, PREFLIGHT_NOTE,
+		           "that tool may revert the changes made by deploy, so make the same changes in that tool");
 	}
 	if (preflight_template(object))
 		add_managers(object->live, &managers);
@@ -337,7 +338,8 @@ static void judge_owner(const struct apply_object *object, struct preflight_chec
 	joined = strv_join(&managers, ", ", " and ");
 	check_say(check, PREFLIGHT_NOTE, "%s: parts of the pod template were set by %s", object->resource, joined);
 	check_hint(check, PREFLIGHT_NOTE,
-	           "their settings stay; if deploy needs other values, it stops: --force-conflicts overwrites them");
+	           "their settings are kept; if deploy needs different values, it stops, unless you add "
+	           "--force-conflicts to overwrite them");
 }
 
 /* Returns whether the user lacks permission to read the object. Objects that are created only once are ignored. */
@@ -386,7 +388,7 @@ static void judge_image(const char *container, const char *image, struct preflig
 		return;
 	}
 	if (image_reference_floats(image)) {
-		check_say(check, PREFLIGHT_NOTE, "\"%s\" does not name a version", image);
+		check_say(check, PREFLIGHT_NOTE, "\"%s\" does not specify a version", image);
 		check_hint(check, PREFLIGHT_NOTE,
 		           "servers may run different versions after a restart: use a tag with the full version");
 		return;

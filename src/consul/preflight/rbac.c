@@ -66,7 +66,8 @@ static const struct row {
 	{ NEED_RECREATE, "create delete", "apps", "statefulsets", NAMED, PERMISSION_NEEDED, NULL },
 	{ NEED_NEW_VOLUMES, "delete", "", "persistentvolumeclaims", 0, PERMISSION_NEEDED, NULL },
 	{ ALWAYS, "delete", "", "pods", 0, PERMISSION_OPTIONAL, "pods whose image cannot be pulled are not replaced" },
-	{ ALWAYS, "get create", "", "pods", 0, PERMISSION_OPTIONAL, "Consul does not check settings and images first" },
+	{ ALWAYS, "get create", "", "pods", 0, PERMISSION_OPTIONAL,
+	  "Consul does not validate settings and images in advance" },
 	{ NEED_RESTART, "list", "apps", "controllerrevisions", 0, PERMISSION_OPTIONAL,
 	  "upgrade --rollback does not work" },
 	{ ALWAYS, "list", "", "events", 0, PERMISSION_OPTIONAL, "the reason why a pod does not start is not shown" },
@@ -559,7 +560,8 @@ static void say_wished(const struct preflight_input *input, struct preflight_che
 			strv_add_once(&losses, right->loss);
 	joined = strv_join(&shown, "; ", "; ");
 	loss = strv_join(&losses, "; ", "; ");
-	check_say(check, PREFLIGHT_NOTE, "all required permissions are granted, but these are missing: %s", joined);
+	check_say(check, PREFLIGHT_NOTE,
+	          "all required permissions are granted, but these optional ones are missing: %s", joined);
 	check_hint(check, PREFLIGHT_NOTE, "without them: %s; an administrator can grant them:", loss);
 	paste_roles(input, true, misses_of_cluster(input, false, PERMISSION_OPTIONAL),
 	            misses_of_cluster(input, true, PERMISSION_OPTIONAL), check);
@@ -584,7 +586,8 @@ static void say_unanswered(const struct preflight_input *input, struct preflight
 		if (err_is_set(&right->review->err))
 			check_unknown(check, "your permissions", &right->review->err);
 		else
-			check_say(check, PREFLIGHT_UNKNOWN, "cannot read your permissions: the review has no answer");
+			check_say(check, PREFLIGHT_UNKNOWN,
+			          "cannot read your permissions: the access review returned no result");
 		return;
 	}
 }
@@ -600,7 +603,8 @@ void check_rights(const struct preflight_input *input, struct preflight_check *c
 		joined = strv_join(&missing, "; ", "; ");
 		check_say(check, PREFLIGHT_PROBLEM, "missing: %s", joined);
 		check_hint(check, PREFLIGHT_PROBLEM, "an administrator can grant %s:",
-		           input->request->is_repeated ? "what this deploy and later ones need" : "the minimum");
+		           input->request->is_repeated ? "the permissions for this deploy and later ones"
+		                                       : "the minimum permissions");
 		paste_roles(input, false, true, misses_of_cluster(input, true, PERMISSION_NEEDED), check);
 		return;
 	}

@@ -30,7 +30,7 @@ static void say_unread(const struct preflight_input *input, enum start_fact fact
 	if (err)
 		check_unknown(check, what, err);
 	else
-		check_say(check, PREFLIGHT_UNKNOWN, "too many %s to check all", what);
+		check_say(check, PREFLIGHT_UNKNOWN, "too many %s to check them all", what);
 }
 
 /* ------------------------------------------------------------------------------------- storage class */
@@ -86,7 +86,7 @@ static void say_class(const struct preflight_input *input, const struct wanted *
 	if (supply->kind == SUPPLY_TOO_FEW) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "%s: \"%s\"%s does not create volumes, and only %" PRId64 " of the %" PRId64
-		          " required ones are free",
+		          " required volumes are available",
 		          wanted->name, supply->name, which, supply->free_count, wanted->count);
 	} else if (!str_equal(json_string_at(supply->class, "volumeBindingMode"), "WaitForFirstConsumer") &&
 	           cJSON_GetArraySize(start_facts_list(&input->facts, START_NODES).items) > 1) {
@@ -95,8 +95,8 @@ static void say_class(const struct preflight_input *input, const struct wanted *
 		    "%s: \"%s\"%s creates volumes before the servers' nodes are chosen (volumeBindingMode Immediate)",
 		    wanted->name, supply->name, which);
 		check_hint(check, PREFLIGHT_NOTE,
-		           "if volumes belong to a zone, all may be in the same one, or out of reach of a server's "
-		           "node; a class with WaitForFirstConsumer avoids that");
+		           "with zonal volumes, all volumes may be in the same zone, or unreachable from a server's "
+		           "node; a StorageClass with WaitForFirstConsumer avoids this");
 	} else {
 		check_say(check, PREFLIGHT_FINE, "%s: \"%s\"%s", wanted->name, supply->name, which);
 	}
@@ -128,7 +128,8 @@ static void say_no_class(const struct wanted *wanted, const cJSON *classes, stru
 		          names);
 	if (wanted->set->source)
 		check_hint(check, PREFLIGHT_PROBLEM,
-		           "set it in spec.volumeClaimTemplates in %s; `kubectl get storageclass {context}` lists them",
+		           "set the StorageClass in spec.volumeClaimTemplates in %s; `kubectl get storageclass "
+		           "{context}` lists them",
 		           wanted->set->source);
 	else
 		check_hint(
@@ -155,7 +156,7 @@ static void judge_class(const struct preflight_input *input, const struct wanted
 	else
 		check_say(check, PREFLIGHT_NOTE,
 		          "%s: volumes are created manually, and only %" PRId64 " of the %" PRId64
-		          " required ones are free",
+		          " required volumes are available",
 		          wanted->name, supply.free_count, wanted->count);
 	if (supply.kind == SUPPLY_TOO_FEW)
 		check_hint(check, PREFLIGHT_NOTE, "servers without a volume wait until you create one");
@@ -197,7 +198,7 @@ void check_storage_class(const struct preflight_input *input, struct preflight_c
 		}
 	}
 	if (!check->text)
-		check_say(check, PREFLIGHT_FINE, "no volume claims are used");
+		check_say(check, PREFLIGHT_FINE, "no PVCs are used");
 }
 
 /* -------------------------------------------------------------------------------------- pod security */
@@ -361,10 +362,9 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 		return;
 	}
 	check_hint(check, PREFLIGHT_PROBLEM, "%s, or choose another namespace with -n",
-	           trial->object->source
-	               ? "change the pod template"
-	               : "set what the namespace asks for in a file for --values, such as runAsUser and "
-	                 "fsGroup under securityContext");
+	           trial->object->source ? "change the pod template"
+	                                 : "set the fields that the namespace requires in a file for --values, such as "
+	                                   "runAsUser and fsGroup under securityContext");
 	if (!account)
 		return;
 	check_hint(check, PREFLIGHT_PROBLEM,
@@ -423,7 +423,7 @@ void check_pod_security(const struct preflight_input *input, struct preflight_ch
 	if (check->text)
 		return;
 	check_say(check, PREFLIGHT_FINE,
-	          all_answered ? "the API server accepts the pods" : "the pods fit the level restricted");
+	          all_answered ? "the API server accepts the pods" : "the pods meet the Pod Security level restricted");
 	if (untested)
 		check_say(check, PREFLIGHT_FINE, "the API server did not test them: %s", untested->message);
 }

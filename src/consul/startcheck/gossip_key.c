@@ -60,11 +60,13 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 	if (ring.entry_count > 0)
 		start_blockers_add(
 		    &state->blockers, BLOCKER_EMPTY,
-		    "a server without data takes the gossip key in secret/%s, which the others do not have", name)
-		    ->hint =
-		    printed_text(cluster_state_target(state),
-		                 is_ours ? "to give both the same key: kubectl consul rotate gossip-key {set}"
-		                         : "put the key that is in use into the Secret; to see it: kubectl consul "
-		                           "exec {set} -- keyring -list");
+		    "a server without data would use the gossip key in secret/%s, which the other servers do not have",
+		    name)
+		    ->hint = printed_text(
+		    cluster_state_target(state),
+		    is_ours
+		        ? "to put the same key in the Secret and the keyring: kubectl consul rotate gossip-key {set}"
+		        : "put the key that is in use into the Secret; to see it: kubectl consul "
+		          "exec {set} -- keyring -list");
 	return 0;
 }

@@ -93,11 +93,11 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	 */
 	witness = lacks_own ? NULL : find_witness(check, state, &denied);
 	if (witness)
-		blocker = start_blockers_add(
-		    &state->blockers, BLOCKER_NETWORK,
-		    "%s. %s started later and has joined, so the policies may not be enforced; but if "
-		    "a policy that allowed it was deleted since, a stopped server cannot rejoin",
-		    text, witness->name);
+		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK,
+		                             "%s. %s started after the last change to these policies and has joined, "
+		                             "so they may not be enforced; but if a policy that allowed its "
+		                             "connections has since been deleted, a stopped server cannot rejoin",
+		                             text, witness->name);
 	else
 		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK, "%s; " TRAFFIC_NOT_CHECKED, text);
 	/* Without UDP, gossip falls back to TCP. Without DNS, a server still knows the addresses of its former peers.

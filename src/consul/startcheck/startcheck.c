@@ -153,7 +153,7 @@ static void check_server(const struct start_input *input, const struct server *s
 	blocker->is_transient = !local && kube_nodes_may_grow(input->nodes);
 	if (has_other && !kube_node_refuses(own, spec) && find_rival(input, state, server)) {
 		blocker->hint = printed_text(cluster_state_target(state),
-		                             "give it a new volume first, so that it can move to another node: "
+		                             "give the server a new volume first, so that it can move to another node: "
 		                             "kubectl consul replace %s {set}",
 		                             server->name);
 		return;
@@ -175,7 +175,7 @@ static void check_growth(const struct start_input *input, struct cluster_state *
 			strv_add(&held, node_of(&state->servers[i]));
 	capacity = kube_capacity_for(nodes, input->template, &held);
 	if (kube_capacity_for(nodes, input->template, NULL).nodes == 0) {
-		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH, "no node takes a new pod");
+		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH, "no node can run a new pod");
 		blocker->room = state->set.replicas;
 	} else if (capacity.rule) {
 		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH,
@@ -188,7 +188,7 @@ static void check_growth(const struct start_input *input, struct cluster_state *
 	blocker->is_transient = kube_nodes_may_grow(input->nodes);
 	blocker->hint =
 	    printed_text(cluster_state_target(state),
-	                 "add nodes, or change the pod template, first; details: kubectl describe nodes {context}");
+	                 "add nodes or change the pod template first; details: kubectl describe nodes {context}");
 }
 
 /* -------------------------------------------------------------------------------------------- quotas */
@@ -244,7 +244,8 @@ static double check_replacing(const struct start_input *input, const struct kube
 		largest = fmax(largest, kube_pod_takes(spec, limit->resource));
 	}
 	if (next > 0 && largest >= 0 && fmax(last, limit->used - largest + next) > limit->hard)
-		add_limit(limit, BLOCKER_POD, "no room for the new pods, even without the old ones", state);
+		add_limit(limit, BLOCKER_POD, "no capacity for the new pods, even after the old pods are deleted",
+		          state);
 	return last;
 }
 
@@ -278,7 +279,7 @@ static void check_growing(const struct start_input *input, const struct kube_lim
 		used += more;
 		if (more <= 0 || used <= limit->hard)
 			continue;
-		what = xasprintf("room for %" PRId64 " server%s", room, PLURAL(room));
+		what = xasprintf("capacity for only %" PRId64 " server%s", room, PLURAL(room));
 		add_limit(limit, BLOCKER_GROWTH, what, state)->room = room;
 		return;
 	}
@@ -314,7 +315,7 @@ static char *admission_hint(const struct start_input *input, const struct cluste
 	_cleanup_(webhook_advice_release) struct webhook_advice advice = { 0 };
 
 	if (!rejection.name)
-		return xstrdup("change that rule, or the pod template, first");
+		return xstrdup("change the admission rule or the pod template first");
 	advice = webhook_advice_for(&rejection, cluster_state_target(state), manifest_is_ours(input->set));
 	return xasprintf("%s: %s", advice.text, advice.command);
 }
@@ -404,8 +405,8 @@ static void check_tls(struct kube_batch *batch, const cJSON *next_set, struct cl
 	_cleanup_err_ struct err unusable = ERR_INIT;
 
 	if (certificates_check(batch, state, next_set, &unusable) < 0)
-		start_blockers_add(&state->blockers, BLOCKER_CONTAINER, "%s", unusable.message)->hint =
-		    xstrdup("correct it first; for what a server needs: kubectl consul explain certificate-unusable");
+		start_blockers_add(&state->blockers, BLOCKER_CONTAINER, "%s", unusable.message)->hint = xstrdup(
+		    "fix this problem first; for the requirements, see: kubectl consul explain certificate-unusable");
 }
 
 /* Checks the NetworkPolicies. NotFound means that the API server does not have this resource at all. */
@@ -501,7 +502,7 @@ void start_facts_request(struct start_facts *facts, enum start_fact fact, int li
 
 struct start_list start_facts_list(const struct start_facts *facts, enum start_fact fact)
 {
-	static char words[] = "the answer is not a list";
+	static char words[] = "the response is not a list";
 	static const struct err no_list = { .kind = ERR_PROTOCOL, .message = words };
 	const struct kube_call *call = facts->calls[fact];
 	const cJSON *items = json_get(call->json, "items");

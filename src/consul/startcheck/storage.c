@@ -90,7 +90,8 @@ static void check_right(const struct kube_call *review, struct cluster_state *st
 		pod_references_note_unchecked(&state->blockers, "create selfsubjectaccessreviews", &review->err);
 	if (!json_bool_at(review->json, "status.allowed", true))
 		start_blockers_add(&state->blockers, BLOCKER_VOLUME,
-		                   "you may not delete the servers' pods, and a claim goes only with its pod")
+		                   "you do not have permission to delete the servers' pods, and a PVC is removed only "
+		                   "after its pod is deleted")
 		    ->hint =
 		    printed_text(cluster_state_target(state), "check: kubectl auth can-i delete pods {namespace}");
 }
@@ -107,8 +108,8 @@ static void check_supply(const struct start_facts *facts, const struct volume_su
 		start_facts_require(facts, START_VOLUMES, blockers);
 	else if (supply->kind == SUPPLY_TOO_FEW)
 		blocker = start_blockers_add(blockers, BLOCKER_VOLUME,
-		                             "volumes of class \"%s\" are created manually, and %" PRId64
-		                             " of the %zu required ones are free",
+		                             "volumes of class \"%s\" are created manually, and only %" PRId64
+		                             " of the %zu required volumes are available",
 		                             supply->name, supply->free_count, count);
 	else if (supply->kind == SUPPLY_NO_CLASS && supply->name)
 		blocker =
@@ -149,7 +150,7 @@ static void check_quotas(const struct start_facts *facts, const struct strv *cla
 	for (size_t i = 0; i < count; i++)
 		if (!has_room(&limits[i], claims, next, state))
 			start_blockers_add(&state->blockers, BLOCKER_VOLUME,
-			                   "resourcequota/%s has no room for the new claims (%s)", limits[i].quota,
+			                   "resourcequota/%s has no capacity for the new PVCs (%s)", limits[i].quota,
 			                   limits[i].resource)
 			    ->hint = startcheck_quota_hint(state, limits[i].quota);
 }
@@ -165,7 +166,7 @@ static void check_size(const struct strv *claims, const char *size, struct clust
 
 		if (kube_quantity(size) >= 0 && kube_quantity(claim->requested) > kube_quantity(size))
 			start_blockers_add(&state->blockers, BLOCKER_VOLUME,
-			                   "claim %s has %s, but the claim template has only %s: the data may not fit",
+			                   "PVC %s has %s, but the PVC template has only %s: the data may not fit",
 			                   claim->name, claim->requested, size)
 			    ->hint = xstrdup("change the template first: kubectl consul explain volumes");
 	}

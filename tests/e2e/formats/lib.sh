@@ -159,7 +159,7 @@ comes_back_without_record() { # OPTION...
 	deploy_again
 	expect "$form: deploy does not guess the version" 4 'at least: --image IMAGE$'
 	deploy_again --image "$E2E_IMAGE"
-	expect "$form: it asks before it may forget a setting" 1 'give --set-config' 'nothing was changed'
+	expect "$form: it asks before it may forget a setting" 1 'specify --set-config' 'nothing was changed'
 	deploy_again --image "$E2E_IMAGE" --yes "$@"
 	expect "$form: with the options it deploys" 0 'HEALTHY'
 	# Without a pod or a record, the cluster gets the current probe.

@@ -279,7 +279,7 @@ Test(deploy, a_secret_that_may_not_be_read_is_made_or_left)
 	cr_assert_eq(fixture_plan(&fixture, &usual), -1);
 	cr_expect_eq(fixture.err.kind, ERR_FORBIDDEN);
 	cr_expect_str_eq(fixture.err.message,
-	                 "no permission to read secret/consul-tls, so deploy cannot keep what it contains");
+	                 "no permission to read secret/consul-tls, so deploy cannot preserve its contents");
 	fixture_deploy(&fixture, &plain);
 	cr_expect_str_eq(fixture_outcome(&fixture, "secret/consul-gossip"), "created");
 	/* Nobody who pipes it anywhere gets a key that was made up. */

@@ -328,7 +328,7 @@ Test(deploy_tls, the_key_of_the_users_authority_is_not_stored)
 	encode_secret(&fixture, tls_path);
 	cr_assert_eq(fixture_plan(&fixture, &request), -1);
 	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.message, "is not signed by the given CA"));
+	cr_expect_not_null(strstr(fixture.err.message, "is not signed by the specified CA"));
 	request.authority = &own;
 	cr_assert_eq(fixture_plan(&fixture, &request), 0, "%s", fixture.err.message);
 	key_pair_release(&own);

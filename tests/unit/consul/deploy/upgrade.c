@@ -82,7 +82,7 @@ Test(upgrade, images)
 		  NULL, "mirror:5000/consul:1.10.12 mirror:5000/consul:1.12.9 mirror:5000/consul:1.14.11" },
 		{ ALL("1.14.11"), NULL, "hashicorp/consul:1.8.7", "1.14.11 cannot be downgraded to 1.8.7", NULL, "" },
 		{ ALL("1.7.2"), NULL, "hashicorp/consul:2.1.0", "no supported upgrade from Consul 1.7.2", NULL, "" },
-		{ ALL("1.12.9"), NULL, "hashicorp/consul:1.13.0", NULL, "1.13.9 does", "hashicorp/consul:1.13.0" },
+		{ ALL("1.12.9"), NULL, "hashicorp/consul:1.13.0", NULL, "1.13.9 can", "hashicorp/consul:1.13.0" },
 		{ ALL("1.21.0+ent"), "1.21.0-ent", "hashicorp/consul:1.21.0", "Community Edition 1.21.0", NULL, "" },
 		/* An upgrade that was stopped: finished, continued, or taken back. */
 		{ { "1.8.7", "1.8.7", "1.10.12" },
@@ -121,8 +121,9 @@ Test(upgrade, images)
 Test(upgrade, images_without_a_version_are_allowed_with_a_warning)
 {
 	static const struct row rows[] = {
-		{ ALL("1.14.11"), NULL, "hashicorp/consul:latest", NULL, "Check that it has Consul 1.14 to 1.16", "" },
-		{ ALL("1.14.11"), NULL, "hashicorp/consul@sha256:" HEX64, NULL, "does not name a version", "" },
+		{ ALL("1.14.11"), NULL, "hashicorp/consul:latest", NULL, "Check that it contains Consul 1.14 to 1.16",
+		  "" },
+		{ ALL("1.14.11"), NULL, "hashicorp/consul@sha256:" HEX64, NULL, "has no version in its tag", "" },
 		{ ALL("2.1.0"), NULL, "hashicorp/consul", NULL, "Consul 2.1 or newer", "" },
 		/* A numbering of one's own. */
 		{ ALL("1.14.11"), "7.1", "hashicorp/consul:7.2", NULL, "\"hashicorp/consul:7.1\" runs Consul 1.14.11",

@@ -21,7 +21,9 @@ Test(preflight_host_ports, reports_conflicts_too_few_nodes_and_pod_security)
 		struct preflight_case how;
 		struct preflight_expected expected;
 	} rows[] = {
-		{ "free", { .values = ON }, { "host ports", PREFLIGHT_FINE, "no other pod uses them", NULL, NULL } },
+		{ "free",
+		  { .values = ON },
+		  { "host ports", PREFLIGHT_FINE, "no other pod uses these ports", NULL, NULL } },
 		{ "used on a node that is needed",
 		  { .values = ON, .pods = POD("b", "8301", "UDP", "Running", "") },
 		  { "host ports", PREFLIGHT_PROBLEM,
