@@ -163,7 +163,7 @@ static int check_early_expiry(const struct deploy_run *run, const struct early_e
 	return err_hint(err, EARLY_EXPIRY_FIX "%s%s", command ? ": " : "", command ? command : "");
 }
 
-/* An imminent expiry is an error, because nobody would notice a warning in a CI job that succeeds. */
+/* An imminent expiry is an error, because a warning in a successful CI job is easily missed. */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
 {
 	struct deploy_renewal *renewal = &wanted->renewal;
