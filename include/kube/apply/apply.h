@@ -1,9 +1,9 @@
 /*
  * kube/apply/apply.h - locates, reads and applies Kubernetes objects.
  *
- * Server-side apply (PATCH, application/apply-patch+yaml) as the field manager that apply_locate gets. Objects that are
- * created only once are POSTed, so that existing ones are never overwritten. Without force_conflicts, a field that another
- * manager has set to another value is an error.
+ * Objects are written using server-side apply (PATCH, application/apply-patch+yaml), under the field manager name that
+ * is passed to apply_locate. Objects that are created only once are sent with POST, so that an existing object is never
+ * overwritten. Unless force_conflicts is set, the apply fails if another manager has set a field to a different value.
  *
  * Sources: kubernetes staging/src/k8s.io/apiserver pkg/endpoints/handlers (1.20 and newer).
  */
@@ -23,26 +23,30 @@
 enum apply_change { APPLY_NOT_DONE, APPLY_CREATED, APPLY_CONFIGURED, APPLY_UNCHANGED };
 
 struct apply_object {
-	cJSON *json;      /* owned */
-	char *source;     /* "consul.yaml, document 2"; NULL: rendered */
-	bool create_only; /* never changed if it exists */
-	bool must_be_new; /* with create_only: an error if another run has created it since apply_read */
-	bool is_part; /* a file has only some of its fields: the others stay, also those that its manager has applied */
-	bool takes_strategy; /* a StatefulSet whose updateStrategy is taken over from other managers */
+	cJSON *json;      /* The desired object. This struct owns it. */
+	char *source;     /* For example "consul.yaml, document 2". NULL if the plugin rendered the object. */
+	bool create_only; /* If true, an existing object is never modified. */
+	bool must_be_new; /* With create_only: fail if another run created the object after apply_read. */
+	/*
+	 * True if json is a partial object from a file. The omitted fields are kept, even if the same manager applied
+	 * them earlier.
+	 */
+	bool is_part;
+	bool takes_strategy; /* True for a StatefulSet whose updateStrategy is taken over from other managers. */
 
-	/* apply_locate */
-	const char *manager; /* borrowed */
+	/* apply_locate sets the following fields. */
+	const char *manager; /* The field manager name. This struct does not own the string. */
 	char *resource;   /* "statefulset.apps/consul", as kubectl prints it */
 	char *collection; /* "/apis/apps/v1/namespaces/ns/statefulsets" */
-	char *path;       /* collection/NAME */
-	int rank;         /* place in the order of application: smaller first */
+	char *path;       /* The collection path followed by "/NAME". */
+	int rank;         /* Objects with a smaller rank are applied first. */
 
-	/* apply_read */
-	cJSON *live; /* owned; NULL: there is none, or it may not be read */
+	/* apply_read sets the following field. */
+	cJSON *live; /* The object in the cluster (owned). NULL if it does not exist or permission is denied. */
 
-	/* apply_send */
+	/* apply_send sets the following fields. */
 	enum apply_change change;
-	cJSON *result; /* owned; as the server has it now, or would have it; NULL: not sent, or not changed */
+	cJSON *result; /* The object that the API server returned (owned), also in a dry run. NULL if nothing was written. */
 };
 
 struct apply_list {
@@ -55,13 +59,16 @@ struct apply_list {
 		0                                                                                                      \
 	}
 
-/* Appends an object, taking json over. The result is valid until the next one. */
+/* Appends an object and takes ownership of json. The returned pointer is valid until the next object is appended. */
 struct apply_object *apply_list_add(struct apply_list *list, cJSON *json);
 
-/* Appends an object with the location and the live version of like, and takes json over. */
+/*
+ * Appends an object and takes ownership of json. The new object gets a copy of the paths and the live version of the
+ * object `like`.
+ */
 struct apply_object *apply_list_add_like(struct apply_list *list, cJSON *json, const struct apply_object *like);
 
-/* Appends a copy of each object of from, with the results of its tests. */
+/* Appends a copy of each object in `from` to `to`, including the results of earlier dry runs. */
 void apply_list_copy(struct apply_list *to, const struct apply_list *from);
 
 /* Returns the first object of this kind and name, or NULL. If name is NULL, any name matches. */
@@ -72,78 +79,87 @@ static inline bool apply_is_kind(const struct apply_object *object, const char *
 	return str_equal(json_string_at(object->json, "kind"), kind);
 }
 
-/* Appends all objects of from, and empties it. */
+/* Moves all objects from the list `from` to the end of the list `to`. */
 void apply_list_move(struct apply_list *to, struct apply_list *from);
 
-/* Frees everything; what Secrets hold is wiped. */
+/* Frees all objects in the list. The JSON is wiped first, because it can contain Secret data. */
 void apply_list_release(struct apply_list *list);
 
 /*
- * Finds the path of each object, with a request for unknown kinds; gives PodDisruptionBudgets the API version of the
- * server; and sorts: accounts, Secrets, configuration, services, budgets, others, workloads. Objects have passed
- * apply_check. An object without a namespace gets namespace_name. client may be NULL if all kinds are usual ones.
+ * Determines the API path of each object, and queries the API server about unknown kinds. Sets the apiVersion of
+ * PodDisruptionBudgets to the version that the server supports. Then sorts the objects in this order: ServiceAccounts,
+ * Secrets, configuration, Services, PodDisruptionBudgets, other kinds, workloads.
+ *
+ * The objects must have passed apply_check. An object without a namespace is placed in namespace_name. client may be
+ * NULL if all kinds are in the built-in table.
  */
 int apply_locate(struct kube_client *client, const char *manager, struct apply_list *list, const char *namespace_name,
                  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Whether apiVersion, kind, metadata.name and the namespace are right. Pure. */
+/*
+ * Checks that the object has an apiVersion, a kind and a metadata.name, and that its namespace, if set, is
+ * namespace_name. Sends no requests.
+ */
 int apply_check(const cJSON *json, const char *namespace_name, struct err *err) __attribute__((warn_unused_result));
 
-/* Reads the live versions of all objects at once. */
+/* Reads the live versions of all objects in parallel. */
 int apply_read(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
 enum apply_mode {
 	APPLY_FOR_REAL,
-	APPLY_ON_SERVER, /* sent, checked, not kept (dryRun=All) */
-	APPLY_ON_CLIENT, /* nothing is sent; compared with what was read */
+	APPLY_ON_SERVER, /* The API server validates the object but does not store it (dryRun=All). */
+	APPLY_ON_CLIENT, /* Nothing is sent. The object is compared with its live version. */
 };
 
 struct apply_options {
 	enum apply_mode mode;
-	bool force_conflicts; /* overwrite fields of other managers, except replicas of workloads */
+	bool force_conflicts; /* Overwrite other managers' fields, except the replicas of workloads. */
 	int64_t deadline_ms;
 };
 
 /*
- * Sends one object; sets object->change, and object->result to the server's version. A dry run on the server reports conflicts
- * with other field managers, too.
+ * Sends one object. Sets object->change, and stores the API server's version in object->result. A server-side dry run
+ * also reports conflicts with other field managers.
  */
 int apply_send(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Lets the API server test the objects that do not exist yet, so that a command does not fail after it has created some. An
- * object from a file may need an earlier one, such as its ServiceAccount: it fails here only if it is invalid.
+ * Runs a server-side dry run for each object that does not exist yet, so that a command does not fail after it has
+ * created only some of the objects. An object from a file may depend on an earlier object, such as its ServiceAccount.
+ * Therefore an object from a file fails here only if it is invalid.
  */
 int apply_try_new(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
 /*
- * Whether another field manager owns a part of the updateStrategy of a StatefulSet with takes_strategy. An apply keeps that
- * part, and Kubernetes refuses a rollingUpdate with the type OnDelete (422).
+ * Returns true if takes_strategy is set and another field manager owns part of the StatefulSet's updateStrategy. An
+ * apply would keep that part, and Kubernetes rejects a rollingUpdate field combined with the type OnDelete (HTTP 422).
  */
 bool apply_is_shared(const struct apply_object *object);
 
 /*
- * Makes the object's manager the only manager of a shared updateStrategy. Its values stay until the next apply, so that no pod is
- * replaced. Does nothing if it is not shared. apply_send calls this before it applies for real.
+ * Makes the object's field manager the only owner of a shared updateStrategy. The strategy keeps its values until the
+ * next apply, so that no pod is replaced. Does nothing if the strategy is not shared. apply_send calls this function
+ * before any apply that is not a dry run.
  */
 int apply_take_strategy(struct kube_client *client, struct apply_object *object, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
-/* "created", "configured", "unchanged". */
+/* Returns "created", "configured", "unchanged" or "not applied". */
 const char *apply_change_name(enum apply_change change);
 
 /* -------------------------------------------------------------------------------------------- pure */
 
 /*
- * Adds Kubernetes' defaults to the parts of wanted that have one owner as a whole, such as a fieldRef or the claim
- * templates, where live is otherwise the same. Without them, they would be a conflict with their first manager.
+ * Copies Kubernetes' default values from `live` into the atomic fields of `wanted`, if those fields otherwise match. An
+ * atomic field, such as a fieldRef or volumeClaimTemplates, is owned as a whole. Without the defaults, applying such a
+ * field would conflict with the manager that set it first.
  */
 void apply_take_defaults(cJSON *wanted, const cJSON *live);
 
-/* Whether live has all values of wanted; it may have more, such as defaults. */
+/* Returns true if `live` contains all values of `wanted`. `live` may contain additional values, such as defaults. */
 bool apply_is_part(const cJSON *wanted, const cJSON *live);
 
 #endif

@@ -13,9 +13,9 @@
 
 /* ----------------------------------------------------------- where objects belong, and what is there */
 
-/* Kinds that need no look-up, in the order in which objects are applied. */
+/* These kinds need no API discovery request. known_kinds lists them in the order in which objects are applied. */
 struct known_kind {
-	const char *group; /* "" is the core */
+	const char *group; /* "" for the core API group. */
 	const char *kind;
 	const char *plural;
 	bool namespaced;
@@ -44,10 +44,10 @@ static const struct known_kind known_kinds[] = {
 	{ "apps", "StatefulSet", "statefulsets", true },
 };
 
-/* Kinds that are not known come after Ingress and before the workloads. */
+/* Unknown kinds are applied after Ingress and before the workloads. */
 enum { RANK_UNKNOWN = 2 * 15 - 1 };
 
-/* "apps/v1" -> group "apps", version "v1"; "v1" -> "", "v1". The group is a new string. */
+/* Returns the group of an apiVersion as a new string: "apps" for "apps/v1", and "" for "v1". */
 static char *group_of(const char *api_version)
 {
 	const char *slash = strchr(api_version, '/');
@@ -63,7 +63,10 @@ static const struct known_kind *find_known(const char *group, const char *kind)
 	return NULL;
 }
 
-/* Every API server has these kinds as v1; the version of PodDisruptionBudgets was chosen before. */
+/*
+ * Returns true if the API server can be assumed to serve this version of a known kind. Version v1 is always served, and
+ * fix_budget_version has already chosen the version for PodDisruptionBudgets.
+ */
 static bool is_served(const struct known_kind *known, const char *api_version)
 {
 	const char *slash = strchr(api_version, '/');
@@ -96,7 +99,7 @@ int apply_check(const cJSON *json, const char *namespace_name, struct err *err)
 	if (own && *own->valuestring && !str_equal(own->valuestring, namespace_name)) {
 		_cleanup_free_ char *shown = str_visible(own->valuestring, 64);
 
-		/* kubectl's words */
+		/* This message matches kubectl's. */
 		return err_set(
 		    err, ERR_INVALID,
 		    "the namespace from the provided object \"%s\" does not match the namespace \"%s\". You must pass "
@@ -108,7 +111,7 @@ int apply_check(const cJSON *json, const char *namespace_name, struct err *err)
 
 /* ---------------------------------------------------------------------------------------- requests */
 
-/* "/api/v1" or "/apis/apps/v1", escaped. */
+/* Appends the URL-escaped API prefix, for example "/api/v1" or "/apis/apps/v1". */
 static void add_api(struct buf *path, const char *api_version)
 {
 	const char *slash = strchr(api_version, '/');
@@ -122,7 +125,10 @@ static void add_api(struct buf *path, const char *api_version)
 	buf_add_url(path, slash ? slash + 1 : api_version);
 }
 
-/* Asks the server for the plural of a kind and whether it lives in namespaces. apis: its answers so far. */
+/*
+ * Queries the API server for the plural name of a kind and for whether the kind is namespaced. The responses are cached
+ * in `apis`.
+ */
 static int look_up(struct kube_client *client, cJSON *apis, const char *api_version, const char *kind,
                    int64_t deadline_ms, char **ret_plural, bool *ret_namespaced, struct err *err)
 {
@@ -152,7 +158,7 @@ static int look_up(struct kube_client *client, cJSON *apis, const char *api_vers
 
 /* ---------------------------------------------------------------------------------------- locating */
 
-/* "statefulset.apps/consul" */
+/* Returns the object's name as kubectl prints it, for example "statefulset.apps/consul". */
 static char *resource_name(const char *group, const char *kind, const char *name)
 {
 	_cleanup_free_ char *shown_name = str_visible(name, 253);
@@ -195,7 +201,7 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 
 	object->rank = known ? 2 * (int)(known - known_kinds) : RANK_UNKNOWN;
 	replace_string(&object->resource, resource_name(group, kind, json_string_at(object->json, "metadata.name")));
-	/* A cluster may lack cert-manager. */
+	/* Certificates are always looked up, because cert-manager might not be installed. */
 	if (known && (!is_served(known, api_version) || (client && str_equal(kind, "Certificate"))))
 		replace_string(&plural, NULL);
 	if (!plural && look_up(client, apis, api_version, kind, deadline_ms, &plural, &namespaced, err) < 0)
@@ -204,7 +210,10 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 	return 0;
 }
 
-/* policy/v1 came with Kubernetes 1.21, v1beta1 went with 1.25; what is in a file may be the other one. */
+/*
+ * Sets the apiVersion of all PodDisruptionBudgets to a version that the API server supports, because a file may use the
+ * wrong one. Kubernetes 1.21 added policy/v1, and 1.25 removed policy/v1beta1.
+ */
 static int fix_budget_version(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -227,7 +236,7 @@ static int fix_budget_version(struct kube_client *client, struct apply_list *lis
 	return 0;
 }
 
-/* By rank; what has the same one stays in its order. */
+/* Sorts the objects by rank. Objects with equal rank keep their order. */
 static void sort_by_rank(struct apply_list *list)
 {
 	struct apply_object *sorted = xcalloc(list->count + 1, sizeof(*sorted));
@@ -284,10 +293,11 @@ int apply_read(struct kube_client *client, struct apply_list *list, int64_t dead
 /* ------------------------------------------------------------------------------------ field managers */
 
 /*
- * Makes us the only field manager of a StatefulSet's updateStrategy.
+ * The functions in this section make the plugin the only field manager of a StatefulSet's updateStrategy.
  *
- * An apply removes the fields that its manager had and does not send any more. So the fields of the others are written
- * down as ours, as client-go's csaupgrade does it; nothing else of the object changes, and the next apply removes them.
+ * An apply removes the fields that its manager owns but no longer sends. Therefore the other managers' fields are
+ * reassigned to the plugin in managedFields, as client-go's csaupgrade does. The rest of the object does not change,
+ * and the next apply removes the reassigned fields.
  */
 
 static bool is_ours(const cJSON *entry, const char *manager)
@@ -311,7 +321,9 @@ bool apply_is_shared(const struct apply_object *object)
 	return false;
 }
 
-/* {"f:spec": {"f:updateStrategy": ...}} with every field that the live object has there. New. */
+/*
+ * Returns a new managedFields value for "f:updateStrategy" that lists every field of the live object's updateStrategy.
+ */
 static cJSON *whole_strategy(const cJSON *live)
 {
 	cJSON *rolling = cJSON_CreateObject();
@@ -324,7 +336,10 @@ static cJSON *whole_strategy(const cJSON *live)
 	return json_object("f:type", cJSON_CreateObject(), "f:rollingUpdate", rolling, NULL);
 }
 
-/* Our entry of managers, which is made where there is none: an object that was created and never applied has none. */
+/*
+ * Returns the "f:spec" object of the manager's Apply entry in `managers`. Adds the entry if it is missing, which is the
+ * case for an object that was created but never applied.
+ */
 static cJSON *own_spec(cJSON *managers, const char *manager)
 {
 	cJSON *entry, *fields;
@@ -344,7 +359,7 @@ static cJSON *own_spec(cJSON *managers, const char *manager)
 	return json_member(fields, "f:spec");
 }
 
-/* The managers of live, with manager as the only owner of updateStrategy. New. */
+/* Returns a copy of the live object's managedFields in which `manager` is the only owner of updateStrategy. */
 static cJSON *managers_after(const cJSON *live, const char *manager)
 {
 	cJSON *managers = cJSON_Duplicate(json_at(live, "metadata.managedFields"), true), *entry, *next;
@@ -486,7 +501,7 @@ static cJSON *without_bookkeeping(const cJSON *object)
 	return copy;
 }
 
-/* Apart from status, managed fields and versions. */
+/* Returns true if the objects are equal, ignoring status, managedFields, resourceVersion and generation. */
 static bool is_same(const cJSON *a, const cJSON *b)
 {
 	_cleanup_json_secret_ cJSON *left = without_bookkeeping(a), *right = without_bookkeeping(b);
@@ -494,7 +509,10 @@ static bool is_same(const cJSON *a, const cJSON *b)
 	return cJSON_Compare(left, right, true);
 }
 
-/* The item of live that has item's name (ports, containers, volumes: their order is the server's); otherwise at. */
+/*
+ * Returns the element of the array `live` that has the same name as `item`, or `at` if there is no such element.
+ * Matching by name is needed because the API server decides the order of ports, containers and volumes.
+ */
 static const cJSON *counterpart(const cJSON *item, const cJSON *live, const cJSON *at)
 {
 	const char *name = json_string_at(item, "name");
@@ -531,9 +549,9 @@ bool apply_is_part(const cJSON *wanted, const cJSON *live)
 }
 
 /*
- * Server-side apply treats these as single values ("structType: atomic", "listType: atomic" in the Kubernetes API
- * reference), and the API server adds defaults inside them. The path is not needed: no other field of a workload has
- * these names.
+ * Returns true for fields that server-side apply treats as a single value ("structType: atomic" or "listType: atomic"
+ * in the Kubernetes API reference) and inside which the API server adds defaults. The key alone identifies such a
+ * field, because no other field of a workload has one of these names.
  */
 static bool is_single_value(const char *key)
 {
@@ -597,7 +615,7 @@ static int create_once(struct kube_client *client, struct apply_object *object, 
 	}
 	if (err->kind != ERR_CONFLICT)
 		return -1;
-	/* It exists already: another user was faster, or it may not be read. */
+	/* The object already exists. Either another user has just created it, or permission to read it was denied. */
 	if (object->must_be_new)
 		return err_hint(err,
 		                "another user is deploying at the same time: run the same command again to continue");
@@ -608,8 +626,10 @@ static int create_once(struct kube_client *client, struct apply_object *object, 
 static int patch(struct kube_client *client, const struct apply_object *object, const struct apply_options *options,
                  cJSON **ret_after, struct err *err)
 {
-	/* An apply removes the fields that its manager has applied before and that it lacks: a part has another
-	 * manager. */
+	/*
+	 * An apply removes the fields that the same manager applied earlier but now omits. To keep those fields, a
+	 * partial object is applied under a different manager name.
+	 */
 	_cleanup_free_ char *manager = xasprintf("%s%s", object->manager, object->is_part ? "-part" : "");
 	const struct kube_patch request = { .path = object->path,
 		                            .type = KUBE_PATCH_APPLY,
@@ -621,16 +641,16 @@ static int patch(struct kube_client *client, const struct apply_object *object, 
 	return kube_patch(client, &request, cJSON_Duplicate(object->json, true), ret_after, err);
 }
 
-/* A conflict with another field manager, not a changed object. */
+/* Returns true if the error is a conflict with another field manager, rather than an outdated resourceVersion. */
 static bool is_field_conflict(const struct err *err)
 {
 	return err->kind == ERR_CONFLICT && strstr(err->message, "Apply failed with ");
 }
 
 /*
- * Sends the number of replicas that was read, with the resource version as a precondition: a scale between the two must
- * not be undone. (Fields set through the scale subresource are not always a conflict.) After a conflict the object is
- * read again.
+ * Applies the object with the replica count of its live version, and with the resourceVersion as a precondition. This
+ * prevents the apply from undoing a scale operation that happened after the read. (Fields that were set through the
+ * scale subresource do not always cause a conflict.) After a conflict, reads the object again and retries.
  */
 static int patch_as_read(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                          cJSON **ret_after, struct err *err)
@@ -655,7 +675,10 @@ static int patch_as_read(struct kube_client *client, struct apply_object *object
 	}
 }
 
-/* Kubernetes 1.36 refused some valid applies of new objects with "Required value": those are created instead. */
+/*
+ * Returns true if the error may be a false rejection. Kubernetes 1.36 rejected some valid applies of new objects with
+ * "Required value". The caller creates such objects with POST instead.
+ */
 static bool is_wrongly_invalid(const struct apply_object *object, const struct err *err)
 {
 	return !object->live && err->kind == ERR_INVALID && strstr(err->message, "Required value");
@@ -669,7 +692,10 @@ static int patch_object(struct kube_client *client, struct apply_object *object,
 	return patch(client, object, options, ret_after, err);
 }
 
-/* A dry run cannot take over fields: the strategy is left out, and added to the result. */
+/*
+ * Runs a server-side dry run without the updateStrategy, because a dry run cannot take over fields. Adds the strategy
+ * to the result afterwards.
+ */
 static int try_without_strategy(struct kube_client *client, struct apply_object *object,
                                 const struct apply_options *options, cJSON **ret_after, struct err *err)
 {
