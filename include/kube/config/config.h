@@ -1,12 +1,15 @@
 /*
- * kube/config/config.h - which API server, as whom, in which namespace: kubeconfig files, flags, in-cluster.
+ * kube/config/config.h - determines the API server, the credentials and the namespace from kubeconfig files, flags or
+ * the pod's service account.
  *
- * Merging, precedence and messages are kubectl's (client-go tools/clientcmd: loader.go, client_config.go,
- * validation.go). Different on purpose: --token wins over everything in the user entry, even invalid fields; auth
- * providers are not supported; and a missing username or password is an error, not a prompt. A credential plugin is
- * checked here, also against kuberc, and runs when the first request needs it (kube/rest/transport.h).
+ * The merging rules, precedence and messages follow kubectl (client-go tools/clientcmd: loader.go, client_config.go,
+ * validation.go), with three deliberate differences. --token overrides everything in the user entry, even invalid
+ * fields. Auth providers are not supported. A missing username or password causes an error instead of a prompt.
  *
- * Reads files and nothing else: environment and home directory come in through struct kube_config_inputs.
+ * This module validates a credential plugin and checks it against kuberc. The credential plugin runs when the first
+ * request needs it (kube/rest/transport.h).
+ *
+ * This module only reads files. The caller passes the environment and the home directory in struct kube_config_inputs.
  */
 #ifndef KUBE_CONFIG_H
 #define KUBE_CONFIG_H
@@ -23,9 +26,12 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* All that the result depends on. Strings are borrowed for the call; NULL means not given. */
+/*
+ * This struct holds all inputs of kube_config_load. The strings are borrowed for the duration of the call, and NULL
+ * means that a value was not specified.
+ */
 struct kube_config_inputs {
-	/* flags */
+	/* These fields come from command-line flags. */
 	const char *kubeconfig;
 	const char *context;
 	const char *cluster;
@@ -42,42 +48,45 @@ struct kube_config_inputs {
 	const char *password;
 	const char *as;
 	const char *as_uid;
-	const struct strv *as_groups;            /* NULL or empty: not given */
+	const struct strv *as_groups;            /* NULL or empty if the flag was not specified. */
 	const struct strv *as_user_extra;        /* "key=value" */
 
-	/* environment */
+	/* These fields come from the environment. */
 	const char *env_kubeconfig;              /* $KUBECONFIG */
 	const char *home;                        /* $HOME */
 	const char *env_service_host;            /* $KUBERNETES_SERVICE_HOST */
 	const char *env_service_port;            /* $KUBERNETES_SERVICE_PORT */
-	bool stdin_is_terminal;                  /* a credential plugin may ask the user there */
+	bool stdin_is_terminal;                  /* If true, a credential plugin may prompt the user. */
 	struct kube_proxy_environment env_proxy;
 	struct kuberc_inputs kuberc;
 	const char *service_account_dir;         /* normally /var/run/secrets/kubernetes.io/serviceaccount */
 	struct kube_authorities_inputs authorities;
 };
 
-/* The outcome. Owns its strings; certificates and keys are the PEM bytes, whether they came as data or file. */
+/*
+ * This struct holds the resolved configuration, and owns its strings. Certificates and keys are stored as PEM text,
+ * whether the kubeconfig embeds them or refers to a file.
+ */
 struct kube_config {
 	char *server;           /* https://host:port[/prefix], without a trailing slash */
-	char *namespace_name;   /* never NULL */
-	char *context;          /* name of the context used, or NULL */
-	char *user;             /* name of the user entry, or NULL: for error messages */
-	char *ca_pem;           /* the cluster's authorities; NULL: the system's */
-	char *system_ca_pem;    /* the system's, if needed; NULL: none was found (libcurl may find some) */
-	struct kube_proxy proxy; /* to server */
-	char *proxy_ca_pem;     /* authorities for an https proxy: the system's and the cluster's; may be NULL */
-	char *tls_server_name;  /* NULL: the host of server */
+	char *namespace_name;   /* Never NULL. */
+	char *context;          /* The name of the selected context, or NULL. */
+	char *user;             /* The name of the user entry, for error messages. May be NULL. */
+	char *ca_pem;           /* The cluster's CA certificates, or NULL to use the system CAs. */
+	char *system_ca_pem;    /* The system CAs. NULL if not needed or not found (libcurl may find some). */
+	struct kube_proxy proxy; /* The proxy through which the API server is reached. */
+	char *proxy_ca_pem;     /* The system and cluster CAs, for verifying an HTTPS proxy. May be NULL. */
+	char *tls_server_name;  /* NULL to use the host name in the server URL. */
 	bool insecure;
-	char *client_cert_pem;  /* NULL: none */
-	char *client_key_pem;   /* secret */
-	char *token;            /* secret; NULL: none */
-	char *token_file;       /* re-read by the client about once a minute; NULL: none */
-	char *username;         /* basic auth; NULL: none */
-	char *password;         /* secret; not NULL with username */
-	struct exec_plugin *exec; /* a credential plugin; NULL: none. There is no token then */
-	cJSON *exec_config;     /* the cluster entry's settings for plugins; NULL: none */
-	char *exec_proxy_url;   /* the cluster entry's proxy-url, for plugins; NULL: none */
+	char *client_cert_pem;  /* NULL if there is no client certificate. */
+	char *client_key_pem;   /* The client's private key (secret). */
+	char *token;            /* The bearer token (secret), or NULL. */
+	char *token_file;       /* A token file that the client rereads about once a minute, or NULL. */
+	char *username;         /* The username for basic authentication, or NULL. */
+	char *password;         /* The password (secret). Always set if username is set. */
+	struct exec_plugin *exec; /* The credential plugin, or NULL. If it is set, token is NULL. */
+	cJSON *exec_config;     /* The cluster entry's settings for credential plugins, or NULL. */
+	char *exec_proxy_url;   /* The cluster entry's proxy-url, passed to credential plugins, or NULL. */
 	bool stdin_is_terminal;
 	struct impersonation as;
 };
@@ -85,13 +94,13 @@ struct kube_config {
 #define KUBE_CONFIG_INIT { 0 }
 
 /*
- * Loads and merges the files and flags. ERR_CONFIG (ERR_USAGE for contradicting flags) with kubectl's messages, and
- * hints. ret_config is untouched on failure.
+ * Loads and merges the kubeconfig files and the flags. Fails with ERR_CONFIG, or with ERR_USAGE if flags contradict
+ * each other. The errors use kubectl's messages and add hints. ret_config is not modified on failure.
  */
 int kube_config_load(const struct kube_config_inputs *inputs, struct kube_config *ret_config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Wipes the secrets, frees everything. */
+/* Wipes the secrets and frees all fields. */
 void kube_config_release(struct kube_config *config);
 
 #endif

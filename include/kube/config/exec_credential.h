@@ -1,9 +1,10 @@
 /*
- * kube/config/exec_credential.h - the input and output of credential plugins of a kubeconfig's user. Pure.
+ * kube/config/exec_credential.h - encodes the input and decodes the output of kubeconfig credential plugins. Sends no
+ * requests.
  *
- * client.authentication.k8s.io/v1 and v1beta1. The input is the variable KUBERNETES_EXEC_INFO, the output an
- * ExecCredential on standard output. That is secret: no error shows any part of it. src/kube/rest/transport_plugin.c
- * runs the plugins.
+ * The supported versions are client.authentication.k8s.io/v1 and v1beta1. A credential plugin reads its input from the
+ * variable KUBERNETES_EXEC_INFO, and prints an ExecCredential on standard output. The output is secret, so error
+ * messages do not quote it. src/kube/rest/transport_plugin.c runs the credential plugins.
  *
  * Source: client-go pkg/apis/clientauthentication/v1, plugin/pkg/client/auth/exec, tools/clientcmd/validation.go.
  */
@@ -19,58 +20,68 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* Most bytes of a plugin's answer. */
+/* This is the maximum size of a credential plugin's output, in bytes. */
 #define EXEC_CREDENTIAL_MAX ((size_t)1024 * 1024)
 
-/* The environment variable, and the extension of a cluster entry that is passed on. */
+/*
+ * These are the names of the environment variable and of the cluster entry's extension that are passed to a credential
+ * plugin.
+ */
 #define EXEC_CREDENTIAL_INFO      "KUBERNETES_EXEC_INFO"
 #define EXEC_CREDENTIAL_EXTENSION "client.authentication.k8s.io/exec"
 
 struct kube_config;
 
 enum exec_interactive {
-	EXEC_IF_AVAILABLE, /* may read standard input if that is a terminal */
+	EXEC_IF_AVAILABLE, /* The plugin may read standard input if it is a terminal. */
 	EXEC_NEVER,
-	EXEC_ALWAYS, /* needs a terminal */
+	EXEC_ALWAYS, /* The plugin requires a terminal. */
 };
 
-/* users[].user.exec */
+/* This struct holds the users[].user.exec entry of a kubeconfig. */
 struct exec_plugin {
 	char *api_version;
-	char *command;           /* a path if it has a '/', else found in PATH */
+	char *command;           /* A path if it contains '/'. Otherwise it is looked up in PATH. */
 	struct strv arguments;
 	struct strv environment; /* "NAME=value" */
-	char *install_hint;      /* NULL: none; may have several lines */
+	char *install_hint;      /* The installation hint, or NULL. It may have several lines. */
 	enum exec_interactive interactive;
 	bool wants_cluster;
 };
 
 /*
- * Reads and checks the entry. file is its kubeconfig: a command with a '/' is relative to that. user is the entry's
- * name, for messages. ERR_CONFIG with kubectl's messages.
+ * Decodes and validates an exec entry. `file` is the kubeconfig that contains the entry, and a command that contains
+ * '/' is resolved relative to that file. `user` is the name of the user entry, for error messages. Fails with
+ * ERR_CONFIG, using kubectl's messages.
  */
 int exec_plugin_decode(const cJSON *exec, const char *file, const char *user, struct exec_plugin *ret_plugin,
 		       struct err *err) __attribute__((warn_unused_result));
 void exec_plugin_release(struct exec_plugin *plugin);
 
-/* The value of KUBERNETES_EXEC_INFO for config->exec, with the cluster if the plugin wants it. A new string. */
+/*
+ * Returns the value of KUBERNETES_EXEC_INFO for config->exec as a new string. The value includes the cluster
+ * information if the entry sets provideClusterInfo.
+ */
 char *exec_credential_info(const struct kube_config *config, bool interactive) __attribute__((warn_unused_result));
 
-/* A plugin's output: a token, a certificate with its key, or both. Owns its strings. */
+/*
+ * This struct holds a credential plugin's output: a token, a certificate with its key, or both. The struct owns its
+ * strings.
+ */
 struct exec_credential {
-	char *token;           /* secret; or NULL */
-	char *certificate_pem; /* or NULL */
-	char *key_pem;         /* secret */
-	int64_t expires_at_s;  /* INT64_MAX: unknown */
+	char *token;           /* The bearer token (secret), or NULL. */
+	char *certificate_pem; /* The client certificate, or NULL. */
+	char *key_pem;         /* The certificate's private key (secret), or NULL. */
+	int64_t expires_at_s;  /* The expiry time, or INT64_MAX if it is unknown. */
 };
 
 #define EXEC_CREDENTIAL_NONE { 0 }
 
-/* Reads the output. ERR_CONFIG; ret_credential is untouched on failure. */
+/* Decodes a credential plugin's output. Fails with ERR_CONFIG. ret_credential is not modified on failure. */
 int exec_credential_decode(const struct exec_plugin *plugin, const char *text, size_t length,
 			   struct exec_credential *ret_credential, struct err *err) __attribute__((warn_unused_result));
 
-/* Wipes the secrets, frees everything. */
+/* Wipes the secrets and frees all fields. */
 void exec_credential_release(struct exec_credential *credential);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * kube/config/impersonation.h - the user that a request impersonates: kubectl's --as, --as-uid, --as-group,
- * --as-user-extra. Pure.
+ * kube/config/impersonation.h - builds the headers for kubectl's --as, --as-uid, --as-group and --as-user-extra flags.
+ * Sends no requests.
  *
  * Source: client-go transport/round_trippers.go (header names and how keys are escaped).
  */
@@ -10,15 +10,15 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* Most groups and extra values together. */
+/* This is the maximum combined number of groups and extra values. */
 #define IMPERSONATION_MAX ((size_t)64)
 
-/* Owns its strings. user NULL: no impersonation. */
+/* This struct describes the user to impersonate, and owns its strings. If user is NULL, impersonation is disabled. */
 struct impersonation {
 	char *user;
 	char *uid;
 	struct strv groups;
-	struct strv user_config_keys;   /* as many as extra_values; a key with several values comes several times */
+	struct strv user_config_keys;   /* One key for each element of extra_values. Keys may repeat. */
 	struct strv extra_values;
 };
 
@@ -26,7 +26,10 @@ struct impersonation {
 
 void impersonation_release(struct impersonation *as);
 
-/* Appends the header lines: "Impersonate-User: joe". ERR_CONFIG: a value cannot be sent in a header. */
+/*
+ * Appends the header lines, for example "Impersonate-User: joe". Fails with ERR_CONFIG if a value cannot be sent in a
+ * header.
+ */
 int impersonation_headers(const struct impersonation *as, struct strv *lines, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,17 +1,21 @@
 /*
- * kube/config/printed_command.h - commands for the user to paste. They lead to the cluster, namespace and StatefulSet of
- * the run that prints them. Pure.
+ * kube/config/printed_command.h - builds commands that the user can copy and paste. Each command targets the same
+ * cluster, namespace and StatefulSet as the run that prints it. Sends no requests.
  *
- * Every text with such a command is built here, from a printf format with a mark in each command:
+ * Every text that contains such a command is built here from a printf format. Each command in the format contains a
+ * placeholder, which expands to options:
  *
  *     "kubectl consul scale 5 {set}"          -n prod --name vault-consul --context paris --via exec
  *     "kubectl logs %s {namespace}"           -n prod --context paris
- *     "kubectl uncordon %s {context}"         --context paris; or nothing, and no space before it
- *     "kubectl apply -f - {admin}"            the same without --as: for an administrator, who grants what that user lacks
+ *     "kubectl uncordon %s {context}"         --context paris
+ *     "kubectl apply -f - {admin}"            --context paris
  *     "helm status m {helm}"                  -n prod --kube-context paris
  *
- * Only the format has marks: the arguments stay as they are, and the caller quotes them (shell_quote). tests/printed runs every
- * such command, and fails if one reaches another cluster.
+ * If a placeholder expands to nothing, the space before it is also removed. {admin} is like {context} but omits --as.
+ * It is used for commands with which an administrator grants missing permissions to the impersonated user.
+ *
+ * Placeholders are expanded only in the format. The arguments are inserted unchanged, so the caller must quote them
+ * (shell_quote). tests/printed runs every printed command, and fails if a command reaches a different cluster.
  */
 #ifndef KUBE_CONFIG_PRINTED_COMMAND_H
 #define KUBE_CONFIG_PRINTED_COMMAND_H
@@ -20,33 +24,39 @@
 
 #include "util/err.h"
 
-/* The StatefulSet that needs no --name. */
+/* This is the default StatefulSet name, for which --name is omitted. */
 #define PRINTED_DEFAULT_SET "consul"
 
-/* What the user typed to reach the cluster, without secrets. Options are quoted for a shell, each after a space. */
+/*
+ * This struct holds the connection options that the user typed, without secrets. Each option is quoted for a shell and
+ * preceded by a space.
+ */
 struct connection_flags {
-	const char *program;        /* in the place of "kubectl consul"; NULL: that */
-	const char *options;        /* kubectl's: " --context paris"; NULL: none */
-	const char *as_options;     /* those that impersonate: " --as alice"; NULL: none */
-	const char *plugin_options; /* " --via exec"; NULL: none */
-	const char *helm_options;   /* options in Helm's words: " --kube-context paris"; NULL: none */
-	bool is_beyond_helm;        /* Helm has no such options: print no command with {helm} */
+	const char *program;        /* The text that replaces "kubectl consul", or NULL to keep it. */
+	const char *options;        /* kubectl's options, such as " --context paris", or NULL. */
+	const char *as_options;     /* The impersonation options, such as " --as alice", or NULL. */
+	const char *plugin_options; /* The plugin's own options, such as " --via exec", or NULL. */
+	const char *helm_options;   /* The equivalent Helm options, such as " --kube-context paris", or NULL. */
+	bool is_beyond_helm;        /* If true, Helm has no equivalent options, so do not print {helm} commands. */
 };
 
-/* Borrowed. */
+/* This struct identifies the target of a printed command. All pointers are borrowed. */
 struct command_target {
-	const struct connection_flags *connection; /* NULL: no options */
-	const char *namespace_name;                /* NULL: "default" */
-	const char *set_name;                      /* NULL: PRINTED_DEFAULT_SET */
+	const struct connection_flags *connection; /* NULL if there are no connection options. */
+	const char *namespace_name;                /* NULL means "default". */
+	const char *set_name;                      /* NULL means PRINTED_DEFAULT_SET. */
 };
 
-/* A new string. */
+/* Expands the placeholders in `format`, and returns the formatted text as a new string. */
 char *printed_text(struct command_target target, const char *format, ...)
 	__attribute__((format(printf, 2, 3), warn_unused_result));
 char *printed_vtext(struct command_target target, const char *format, va_list arguments)
 	__attribute__((format(printf, 2, 0), warn_unused_result));
 
-/* printed_text in a function whose parameters end with `format, ...`, as FORMAT_ARGUMENTS (util/mem.h). */
+/*
+ * Calls printed_vtext from a function whose last parameters are `format, ...`. It works like FORMAT_ARGUMENTS in
+ * util/mem.h.
+ */
 #define PRINTED_ARGUMENTS(target, format)                                                          \
 	__extension__({                                                                            \
 		va_list arguments_;                                                                \
@@ -62,14 +72,14 @@ char *printed_vtext(struct command_target target, const char *format, va_list ar
  */
 char *printed_command(struct command_target target, const char *words) __attribute__((warn_unused_result));
 
-/* err_hint with marks. Returns -1. */
+/* Sets a hint like err_hint, but also expands the placeholders in `format`. Returns -1. */
 int printed_hint(struct err *err, struct command_target target, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* err_add_hint with printed_command. Returns -1. */
+/* Builds a command with printed_command, and adds it to the error with err_add_hint. Returns -1. */
 int printed_hint_command(struct err *err, struct command_target target, const char *label, const char *words);
 
-#ifdef __clang_analyzer__ /* as in util/err.h */
+#ifdef __clang_analyzer__ /* See the explanation in util/err.h. */
 #define printed_hint(err_, ...)         err_failed(err_, __VA_ARGS__)
 #define printed_hint_command(err_, ...) err_failed(err_, __VA_ARGS__)
 #endif

@@ -1,10 +1,12 @@
 /*
- * kube/config/proxy.h - chooses the proxy for an API server. Pure.
+ * kube/config/proxy.h - chooses the proxy for an API server. Sends no requests.
  *
- * A cluster's proxy-url is used for every server, also on loopback (as in kubectl: with `ssh -D` that is the loopback
- * of another machine). Without it, Go's rules for the environment apply: HTTPS_PROXY for https servers, HTTP_PROXY for
- * http ones, unless the server is on loopback or in NO_PROXY. ALL_PROXY is ignored, and so are values that are not
- * URLs.
+ * A cluster entry's proxy-url is always used, even for a loopback address. kubectl does the same, because with `ssh -D`
+ * the loopback address refers to another machine.
+ *
+ * Without proxy-url, Go's rules for environment variables apply. HTTPS_PROXY is used for HTTPS servers and HTTP_PROXY
+ * for HTTP servers, unless the server has a loopback address or is listed in NO_PROXY. ALL_PROXY is ignored, and values
+ * that are not URLs are also ignored.
  *
  * Source: client-go tools/clientcmd/validation.go, rest/transport.go; golang.org/x/net/http/httpproxy.
  */
@@ -16,39 +18,39 @@
 enum kube_proxy_kind {
 	KUBE_PROXY_NONE,
 	KUBE_PROXY_HTTP,
-	KUBE_PROXY_HTTPS,  /* HTTP, and TLS to the proxy itself */
-	KUBE_PROXY_SOCKS5, /* the proxy resolves names */
+	KUBE_PROXY_HTTPS,  /* An HTTP proxy that is reached over TLS. */
+	KUBE_PROXY_SOCKS5, /* A SOCKS5 proxy, which also resolves host names. */
 };
 
-/* Borrowed; NULL: not set. */
+/* The strings in this struct are borrowed. NULL means that the variable is not set. */
 struct kube_proxy_environment {
 	const char *https_proxy;
 	const char *http_proxy;
 	const char *no_proxy;
 };
 
-/* Owns its strings; all are NULL without a proxy. */
+/* This struct describes a proxy, and owns its strings. All strings are NULL if no proxy is used. */
 struct kube_proxy {
 	enum kube_proxy_kind kind;
-	char *host;     /* without the brackets of an IPv6 address */
+	char *host;     /* The host. An IPv6 address has no brackets. */
 	char *address;  /* HOST:PORT */
-	char *user;     /* NULL: no credentials */
-	char *password; /* secret; "" when there is only a user */
-	char *shown;    /* "http://HOST:PORT (HTTPS_PROXY)": for messages, without credentials */
+	char *user;     /* NULL if the proxy URL has no credentials. */
+	char *password; /* The password (secret), or "" if the URL has only a user name. */
+	char *shown;    /* A description for messages, without credentials: "http://HOST:PORT (HTTPS_PROXY)". */
 };
 
 #define KUBE_PROXY_INIT { 0 }
 
 /*
- * Chooses the proxy for server, an http or https URL. proxy_url is that of the cluster entry, or NULL. ERR_CONFIG
- * (which shows no password) if it is invalid, or if the environment has another scheme than http, https, socks5,
- * socks5h.
+ * Chooses the proxy for `server`, which is an HTTP or HTTPS URL. proxy_url is the cluster entry's proxy-url, or NULL.
+ * Fails with ERR_CONFIG if proxy_url is invalid, or if the environment variable uses a scheme other than http, https,
+ * socks5 or socks5h. Error messages never contain the password.
  */
 int kube_proxy_choose(const char *server, const char *proxy_url, const char *cluster,
 		      const struct kube_proxy_environment *environment, struct kube_proxy *ret_proxy, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Wipes the password, frees everything. */
+/* Wipes the password and frees all fields. */
 void kube_proxy_release(struct kube_proxy *proxy);
 
 #endif

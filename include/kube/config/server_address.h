@@ -1,6 +1,4 @@
-/*
- * kube/config/server_address.h - the parts of an API server's URL. Pure.
- */
+/* kube/config/server_address.h - parses the URL of an API server. Sends no requests. */
 #ifndef KUBE_SERVER_ADDRESS_H
 #define KUBE_SERVER_ADDRESS_H
 
@@ -9,17 +7,16 @@
 
 #include "util/err.h"
 
-/* The parts of a server's URL. */
 struct server_address {
 	bool https;
-	char *host;      /* without the brackets of an IPv6 address */
-	char *authority; /* as written: "host", "host:port", "[::1]:6443" */
+	char *host;      /* The host. An IPv6 address has no brackets. */
+	char *authority; /* The host and port as written in the URL: "host", "host:port" or "[::1]:6443". */
 	char *path;      /* "" or "/prefix", without a trailing slash */
-	uint16_t port;   /* the scheme's default if none is written */
+	uint16_t port;   /* The port in the URL, or the scheme's default port. */
 	bool is_loopback;
 };
 
-/* ERR_CONFIG: not the http or https URL of a server. */
+/* Splits the URL into its parts. Fails with ERR_CONFIG if it is not a valid HTTP or HTTPS server URL. */
 int server_address_parse(const char *server, struct server_address *ret_address, struct err *err)
     __attribute__((warn_unused_result));
 void server_address_release(struct server_address *address);

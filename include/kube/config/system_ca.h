@@ -1,28 +1,30 @@
 /*
- * kube/config/system_ca.h - the certificate authorities that the system trusts, for a cluster entry without one.
+ * kube/config/system_ca.h - reads the CA certificates that the system trusts, for cluster entries that specify no CA.
  *
- * A distribution's libcurl knows where its distribution keeps them; a static binary does not. The places and the
- * environment variables are Go's (crypto/x509: root_unix.go, root_linux.go), and so kubectl's.
+ * A distribution's libcurl knows where that distribution stores the certificates, but a static binary does not. This
+ * module uses the same paths and environment variables as Go (crypto/x509: root_unix.go, root_linux.go), and therefore
+ * as kubectl.
  */
 #ifndef KUBE_CONFIG_SYSTEM_CA_H
 #define KUBE_CONFIG_SYSTEM_CA_H
 
 #include <stddef.h>
 
-/* Where to look. All strings are borrowed for the call. */
+/* This struct specifies where to look for certificates. All strings are borrowed for the duration of the call. */
 struct kube_authorities_inputs {
-	const char *env_file; /* $SSL_CERT_FILE: read instead of the usual files; NULL: not set */
-	const char *env_dir;  /* $SSL_CERT_DIR: read instead of the usual directories, separated by ':' */
-	const char *root;     /* the root of the usual places: normally "/"; NULL: ignore them */
+	const char *env_file; /* $SSL_CERT_FILE, which replaces the default files, or NULL. */
+	const char *env_dir;  /* $SSL_CERT_DIR, a ':'-separated list that replaces the default directories. */
+	const char *root;     /* The prefix of the default paths, normally "/". NULL skips the default paths. */
 };
 
-/* Most bytes that are read. */
+/* This is the maximum total size of the certificates, in bytes. */
 #define KUBE_SYSTEM_CA_MAX ((size_t)4 * 1024 * 1024)
 
 /*
- * The certificates, PEM, one after the other; a new string; NULL: none. They are those of the first file that has any;
- * if there is none, or env_dir is set, those of the first directory that has any (env_dir: of all). Skips what cannot
- * be read.
+ * Returns the concatenated PEM certificates as a new string, or NULL if none were found. The certificates come from the
+ * first file that contains any. If env_dir is set, the certificates in all of its directories are added. Otherwise, if
+ * no file contains certificates, they come from the first default directory that contains any. Unreadable files and
+ * directories are skipped.
  */
 char *kube_system_ca_read(const struct kube_authorities_inputs *inputs) __attribute__((warn_unused_result, nonnull));
 

@@ -1,4 +1,4 @@
-/* Combines kubeconfig files and flags, and finds the server and the credentials. */
+/* This file combines the kubeconfig files and the flags to determine the server and the credentials. */
 #include "kube/config/config.h"
 
 #include <stdlib.h>
@@ -11,11 +11,14 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of a name, and of a list of names, in a message. */
+/* These are the maximum lengths, in bytes, of a name and of a list of names in a message. */
 #define NAME_SHOWN ((size_t)200)
 #define HINT_SHOWN ((size_t)500)
 
-/* The entries that flags and current-context choose; each may be NULL. Borrowed. */
+/*
+ * This struct points to the kubeconfig entries that the flags and current-context select. Each pointer is borrowed and
+ * may be NULL.
+ */
 struct choice {
 	const struct kubeconfig_context *context;
 	const struct kubeconfig_cluster *cluster;
@@ -24,7 +27,7 @@ struct choice {
 
 /* --------------------------------------------------------------------------------------- credentials */
 
-/* If there is no user entry. */
+/* no_user is a placeholder that is used when there is no user entry. */
 static char no_name[] = "";
 static const struct kubeconfig_user no_user = { .name = no_name };
 
@@ -43,7 +46,10 @@ static int read_pem(const char *path, const char *what, const char *owner, char 
 	return 0;
 }
 
-/* A flag wins over data, data over a file. */
+/*
+ * Reads PEM text from the first source that is set: the file named by the flag, the embedded data, or the file named in
+ * the kubeconfig.
+ */
 static int resolve_pem(const char *flag, const char *data, const char *file, const char *what, const char *owner,
                        char **ret_pem, struct err *err)
 {
@@ -80,7 +86,10 @@ static int resolve_certificate(const struct kube_config_inputs *inputs, const st
 	               user->name);
 }
 
-/* The client reads the file repeatedly; here it must be readable and not blank. */
+/*
+ * Checks that the token file is readable and not blank. The token is not kept, because the client rereads the file
+ * periodically.
+ */
 static int check_token_file(const char *path, struct err *err)
 {
 	_cleanup_buf_ struct buf token = { .max = KUBECONFIG_TOKEN_MAX, .secret = true };
@@ -94,7 +103,7 @@ static int check_token_file(const char *path, struct err *err)
 
 /* --------------------------------------------------------------------------- name and password, plugins */
 
-/* The first that is not empty; NULL: none. */
+/* Returns `flag` if it is not empty. Otherwise returns `other`, which may be NULL. */
 static const char *either(const char *flag, const char *other)
 {
 	return str_is_empty(flag) ? other : flag;
@@ -125,7 +134,10 @@ static int resolve_basic(const struct kube_config_inputs *inputs, const struct k
 	return 0;
 }
 
-/* kubectl's messages for the two that it removed. oidc is not supported here. */
+/*
+ * Fails for every auth provider, including oidc. For gcp and azure, which kubectl has removed, the error uses kubectl's
+ * messages.
+ */
 static int refuse_auth_provider(const char *name, struct err *err)
 {
 	static const struct {
@@ -178,7 +190,7 @@ static int resolve_plugin(const struct kubeconfig_cluster *cluster, const struct
 	return 0;
 }
 
-/* tokenFile wins over token, unless the file cannot be read. */
+/* Selects the user entry's token. tokenFile takes precedence over token, unless the file cannot be read. */
 static int resolve_token(const struct kubeconfig_user *user, struct kube_config *config, struct err *err)
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
@@ -210,7 +222,7 @@ static int read_extra_flags(const struct strv *flags, struct impersonation *as, 
 	return 0;
 }
 
-/* Each flag replaces the entry's field. */
+/* Determines whom to impersonate. Each --as flag overrides the corresponding field of the user entry. */
 static int resolve_impersonation(const struct kube_config_inputs *inputs, const struct kubeconfig_user *user,
                                  struct impersonation *as, struct err *err)
 {
@@ -246,7 +258,10 @@ static int resolve_user(const struct kube_config_inputs *inputs, const struct ch
 	return resolve_impersonation(inputs, user, &config->as, err);
 }
 
-/* Like kubectl, requests over plain HTTP (to `kubectl proxy`) have no credentials. */
+/*
+ * Removes all credentials from the configuration. Like kubectl, the plugin sends no credentials over plain HTTP (for
+ * example, to `kubectl proxy`).
+ */
 static void forget_login(struct kube_config *config)
 {
 	free_secret(TAKE(config->token));
@@ -288,7 +303,10 @@ static int hint_contexts(const struct kubeconfig *config, struct err *err)
 	return err_hint(err, "choose one with --context: %s", shown);
 }
 
-/* A flag or the context names an entry that does not exist. kind is kubectl's name for it. */
+/*
+ * Reports that a flag or the context refers to a kubeconfig entry that does not exist. `kind` is kubectl's term for the
+ * type of entry.
+ */
 static int missing_entry(const struct choice *choice, const char *kind, const char *flag, const char *name,
                          struct err *err)
 {
@@ -346,7 +364,10 @@ static int choose_user(const struct kube_config_inputs *inputs, const struct kub
 	return missing_entry(choice, flag ? "auth info" : "user", flag, name, err);
 }
 
-/* kubectl would use localhost:8080 here. In a pod without any configuration the service account is used. */
+/*
+ * Fails if no API server is configured, whereas kubectl would fall back to localhost:8080. In a pod without any
+ * configuration, the check passes because the service account is used.
+ */
 static int check_server_known(const struct kube_config_inputs *inputs, const struct kubeconfig *config,
                               const struct choice *choice, struct err *err)
 {
@@ -375,7 +396,9 @@ static int check_server_known(const struct kube_config_inputs *inputs, const str
 
 /* ------------------------------------------------------------------------------------------ namespace */
 
-/* A namespace is a DNS label, which is safe in a path. */
+/*
+ * Returns true if the name is a valid namespace name. Such a name is a DNS label, so it is safe to use in a URL path.
+ */
 static bool is_namespace(const char *name)
 {
 	size_t length = strlen(name);
@@ -445,7 +468,7 @@ static int resolve_authorities(const struct kube_config_inputs *inputs, const st
 
 /* ------------------------------------------------------------------------------------------- the URL */
 
-/* Length of "https://" or "http://" at the start of text, 0 when there is none. */
+/* Returns the length of the "https://" or "http://" prefix of text, or 0 if text has no such prefix. */
 static size_t scheme_length(const char *text)
 {
 	if (strncasecmp(text, "https://", strlen("https://")) == 0)
@@ -458,7 +481,10 @@ static int bad_url(const char *server, struct err *err)
 	return err_set(err, ERR_CONFIG, "host must be a URL or a host:port pair: \"%s\"", server);
 }
 
-/* "HOST" or "HOST:PORT"; user information is refused, so that a URL has no password. */
+/*
+ * Returns true if text has the form "HOST" or "HOST:PORT". User information is rejected, so that a URL never contains a
+ * password.
+ */
 static bool is_authority(const char *text, size_t length)
 {
 	_cleanup_free_ char *authority = xstrndup(text, length);
@@ -475,8 +501,8 @@ static bool is_authority(const char *text, size_t length)
 }
 
 /*
- * As client-go's DefaultServerURL: without a scheme it is HOST:PORT, with https only if there are TLS settings. Drops
- * query, fragment and trailing slashes.
+ * Normalizes the server URL as client-go's DefaultServerURL does. A value without a scheme must be HOST:PORT, and uses
+ * HTTPS only if there are TLS settings. The query, the fragment and trailing slashes are removed.
  */
 static int resolve_url(const char *server, bool default_https, char **ret_url, struct err *err)
 {
@@ -551,7 +577,10 @@ static bool needs_system_authorities(const struct kube_config *config)
 	       (!config->ca_pem && !config->insecure && str_starts_with(config->server, "https://"));
 }
 
-/* kubectl verifies the proxy with the cluster's authorities only, so some kubeconfigs include the proxy's there. */
+/*
+ * Returns the CAs for verifying an HTTPS proxy: the system CAs and the cluster's CAs. kubectl verifies the proxy with
+ * only the cluster's CAs, so some kubeconfigs list the proxy's CA there.
+ */
 static char *proxy_authorities(const struct kube_config *config)
 {
 	if (config->proxy.kind != KUBE_PROXY_HTTPS)

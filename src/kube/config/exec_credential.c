@@ -12,7 +12,7 @@
 
 #define GROUP "client.authentication.k8s.io/"
 
-/* Most bytes of an unknown word in a message. */
+/* This is the maximum length, in bytes, of an unrecognized value that is quoted in a message. */
 #define SHOWN_MAX ((size_t)100)
 
 /* ---------------------------------------------------------------------------------- the kubeconfig */
@@ -27,7 +27,10 @@ static int wrong_type(const char *field, struct err *err)
 	return err_set(err, ERR_CONFIG, "user.exec.%s is not of the expected type", field);
 }
 
-/* Sets *ret_text unless value is absent, null or empty. False: it is not a string. */
+/*
+ * Copies the string to *ret_text, unless the value is absent, null or empty. Returns false if the value has a type
+ * other than string or null.
+ */
 static bool copy_string(const cJSON *value, char **ret_text)
 {
 	if (!str_is_empty(cJSON_GetStringValue(value)))
@@ -40,7 +43,7 @@ static int read_string(const cJSON *exec, const char *field, char **ret_text, st
 	return copy_string(json_get(exec, field), ret_text) ? 0 : wrong_type(field, err);
 }
 
-/* null is an empty string, as in Go. */
+/* Reads the plugin's arguments. As in Go, a null argument is treated as an empty string. */
 static int read_arguments(const cJSON *exec, struct exec_plugin *plugin, struct err *err)
 {
 	const cJSON *list = json_get(exec, "args");
@@ -115,7 +118,10 @@ static int read_wants_cluster(const cJSON *exec, struct exec_plugin *plugin, str
 	return 0;
 }
 
-/* Without "." and "..", as in kubectl: the file that runs is the one that kuberc's allowlist was compared with. */
+/*
+ * Resolves a command path relative to the kubeconfig file, and removes "." and ".." components as kubectl does. This
+ * ensures that the file that runs is the file that was checked against the allowlist in kuberc.
+ */
 static void resolve_command(struct exec_plugin *plugin, const char *file)
 {
 	_cleanup_free_ char *path = NULL, *clean = NULL;
@@ -169,7 +175,10 @@ void exec_plugin_release(struct exec_plugin *plugin)
 
 /* ------------------------------------------------------------------------------------ the input */
 
-/* As client-go writes a rest.Config: "config" is always there. */
+/*
+ * Returns the cluster information in the form that client-go derives from a rest.Config. The "config" field is always
+ * present.
+ */
 static cJSON *cluster_of(const struct kube_config *config)
 {
 	_cleanup_free_ char *authorities =
@@ -244,7 +253,10 @@ static int decode_status(const cJSON *json, struct exec_credential *credential, 
 	return 0;
 }
 
-/* A NUL would end a C string. Backslashes are in strings only. */
+/*
+ * Returns true if the text contains a NUL character, literal or escaped, which would truncate a C string. Quotes need
+ * not be tracked, because backslashes occur only inside strings.
+ */
 static bool has_nul(const char *text, size_t length)
 {
 	static const char escaped[] = "\\u0000";
@@ -261,7 +273,7 @@ static bool has_nul(const char *text, size_t length)
 	return false;
 }
 
-/* As kubectl: JSON if it begins with '{', else YAML. */
+/* Parses the text as JSON if it starts with '{', and as YAML otherwise, as kubectl does. */
 static int parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
 	size_t start = 0;
@@ -277,7 +289,7 @@ int exec_credential_decode(const struct exec_plugin *plugin, const char *text, s
                            struct exec_credential *ret_credential, struct err *err)
 {
 	_cleanup_(exec_credential_release) struct exec_credential credential = EXEC_CREDENTIAL_NONE;
-	_cleanup_err_ struct err secret = ERR_INIT; /* the parser's message shows a part of it */
+	_cleanup_err_ struct err secret = ERR_INIT; /* Never printed, because the parser's message quotes the output. */
 	_cleanup_json_secret_ cJSON *json = NULL;
 
 	if (parse(text, length, &json, &secret) < 0 || !cJSON_IsObject(json))

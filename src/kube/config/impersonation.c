@@ -17,7 +17,7 @@ void impersonation_release(struct impersonation *as)
 
 static int add_header(struct strv *lines, const char *name, const char *value, struct err *err)
 {
-	/* libcurl would drop the header, and the request would have other permissions. */
+	/* libcurl would drop a blank header, and the request would then run with different permissions. */
 	if (value[strspn(value, " ")] == '\0')
 		return err_set(err, ERR_CONFIG, "nothing to impersonate: the value of %s is blank", name);
 	if (str_has_control(value))
@@ -26,7 +26,10 @@ static int add_header(struct strv *lines, const char *name, const char *value, s
 	return 0;
 }
 
-/* Writes '%' and characters that a header's name cannot have as %xx. */
+/*
+ * Returns the header name for an extra key. '%' and characters that are not allowed in a header name are encoded as
+ * %xx.
+ */
 static char *escape_key(const char *key)
 {
 	static const char kept[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!#$&'*+-.^_`|~";

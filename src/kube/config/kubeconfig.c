@@ -1,4 +1,4 @@
-/* Finds files, reads the three kinds of entry, merges them. */
+/* This file finds the kubeconfig files, and reads and merges their clusters, users and contexts. */
 #include "kube/config/kubeconfig.h"
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 #include "util/mem.h"
 #include "util/yaml.h"
 
-/* Decodes one entry, and adds it unless an earlier file has one of that name. */
+/* Decodes one entry and adds it, unless an earlier file has an entry with the same name. */
 typedef int add_entry_fn(struct kubeconfig *config, const char *path, const cJSON *item, struct err *err);
 
 /* ----------------------------------------------------------------------------------------- fields */
@@ -133,7 +133,7 @@ static int decode_strings(const cJSON *list, const char *field, struct strv *str
 	return 0;
 }
 
-/* as-user-extra: a list of values for each key. */
+/* Decodes as-user-extra, which maps each key to a list of values. */
 static int decode_extra(const cJSON *item, struct impersonation *as, struct err *err)
 {
 	const cJSON *extra = json_at(item, "user.as-user-extra");
@@ -227,7 +227,7 @@ static int add_context(struct kubeconfig *config, const char *path, const cJSON 
 
 /* ------------------------------------------------------------------------------------- whole files */
 
-/* With two entries of one name in a file, it is unclear which one is meant. */
+/* Fails if a list in one file has two entries with the same name, because the name would be ambiguous. */
 static int refuse_repeated(const cJSON *items, const char *list, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -267,7 +267,7 @@ static int add_list(struct kubeconfig *config, const char *path, const cJSON *js
 	return 0;
 }
 
-/* As for kubectl, kind and apiVersion may be missing, but another kind is an error. */
+/* Checks the document's kind and apiVersion. As in kubectl, both may be missing, but a wrong value is an error. */
 static int check_kind(const cJSON *json, struct err *err)
 {
 	const char *kind = json_string_at(json, "kind"), *version = json_string_at(json, "apiVersion");

@@ -15,7 +15,7 @@
 #define POLICY     "credentialPluginPolicy"
 #define ALLOWLIST  "credentialPluginAllowlist"
 
-/* A new string; NULL: there is no file to read. */
+/* Returns the path of the kuberc file as a new string, or NULL if there is no file to read. */
 static char *find_file(const struct kuberc_inputs *inputs, const char *home)
 {
 	_cleanup_free_ char *usual = str_is_empty(home) ? NULL : file_join(home, ".kube/kuberc");
@@ -28,7 +28,10 @@ static char *find_file(const struct kuberc_inputs *inputs, const char *home)
 	return usual && file_exists(usual) ? TAKE(usual) : NULL;
 }
 
-/* The first Preference counts. *ret_preference stays NULL if the file is empty, or if its version has no policy. */
+/*
+ * Reads the first Preference document in the file. *ret_preference is not set if the file is empty, or if the
+ * document's API version does not support the policy.
+ */
 static int read_preference(const char *path, cJSON **ret_preference, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(KUBERC_MAX);
@@ -50,7 +53,10 @@ static int read_preference(const char *path, cJSON **ret_preference, struct err 
 	return documents->child ? err_set(err, ERR_CONFIG, "no valid preferences found") : 0;
 }
 
-/* "name" is the key of Kubernetes 1.35. NULL: the entry has no command, or two different ones. */
+/*
+ * Returns the command of an allowlist entry, or NULL if the entry has no command or two different commands. Kubernetes
+ * 1.35 uses the key "name" instead of "command".
+ */
 static const char *command_of(const cJSON *entry)
 {
 	const char *command = json_string_at(entry, "command"), *name = json_string_at(entry, "name");
@@ -100,7 +106,10 @@ static int check_policy(const cJSON *preference, struct err *err)
 	               name);
 }
 
-/* The file that a command runs; the command itself if PATH does not have it. Links are not followed. A new string. */
+/*
+ * Returns the path of the command's executable as a new string, or a copy of the command if it is not found in PATH.
+ * Symbolic links are not resolved.
+ */
 static char *path_of(const char *command)
 {
 	_cleanup_err_ struct err not_found = ERR_INIT;

@@ -12,7 +12,7 @@
 
 #define PROGRAM "kubectl consul"
 
-/* To a format, in which the text must mean itself. */
+/* Appends literal text to a printf format, and escapes '%' as "%%". */
 static void add_literal(struct buf *format, const char *text)
 {
 	for (; text && *text; text++) {
@@ -44,7 +44,7 @@ static bool skips(const char **at, const char *mark)
 	return true;
 }
 
-/* The format without marks. */
+/* Returns a copy of the format in which the placeholders are replaced with options. */
 static char *expand(struct command_target target, const char *at)
 {
 	const struct connection_flags connection =
@@ -82,7 +82,10 @@ char *printed_vtext(struct command_target target, const char *format, va_list ar
 {
 	_cleanup_free_ char *expanded = expand(target, format);
 
-	/* It has the conversions of format, which the compiler has checked, and no others. */
+	/*
+	 * The expanded format is safe, because it has exactly the conversions of `format`, which the compiler has
+	 * checked.
+	 */
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
 	return xvasprintf(expanded, arguments);
@@ -94,7 +97,9 @@ char *printed_text(struct command_target target, const char *format, ...)
 	return PRINTED_ARGUMENTS(target, format);
 }
 
-/* Returns the " -- " that ends the options, or the end of words. */
+/*
+ * Returns a pointer to the " -- " separator that ends the options, or to the end of `words` if there is no separator.
+ */
 static const char *end_of_options(const char *words)
 {
 	for (bool quoted = false; *words && (quoted || !str_starts_with(words, " -- ")); words++) {

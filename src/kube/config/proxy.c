@@ -21,7 +21,7 @@ static const struct {
 	{ "socks5h", KUBE_PROXY_SOCKS5, 1080 },
 };
 
-/* How many of the schemes are allowed: proxy-url has no socks5h. */
+/* These constants specify how many rows of `schemes` are allowed. proxy-url does not support socks5h. */
 #define SCHEMES_OF_PROXY_URL   3
 #define SCHEMES_OF_ENVIRONMENT ARRAY_SIZE(schemes)
 
@@ -29,7 +29,7 @@ static const struct {
 
 enum parsed { PARSED, IS_NO_URL, HAS_OTHER_SCHEME };
 
-/* Percent-decoded; NULL: invalid. A new string, secret. */
+/* Returns the percent-decoded text as a new string, or NULL if the text is invalid. The result is secret. */
 static char *decode(const char *text, size_t length)
 {
 	char *decoded = xcalloc(1, length + 1);
@@ -64,7 +64,7 @@ static int parse_user(const char *text, size_t length, struct kube_proxy *proxy)
 	return proxy->user && proxy->password ? 0 : -1;
 }
 
-/* "HOST", "HOST:PORT", "HOST:" or "[V6]…". */
+/* Parses "HOST", "HOST:PORT" or "HOST:". HOST may be an IPv6 address in brackets. `port` is the default port. */
 static int parse_host(const char *text, size_t length, uint16_t port, struct kube_proxy *proxy)
 {
 	static const char characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
@@ -108,7 +108,7 @@ static enum parsed parse(const char *url, size_t scheme_count, struct kube_proxy
 	return PARSED;
 }
 
-/* The scheme as written; new string. */
+/* Returns the scheme of the URL as a new string that is safe to print. */
 static char *shown_scheme(const char *url)
 {
 	_cleanup_free_ char *scheme = xstrndup(url, strcspn(url, ":"));
@@ -116,7 +116,7 @@ static char *shown_scheme(const char *url)
 	return str_visible(scheme, URL_SHOWN);
 }
 
-/* The URL without the text before its last @, which may contain a password; new string. */
+/* Returns a printable copy of the URL in which the user information is redacted, because it may contain a password. */
 static char *shown_url(const char *url)
 {
 	const char *at = strrchr(url, '@'), *start = strstr(url, "://");
@@ -140,7 +140,7 @@ static void show(struct kube_proxy *proxy, const char *source)
 
 /* ---------------------------------------------------------------------------------------- NO_PROXY */
 
-/* An address in IPv6 form, so that both kinds can be compared. */
+/* This struct stores an address in IPv6 form, so that the same code can compare IPv4 and IPv6 addresses. */
 struct ip {
 	unsigned char bytes[16];
 	bool is_v4;
@@ -169,8 +169,8 @@ static bool same_bits(const struct ip *a, const struct ip *b, size_t bits)
 }
 
 /*
- * "10.0.0.0/8". False: entry is not a network; else *ret_match tells whether it contains ip (NULL: the server is a
- * name).
+ * Returns false if `entry` is not a CIDR range such as "10.0.0.0/8". Otherwise returns true, and sets *ret_match to
+ * whether the range contains `ip`. `ip` is NULL if the server is specified by host name.
  */
 static bool match_network(const char *entry, const struct ip *ip, bool *ret_match)
 {
@@ -188,7 +188,10 @@ static bool match_network(const char *entry, const struct ip *ip, bool *ret_matc
 	return true;
 }
 
-/* Splits "HOST:PORT" and "[V6]:PORT"; other text is the host, and *ret_port is "". New strings. */
+/*
+ * Splits "HOST:PORT" or "[IPv6]:PORT" into two new strings. Any other text is treated as a host, and *ret_port is then
+ * "".
+ */
 static void split_port(const char *entry, char **ret_host, char **ret_port)
 {
 	const char *colon = strrchr(entry, ':');
@@ -200,7 +203,10 @@ static void split_port(const char *entry, char **ret_host, char **ret_port)
 	*ret_port = xstrdup(splits ? colon + 1 : "");
 }
 
-/* "example.com" matches itself and its subdomains; ".example.com" and "*.example.com" only subdomains. */
+/*
+ * Returns true if the host matches the domain. "example.com" matches itself and its subdomains, whereas ".example.com"
+ * and "*.example.com" match only subdomains.
+ */
 static bool match_domain(const char *domain, const char *host)
 {
 	_cleanup_free_ char *below = NULL;
@@ -213,7 +219,7 @@ static bool match_domain(const char *domain, const char *host)
 	return str_ends_with(host, below);
 }
 
-/* host is in lower case. */
+/* Returns true if a NO_PROXY entry matches the host and port. `host` must be in lowercase. */
 static bool match_entry(const char *entry, const char *host, const char *port)
 {
 	_cleanup_free_ char *entry_host = NULL, *entry_port = NULL;
@@ -233,7 +239,7 @@ static bool match_entry(const char *entry, const char *host, const char *port)
 	return match_domain(entry_host, host);
 }
 
-/* Without surrounding white space, in lower case; a new string. */
+/* Returns a lowercase copy of the text without leading and trailing white space. */
 static char *plain(const char *text)
 {
 	char *copy = str_trim(text, strlen(text));
@@ -284,7 +290,7 @@ static int from_proxy_url(const char *url, const char *cluster, struct kube_prox
 	               shown, name, scheme);
 }
 
-/* As in Go, "HOST:PORT" means http. */
+/* Parses the proxy URL from an environment variable. As in Go, "HOST:PORT" without a scheme means HTTP. */
 static int from_variable(const char *name, const char *url, struct kube_proxy *proxy, struct err *err)
 {
 	_cleanup_free_ char *shown = NULL, *scheme = NULL;

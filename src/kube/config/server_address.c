@@ -23,7 +23,7 @@ static bool is_loopback(const char *host)
 	return IN6_IS_ADDR_LOOPBACK(&v6) || (IN6_IS_ADDR_V4MAPPED(&v6) && v6.s6_addr[12] == 127);
 }
 
-/* Length of the host at the start of an authority, brackets included; 0 when there is none. */
+/* Returns the length of the host at the start of "HOST[:PORT]", including any brackets, or 0 if there is no host. */
 static size_t host_length(const char *authority)
 {
 	static const char name_characters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
@@ -53,7 +53,7 @@ static int parse_authority(struct server_address *address)
 	return 0;
 }
 
-/* No characters that would end a request line or begin a query. */
+/* Returns true if the path has no characters that could end an HTTP request line or start a query. */
 static bool is_path(const char *path)
 {
 	for (; *path; path++)

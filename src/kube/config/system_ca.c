@@ -8,7 +8,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Below the root. */
+/* These paths are relative to inputs->root. */
 static const char *const usual_files[] = {
 	"etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Gentoo, Arch */
 	"etc/pki/tls/certs/ca-bundle.crt",                  /* Fedora, older RHEL */
@@ -29,7 +29,7 @@ static const char *const usual_directories[] = {
 	"etc/openssl/certs",           /* NetBSD */
 };
 
-/* True when the file added a certificate. */
+/* Appends the file to `pem`. Returns true if the file contained a certificate and was appended. */
 static bool add_file(struct buf *pem, const char *path)
 {
 	_cleanup_buf_ struct buf content = { .max = pem->max - pem->len };
