@@ -1,6 +1,4 @@
-/*
- * kube/objects/delete.h - deletes an object only if it is still the one that was read.
- */
+/* kube/objects/delete.h - deletes an object only if it has not been replaced since it was read. */
 #ifndef KUBE_DELETE_H
 #define KUBE_DELETE_H
 
@@ -11,15 +9,16 @@
 #include "util/err.h"
 
 /*
- * Deletes the object at path if it has this uid and resource_version (NULL: any version), with its own grace period. If
- * it has changed or is gone, nothing happens: returns 0 with *ret_deleted false.
+ * Deletes the object at `path` if it has the given uid and resource_version. If resource_version is NULL, any version
+ * matches. The object's own grace period applies. If the object has changed or no longer exists, returns 0 and sets
+ * *ret_deleted to false.
  */
 int kube_delete_as_seen(struct kube_client *client, const char *path, const char *uid, const char *resource_version,
                         int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Deletes the object with this uid, but not the objects that it owns (kubectl delete --cascade=orphan), and waits until it is
- * gone. Blocks.
+ * Deletes the object with this uid, but not the objects that it owns (kubectl delete --cascade=orphan). Blocks until
+ * the object no longer exists.
  */
 int kube_delete_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));

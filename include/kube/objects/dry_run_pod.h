@@ -1,9 +1,11 @@
 /*
- * kube/objects/dry_run_pod.h - lets the API server test a pod, as a dry run: Pod Security, quotas, policies and webhooks
- * see it.
+ * kube/objects/dry_run_pod.h - submits a pod as a server-side dry run, so that Pod Security, quotas, policies and
+ * webhooks evaluate it.
  *
- * Admission may let an administrator create a pod that it refuses to the controller. So the request is made as the
- * controller, if the user may impersonate it. RBAC: create on pods, or impersonate on the ServiceAccounts of kube-system.
+ * Admission control may accept a pod from an administrator but reject the same pod from a controller. Therefore the
+ * request impersonates the controller if the user has permission to do so.
+ *
+ * The user needs one of these RBAC permissions: create on pods, or impersonate on the ServiceAccounts in kube-system.
  */
 #ifndef KUBE_OBJECTS_DRY_RUN_POD_H
 #define KUBE_OBJECTS_DRY_RUN_POD_H
@@ -12,27 +14,31 @@
 
 enum kube_admission {
 	KUBE_ADMITTED,
-	KUBE_ADMISSION_UNKNOWN,    /* the user may not create pods, or the request failed */
-	KUBE_ADMISSION_NO_ACCOUNT, /* its ServiceAccount does not exist */
-	KUBE_ADMISSION_NO_ROOM,    /* a ResourceQuota has no room for one more pod */
-	KUBE_ADMISSION_REFUSED,    /* by Pod Security, a LimitRange, a policy, a webhook, or a quota that wants limits */
+	KUBE_ADMISSION_UNKNOWN,    /* The user is not allowed to create pods, or the request failed. */
+	KUBE_ADMISSION_NO_ACCOUNT, /* The pod's ServiceAccount does not exist. */
+	KUBE_ADMISSION_NO_ROOM,    /* The pod would exceed a ResourceQuota. */
+	/* Rejected by Pod Security, a LimitRange, a policy, a webhook, or a quota that requires limits. */
+	KUBE_ADMISSION_REFUSED,
 };
 
-/* The API server's answer. All is borrowed from the batch. */
+/* This struct holds the result of the dry run. All pointers are borrowed from the batch. */
 struct kube_pod_test {
 	enum kube_admission admission;
-	const char *reason;           /* in the API server's words; NULL if the pod is admitted */
-	const struct kube_call *call; /* its json is the pod, with what the namespace adds */
+	const char *reason;           /* The API server's message, or NULL if the pod was admitted. */
+	const struct kube_call *call; /* The request. call->json is the pod after admission control modified it. */
 };
 
-/* The caller sets the first two members, and zeros. */
+/* The caller sets batch and namespace_name, and initializes the remaining field to NULL. */
 struct kube_dry_run {
 	struct kube_batch *batch;
 	const char *namespace_name;
-	struct kube_call *review; /* whether the user may impersonate the controllers; asked once */
+	struct kube_call *review; /* The access review for impersonating the controllers. It is sent only once. */
 };
 
-/* Takes pod. owner_kind, such as "StatefulSet", chooses the controller. Blocks; fails only when interrupted. */
+/*
+ * Submits the pod as a dry run, and takes ownership of `pod`. owner_kind, such as "StatefulSet", selects the controller
+ * to impersonate. Blocks until the API server responds, and fails only if it is interrupted.
+ */
 int kube_dry_run_pod(struct kube_dry_run *run, const char *owner_kind, cJSON *pod, struct kube_pod_test *ret_test,
 		     struct err *err) __attribute__((warn_unused_result));
 

@@ -1,8 +1,9 @@
 /*
- * kube/objects/host_ports.h - the host ports of pods, and the nodes on which other pods already use them. Pure.
+ * kube/objects/host_ports.h - lists the host ports of pods, and finds nodes on which other pods already use those
+ * ports. Sends no requests.
  *
- * The scheduler puts at most one pod with a host port on each node. It does not know about ports that the node's own
- * processes use, and neither do these functions. A port is written as "8301/UDP".
+ * The scheduler never places two pods with the same host port on one node. Neither the scheduler nor these functions
+ * know about ports that the node's own processes use. A port is written as "8301/UDP".
  */
 #ifndef KUBE_OBJECTS_HOST_PORTS_H
 #define KUBE_OBJECTS_HOST_PORTS_H
@@ -16,15 +17,15 @@
 /* Returns the host port of a container's port as a new string, or NULL if it has none. */
 char *kube_host_port_name(const cJSON *port) __attribute__((warn_unused_result));
 
-/* Adds the host ports of a pod or a pod template to the list, each once. */
+/* Adds the host ports of a pod or a pod template to the list, without duplicates. */
 void kube_host_ports_of(const cJSON *pod, struct strv *ports);
 
 bool kube_has_host_ports(const cJSON *pod);
 
 /*
- * Returns a new object that has a key for each node on which one of the pods uses one of the ports. The value describes the
- * conflict: "pod kube-system/proxy-x7 uses host port 8301/TCP". Pods that have ended are ignored, and so are the pods in the
- * namespace that match the selector.
+ * Returns a new JSON object with a key for each node on which any of `pods` uses any of `ports`. The value describes
+ * the conflict, for example "pod kube-system/proxy-x7 uses host port 8301/TCP". Terminated pods are ignored. Pods in
+ * namespace_name that match the selector are also ignored.
  */
 cJSON *kube_host_port_conflicts(const cJSON *pods, const struct strv *ports, const char *namespace_name,
 				const cJSON *selector) __attribute__((warn_unused_result));

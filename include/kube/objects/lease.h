@@ -1,11 +1,15 @@
 /*
- * kube/objects/lease.h - a lock: a Lease (coordination.k8s.io/v1) that names the user who changes something.
+ * kube/objects/lease.h - implements a lock using a Lease (coordination.k8s.io/v1) that identifies the user who is
+ * making a change.
  *
- * A timer of the client's event loop renews it after a third of its duration. After its whole duration without renewal,
- * another program may take it over. Since clocks of machines differ, that program measures the time with its own
- * monotonic clock, from when it first saw the last renewal. Every write has the resourceVersion that was read.
+ * A timer in the client's event loop renews the Lease after a third of its duration. If the Lease is not renewed for
+ * its full duration, another process may take it over. Because the clocks of different machines can differ, that
+ * process measures the time with its own monotonic clock, starting when it first saw the latest renewal. Every write
+ * includes the resourceVersion that was read.
  *
- * RBAC: get, create and update on leases.coordination.k8s.io. Source: client-go tools/leaderelection, API reference.
+ * The user needs the RBAC permissions get, create and update on leases.coordination.k8s.io.
+ *
+ * Source: client-go tools/leaderelection, API reference.
  */
 #ifndef KUBE_LEASE_H
 #define KUBE_LEASE_H
@@ -21,52 +25,62 @@ struct kube_lease;
 
 struct kube_lease_options {
 	const char *namespace_name;
-	const char *name;   /* of the Lease */
-	const char *holder; /* shown to other users: "alice@workstation (pid 1234, scale 5)" */
-	int64_t duration_s; /* 0: KUBE_LEASE_DURATION_S */
-	int64_t (*now_ms)(void); /* the clock for renewal and expiry; NULL: clock_monotonic_ms */
+	const char *name;   /* The name of the Lease object. */
+	const char *holder; /* The identity that other users see, such as "alice@workstation (pid 1234, scale 5)". */
+	int64_t duration_s; /* 0 means KUBE_LEASE_DURATION_S. */
+	int64_t (*now_ms)(void); /* The clock for renewal and expiry. NULL means clock_monotonic_ms. */
 };
 
-/* Sends nothing. Strings are copied; client is borrowed and must outlive the lease. */
+/*
+ * Creates a lease handle without sending a request. The strings are copied. client is borrowed and must outlive the
+ * handle.
+ */
 struct kube_lease *kube_lease_new(struct kube_client *client, const struct kube_lease_options *options);
 
 /*
- * Reads the current holder, only to show it: *ret_holder is the text as in the errors of take, or NULL if there is no
- * holder or, by this machine's clock, the lease expired long ago. Must not be called after take.
+ * Reads the current holder, for display only. Sets *ret_holder to the description that kube_lease_take uses in its
+ * errors. Sets it to NULL if there is no holder, or if the Lease expired long ago according to the local clock. Do not
+ * call this function after kube_lease_take.
  */
 int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_holder, struct err *err)
     __attribute__((warn_unused_result));
 
 /*
- * Called regularly while take waits for another holder: its name (escaped), the time without renewal so far, and the
- * time that may still remain.
+ * kube_lease_take calls this function periodically while it waits for another holder. `holder` is the escaped name of
+ * that holder, quiet_ms is the time without a renewal so far, and left_ms is the maximum remaining time.
  */
 typedef void kube_lease_waiting(void *context, const char *holder, int64_t quiet_ms, int64_t left_ms);
 
 /*
- * Takes the lease. If another holder has it, blocks until it has expired. ERR_REFUSED: the holder renewed it meanwhile;
- * the message has its name and since when. ERR_INTERRUPTED, ERR_TIMEOUT at deadline_ms, ERR_FORBIDDEN (names the
- * permissions; creating and renewing are both tried). After the first answer, temporary errors are retried. waiting may
- * be NULL.
+ * Acquires the Lease. If someone else holds it, blocks until the Lease expires. After the first response from the API
+ * server, transient errors are retried. `waiting` may be NULL.
+ *
+ * Fails with ERR_REFUSED if the holder renews the Lease during the wait. That message shows who has held the Lease and
+ * since when. Fails with ERR_FORBIDDEN, and lists the required permissions, if the user cannot create or renew the
+ * Lease (both operations are tried). Also fails with ERR_INTERRUPTED, or with ERR_TIMEOUT at deadline_ms.
  */
 int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_waiting *waiting, void *context,
                     struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Call it before each change: no timer fires outside the loop, so it renews the lease if that is due. Fails if it is lost:
- * ERR_CONFLICT: another holder has it; ERR_FORBIDDEN: it may not be renewed; ERR_UNAVAILABLE: it could not be renewed
- * for half of its duration, and the rest is left for a change that is under way. Before that, failed renewals are
- * ignored. Blocks for one or two requests, at most 5 s each.
+ * Renews the Lease if a renewal is due. Call this function before each change, because the renewal timer fires only
+ * while the event loop runs. Blocks for one or two requests of at most 5 s each. Fails if the Lease is lost:
+ * - ERR_CONFLICT means that someone else holds the Lease.
+ * - ERR_FORBIDDEN means that permission to renew the Lease was denied.
+ * - ERR_UNAVAILABLE means that renewals have failed for half of the Lease's duration. The other half is reserved for a
+ *   change that is already in progress. Earlier renewal failures are ignored.
  */
 int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Gives the lease back, so that others need not wait: the object stays, without a holder. If that fails, the lease
- * expires. Does nothing if another holder has it. Call it also after a failed take, whose lost answer may have been a
- * success. After Ctrl-C call loop_set_interrupt(kube_client_loop(client), -1) first, else the request is interrupted.
+ * Releases the Lease, so that other users do not have to wait. The Lease object is kept, without a holder. If the
+ * request fails, the Lease expires on its own. Does nothing if someone else holds the Lease.
+ *
+ * Also call this function after kube_lease_take fails, because a request whose response was lost may have succeeded.
+ * After Ctrl-C, first call loop_set_interrupt(kube_client_loop(client), -1). Otherwise the request is interrupted.
  */
 void kube_lease_release(struct kube_lease *lease, int64_t deadline_ms);
 
-void kube_lease_free(struct kube_lease *lease); /* NULL is fine; does not give the lease back */
+void kube_lease_free(struct kube_lease *lease); /* Accepts NULL. Does not release the Lease. */
 
 #endif

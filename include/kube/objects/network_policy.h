@@ -1,7 +1,10 @@
 /*
- * kube/objects/network_policy.h - whether the NetworkPolicies of a namespace deny a connection. Pure.
+ * kube/objects/network_policy.h - determines whether the NetworkPolicies of a namespace deny a connection. Sends no
+ * requests.
  *
- * What cannot be known counts as allowed: an ipBlock, and a namespaceSelector without the namespace's labels.
+ * A rule that cannot be evaluated is assumed to allow the connection. This applies to an ipBlock if the pod's IP
+ * address is unknown, and to a namespaceSelector if the namespace's labels are unknown.
+ *
  * Source: Kubernetes API reference, networking.k8s.io/v1 NetworkPolicy.
  */
 #ifndef KUBE_OBJECTS_NETWORK_POLICY_H
@@ -11,22 +14,25 @@
 
 #include "util/str.h"
 
-/* Between two pods of the namespace. Borrowed. */
+/* This struct describes a connection between two pods in one namespace. All pointers are borrowed. */
 struct kube_connection {
-	const cJSON *namespace_labels; /* NULL: not known */
-	const cJSON *from, *to;        /* pod templates; to NULL: any peer outside the namespace */
+	const cJSON *namespace_labels; /* NULL if the labels are unknown. */
+	const cJSON *from, *to;        /* Pod templates. If `to` is NULL, it means any peer outside the namespace. */
 	const char *protocol;
 	int port;
 };
 
-/* policies: an array. If they deny it, adds the names of those that isolate the pod. */
+/*
+ * Returns true if the array of NetworkPolicies denies the connection. In that case, adds the names of the policies that
+ * isolate the pod to `names`.
+ */
 bool kube_policies_deny(const cJSON *policies, const struct kube_connection *connection, struct strv *names);
 
-/* One end of a connection between any two namespaces. Borrowed. */
+/* This struct describes one endpoint of a connection that may cross namespaces. All pointers are borrowed. */
 struct kube_flow_end {
 	const char *namespace_name;
-	const cJSON *namespace_labels; /* NULL if they are unknown */
-	const cJSON *pod;              /* a pod or a template; if it has an IP address, ipBlocks are compared with it */
+	const cJSON *namespace_labels; /* NULL if the labels are unknown. */
+	const cJSON *pod;              /* A pod or pod template. Its IP address, if any, is matched against ipBlocks. */
 };
 
 struct kube_flow {
@@ -38,9 +44,9 @@ struct kube_flow {
 enum kube_direction { KUBE_EGRESS, KUBE_INGRESS };
 
 /*
- * Like kube_policies_deny, for one direction. policies are those of the source's namespace for egress, and those of the
- * destination's namespace for ingress. If the pod at the other end is NULL, the function returns whether they deny the flow
- * for every pod of that namespace.
+ * Works like kube_policies_deny, but checks only one direction. For egress, pass the policies of the source's
+ * namespace. For ingress, pass the policies of the destination's namespace. If the pod at the other endpoint is NULL,
+ * the function returns true only if the policies deny the flow for every pod in that endpoint's namespace.
  */
 bool kube_policies_deny_flow(const cJSON *policies, const struct kube_flow *flow, enum kube_direction direction,
 			     struct strv *names);

@@ -1,10 +1,14 @@
 /*
- * kube/objects/objects.h - decodes Kubernetes objects: StatefulSet, Pod, PersistentVolumeClaim, PodDisruptionBudget.
- * Pure.
+ * kube/objects/objects.h - decodes StatefulSets, Pods, PersistentVolumeClaims and PodDisruptionBudgets. Sends no
+ * requests.
  *
- * Optional fields have a documented value for "absent". Times are seconds since 1970, 0 if absent. Every X_decode fills
- * an X_INIT object; ERR_INVALID names the object. The caller releases *ret in either case. Source: Kubernetes API
- * reference v1.20 … v1.3x.
+ * The comment on an optional field gives the value that the field has when it is absent. Times are in seconds since
+ * 1970, or 0 if absent.
+ *
+ * Each decode function fills a struct that the caller has initialized with the matching _INIT macro. On failure, the
+ * error is ERR_INVALID and includes the object's name. The caller must release *ret after both success and failure.
+ *
+ * Source: Kubernetes API reference v1.20 … v1.3x.
  */
 #ifndef KUBE_OBJECTS_H
 #define KUBE_OBJECTS_H
@@ -20,36 +24,36 @@
 
 struct kube_env {
 	char *name;
-	char *value;      /* NULL when it comes from a Secret, ConfigMap or field */
-	char *field;      /* "status.podIP"; NULL: it does not come from a field */
-	char *config_map; /* which has the value; NULL: it does not come from a ConfigMap */
-	char *key;        /* in that ConfigMap */
-	char *secret;     /* the same for a Secret */
+	char *value;      /* NULL if the value comes from a Secret, a ConfigMap or a field. */
+	char *field;      /* The pod field that provides the value, such as "status.podIP", or NULL. */
+	char *config_map; /* The ConfigMap that provides the value, or NULL. */
+	char *key;        /* The key in that ConfigMap. */
+	char *secret;     /* The Secret that provides the value, or NULL. */
 	char *secret_key;
 };
 
-/* envFrom: all keys of a ConfigMap are variables. */
+/* This struct holds an envFrom entry, which turns all keys of a ConfigMap into environment variables. */
 struct kube_env_from {
 	char *config_map;
-	char *prefix; /* NULL: none */
+	char *prefix; /* The prefix for the variable names, or NULL. */
 };
 
 struct kube_port {
-	char *name; /* NULL: none */
+	char *name; /* NULL if the port has no name. */
 	int64_t number;
 };
 
-/* What happens to the files on a volume when the pod is deleted. */
+/* This enum describes what happens to the files on a volume when the pod is deleted. */
 enum kube_volume_life {
-	KUBE_VOLUME_LASTS,     /* they stay: a claim, hostPath, NFS, … */
-	KUBE_VOLUME_OF_POD,    /* they are deleted: emptyDir, ephemeral, an inline CSI volume */
-	KUBE_VOLUME_READ_ONLY, /* Kubernetes writes them: configMap, secret, projected, downwardAPI, image */
+	KUBE_VOLUME_LASTS,     /* The files are kept, for example on a PVC, hostPath or NFS volume. */
+	KUBE_VOLUME_OF_POD,    /* The files are deleted: emptyDir, ephemeral and inline CSI volumes. */
+	KUBE_VOLUME_READ_ONLY, /* Kubernetes provides the files: configMap, secret, projected, downwardAPI and image. */
 };
 
-/* The files that a volume has from one ConfigMap. */
+/* This struct lists the files that one ConfigMap provides to a volume. */
 struct kube_config_files {
 	char *config_map;
-	/* Its keys and their file names, as many of both. None: all keys, under their names. */
+	/* keys[i] is mounted as the file paths[i]. If both lists are empty, every key is mounted under its own name. */
 	struct strv keys;
 	struct strv paths;
 };
@@ -57,28 +61,28 @@ struct kube_config_files {
 struct kube_volume {
 	char *name;
 	enum kube_volume_life life;
-	char *claim; /* NULL: no claim, or one that each pod gets from a template */
-	char *host_path; /* NULL: another kind of volume */
-	char *secret;    /* its name; the same */
+	char *claim; /* The PVC name. NULL if the volume is not a PVC or comes from a volumeClaimTemplate. */
+	char *host_path; /* The path on the node, or NULL if this is not a hostPath volume. */
+	char *secret;    /* The Secret name, or NULL if this is not a secret volume. */
 	struct kube_config_files *config_files;
 	size_t config_files_count;
-	bool has_secrets; /* a projected volume that also has files of a Secret */
+	bool has_secrets; /* True for a projected volume that includes a Secret. */
 };
 
 struct kube_mount {
 	char *volume;
 	char *path;
-	char *sub_path; /* NULL: all of the volume */
-	char *sub_path_expression; /* in its place, with variables; NULL: none */
+	char *sub_path; /* NULL if the whole volume is mounted. */
+	char *sub_path_expression; /* subPathExpr (a subPath that contains variables), or NULL. */
 	bool read_only;
 };
 
-/* A container: its spec and, in a pod, its status. */
+/* This struct holds a container's spec and, if the container belongs to a pod, its status. */
 struct kube_container {
 	char *name;
 	char *image;
-	char *memory_limit; /* "1Gi"; NULL: none */
-	char *cpu_limit;    /* "100m"; NULL: none */
+	char *memory_limit; /* For example "1Gi", or NULL if there is no limit. */
+	char *cpu_limit;    /* For example "100m", or NULL if there is no limit. */
 	struct strv command;
 	struct strv args;
 	struct kube_env *env;
@@ -89,25 +93,25 @@ struct kube_container {
 	size_t port_count;
 	struct kube_mount *mounts;
 	size_t mount_count;
-	struct strv stop_command; /* lifecycle.preStop.exec: runs before SIGTERM */
-	int64_t user;                /* its own runAsUser; 0 if that is not set, or is root */
+	struct strv stop_command; /* The lifecycle.preStop.exec command, which runs before SIGTERM. */
+	int64_t user;                /* The container's runAsUser. 0 if it is not set or is root. */
 	bool has_read_only_root;     /* readOnlyRootFilesystem */
 
-	bool always; /* restartPolicy Always: an init container with it is a sidecar */
+	bool always; /* True if restartPolicy is Always, which makes an init container a sidecar. */
 
-	/* status, in a pod only */
+	/* The following status fields are set only for the containers of a pod. */
 	bool ready;
-	bool started; /* of a sidecar: the containers after it may start */
+	bool started; /* True once the container has started. The containers after a sidecar wait for this. */
 	bool running;
 	int64_t restarts;
 	int64_t started_at;
-	char *waiting_reason; /* "CrashLoopBackOff", "ErrImagePull", …; NULL: not waiting */
+	char *waiting_reason; /* For example "CrashLoopBackOff", or NULL if the container is not waiting. */
 	char *waiting_message;
-	char *terminated_reason; /* of the current state if terminated, else NULL */
-	bool was_terminated;     /* has lastState.terminated */
+	char *terminated_reason; /* The reason if the container is currently terminated, otherwise NULL. */
+	bool was_terminated;     /* True if the status has lastState.terminated. */
 	int64_t last_exit_code;
 	char *last_reason;
-	char *last_message; /* what the container wrote as its termination message */
+	char *last_message; /* The termination message of the container's previous run. */
 	int64_t last_finished_at;
 };
 
@@ -116,79 +120,80 @@ struct kube_pod {
 	char *namespace_name;
 	char *uid;
 	char *resource_version;
-	char *phase;      /* "Running", "Pending", …; NULL when absent */
-	char *node;       /* NULL: not scheduled */
-	char *ip;         /* NULL: none yet */
-	char *host_ip; /* of its node; NULL: none yet */
-	char *owner_kind; /* of the controlling owner; NULL: none */
+	char *phase;      /* For example "Running" or "Pending". NULL if absent. */
+	char *node;       /* The node name, or NULL if the pod is not scheduled. */
+	char *ip;         /* The pod's IP address, or NULL if it has none yet. */
+	char *host_ip; /* The node's IP address, or NULL if it is not known yet. */
+	char *owner_kind; /* The kind of the pod's controller, or NULL if the pod has no controller. */
 	char *owner_name;
 	char *owner_uid;
-	char *revision; /* label controller-revision-hash */
+	char *revision; /* The value of the label controller-revision-hash. */
 	int64_t created_at;
-	bool deleting; /* metadata.deletionTimestamp is set */
-	bool ready;    /* condition Ready */
-	int64_t unready_since; /* when the pod became unready or unschedulable; 0 if it is ready, or that is not known */
+	bool deleting; /* True if metadata.deletionTimestamp is set. */
+	bool ready;    /* True if the Ready condition is True. */
+	int64_t unready_since; /* When the pod became unready or unschedulable. 0 if it is ready or the time is unknown. */
 	/*
-	 * The node is NotReady, so the rest of the status is outdated. The node controller has set Ready to False,
-	 * while the kubelet's last status still says that all containers are ready.
+	 * node_lost is true if the node is NotReady, which means that the rest of the status is outdated. In that
+	 * state, the node controller has set Ready to False, but the kubelet's last report still shows all containers
+	 * as ready.
 	 */
 	bool node_lost;
-	char *unscheduled_message; /* of condition PodScheduled=False, else NULL */
+	char *unscheduled_message; /* The message of the condition PodScheduled=False, or NULL. */
 	char *status_reason;       /* status.reason, e.g. "Evicted" */
 	struct kube_container *containers;
 	size_t container_count;
 	struct kube_container *init_containers;
 	size_t init_count;
-	struct strv claims; /* names of the claims that it mounts */
+	struct strv claims; /* The names of the PVCs that the pod mounts. */
 	struct kube_volume *volumes;
 	size_t volume_count;
 	char *service_account;
-	int64_t user, group; /* runAsUser and runAsGroup of the pod; 0: not set, or root */
-	int64_t fs_group;    /* 0 if it is not set */
-	char *default_container; /* annotation kubectl.kubernetes.io/default-container; NULL: none */
+	int64_t user, group; /* The pod's runAsUser and runAsGroup. 0 if not set or root. */
+	int64_t fs_group;    /* The pod's fsGroup, or 0 if it is not set. */
+	char *default_container; /* The annotation kubectl.kubernetes.io/default-container, or NULL. */
 };
 
-/* Controllers of pods. */
+/* This enum lists the supported kinds of workload. */
 enum kube_workload { KUBE_STATEFULSET, KUBE_DEPLOYMENT, KUBE_DAEMONSET };
 
 struct kube_statefulset {
-	enum kube_workload workload; /* others have no ordinals and claims (kube_workload_decode) */
+	enum kube_workload workload; /* Only a StatefulSet has ordinals and PVCs (see kube_workload_decode). */
 	char *name;
 	char *namespace_name;
 	char *uid;
 	char *resource_version;
 	char *service_name;
 	char *pod_management;  /* "OrderedReady" or "Parallel" */
-	char *update_strategy; /* "RollingUpdate", "OnDelete", or "Recreate" (from 1.37) */
-	char *max_unavailable; /* of a rolling update: a number or percentage; NULL: 1. Used from 1.37 on */
+	char *update_strategy; /* "RollingUpdate", "OnDelete", or "Recreate" (Kubernetes 1.37 and later). */
+	char *max_unavailable; /* A number or percentage for rolling updates (used since 1.37). NULL means 1. */
 	char *current_revision;
 	char *update_revision;
-	char *managed_by;      /* label app.kubernetes.io/managed-by */
-	char *label_app;       /* label app */
-	char *label_name;      /* label app.kubernetes.io/name */
-	char *label_component; /* label component */
-	char *selector;        /* spec.selector as a label selector string ("a=b,c=d"), matchLabels only */
-	bool selector_exact;   /* false when matchExpressions were left out of selector */
-	bool claims_go;        /* persistentVolumeClaimRetentionPolicy.whenScaled is Delete (from 1.23) */
+	char *managed_by;      /* The value of the label app.kubernetes.io/managed-by. */
+	char *label_app;       /* The value of the label "app". */
+	char *label_name;      /* The value of the label app.kubernetes.io/name. */
+	char *label_component; /* The value of the label "component". */
+	char *selector;        /* spec.selector.matchLabels as a selector string, such as "a=b,c=d". */
+	bool selector_exact;   /* False if spec.selector also has matchExpressions, which `selector` omits. */
+	bool claims_go;        /* True if persistentVolumeClaimRetentionPolicy.whenScaled is Delete (since 1.23). */
 	int64_t created_at;
 	int64_t generation;
 	int64_t observed_generation;
-	int64_t replicas;      /* spec; 1 when absent */
-	int64_t ordinal_start; /* spec.ordinals.start; 0 when absent */
+	int64_t replicas;      /* spec.replicas, or 1 if absent. */
+	int64_t ordinal_start; /* spec.ordinals.start, or 0 if absent. */
 	int64_t partition;
 	int64_t status_replicas;
 	int64_t ready_replicas;
 	int64_t updated_replicas;
-	int64_t grace_seconds;             /* of the pod template; 30 when absent */
-	struct kube_container *containers; /* of the pod template */
+	int64_t grace_seconds;             /* The pod template's termination grace period, or 30 if absent. */
+	struct kube_container *containers; /* The containers of the pod template. */
 	size_t container_count;
-	struct kube_volume *volumes; /* of the pod template, and one for each claim template */
+	struct kube_volume *volumes; /* The pod template's volumes, plus one for each volumeClaimTemplate. */
 	size_t volume_count;
-	struct strv claim_templates; /* names of spec.volumeClaimTemplates */
-	struct strv secrets;         /* names of the Secrets in the template's volumes, projected ones included */
+	struct strv claim_templates; /* The names of the spec.volumeClaimTemplates. */
+	struct strv secrets;         /* The Secrets in the pod template's volumes, including projected volumes. */
 };
 
-/* The node of a claim's volume. */
+/* This enum describes the state of the node that holds a PVC's volume. */
 enum kube_node_state { KUBE_NODE_UNKNOWN, KUBE_NODE_THERE, KUBE_NODE_CORDONED, KUBE_NODE_GONE };
 
 struct kube_claim {
@@ -196,25 +201,29 @@ struct kube_claim {
 	char *uid;
 	char *resource_version;
 	char *phase;                     /* "Bound", "Pending", "Lost" */
-	char *storage_class;             /* NULL: none named */
-	char *requested;                 /* "1Gi" */
-	char *capacity;                  /* of its volume; NULL: not known */
-	char *growth;                    /* "NodeResizePending", "ControllerResizeInfeasible" (from 1.31); NULL: none */
-	char *volume;                    /* NULL: not bound */
-	char *node;                      /* the node of the volume; NULL: unknown */
-	enum kube_node_state node_state; /* not decoded: see consul/observe/pv_node.h */
-	char *mounted_by;                /* not decoded: a pod that uses it, if the caller sets it; NULL */
-	char *finalizer;                 /* the first that is not Kubernetes' protection for pods; NULL: none */
+	char *storage_class;             /* NULL if the PVC does not specify a StorageClass. */
+	char *requested;                 /* The requested size, such as "1Gi". */
+	char *capacity;                  /* The size of the bound volume, or NULL if it is unknown. */
+	char *growth;                    /* The resize status (since 1.31), such as "NodeResizePending", or NULL. */
+	char *volume;                    /* The PersistentVolume name, or NULL if the PVC is not bound. */
+	char *node;                      /* The node that holds the volume, or NULL if it is unknown. */
+	enum kube_node_state node_state; /* Not set by the decoder. See consul/observe/pv_node.h. */
+	char *mounted_by;                /* A pod that uses the PVC, or NULL. Set by the caller, not by the decoder. */
+	char *finalizer;                 /* The first finalizer other than kubernetes.io/pvc-protection, or NULL. */
 	int64_t created_at;
 	bool deleting;
-	bool has_old_key;                /* not decoded: `rotate` has changed the gossip key while no server used it */
+	/*
+	 * The caller sets has_old_key if `rotate` changed the gossip key while no server was using this PVC. The
+	 * decoder does not set this field.
+	 */
+	bool has_old_key;
 };
 
 struct kube_budget {
 	char *name;
-	char *min_available; /* number or percentage as text; NULL: not set */
+	char *min_available; /* A number or percentage as text, or NULL if it is not set. */
 	char *max_unavailable;
-	cJSON *selector; /* owned; NULL: it selects nothing */
+	cJSON *selector; /* Owned by this struct. NULL means that the budget selects no pods. */
 };
 
 #define KUBE_POD_INIT                                                                                                  \
@@ -238,8 +247,8 @@ int kube_pod_decode(const cJSON *json, struct kube_pod *ret, struct err *err) __
 int kube_statefulset_decode(const cJSON *json, struct kube_statefulset *ret, struct err *err)
     __attribute__((warn_unused_result));
 /*
- * The same for Deployments and DaemonSets; fields that they lack have the value for "absent". replicas of a DaemonSet
- * is the number of nodes that need a pod.
+ * Decodes a StatefulSet, Deployment or DaemonSet into a struct kube_statefulset. Fields that the workload does not have
+ * get their value for "absent". For a DaemonSet, replicas is the number of nodes that should run a pod.
  */
 int kube_workload_decode(const cJSON *json, enum kube_workload workload, struct kube_statefulset *ret, struct err *err)
     __attribute__((warn_unused_result));
@@ -251,75 +260,88 @@ void kube_statefulset_release(struct kube_statefulset *set);
 void kube_claim_release(struct kube_claim *claim);
 void kube_budget_release(struct kube_budget *budget);
 
-/* "StatefulSet", and "statefulset" as kubectl takes it. */
+/* These functions return the workload's kind ("StatefulSet") and its resource name for kubectl ("statefulset"). */
 const char *kube_workload_kind(enum kube_workload workload);
 const char *kube_workload_word(enum kube_workload workload);
 
-/* The name of the controller that created the pod, a new string; NULL: another kind, or none. json is the pod. */
+/*
+ * Returns the name of the workload that created the pod `json`, as a new string. Returns NULL if the pod has no
+ * controller, or if the controller is not a StatefulSet, Deployment or DaemonSet.
+ */
 char *kube_pod_workload(const cJSON *json, enum kube_workload *ret_workload);
 
-/* Whether the set created the pod. */
+/* Returns true if the pod belongs to this workload. */
 bool kube_workload_owns(const struct kube_statefulset *set, const struct kube_pod *pod);
 
 /*
- * How many pods a rolling update stops at the same time: 0 with OnDelete, all with Recreate, else maxUnavailable (1 if
- * it is not set).
+ * Returns how many pods Kubernetes stops at the same time during an update. The result is 0 for OnDelete, all pods for
+ * Recreate, and otherwise maxUnavailable, which defaults to 1.
  */
 int64_t kube_statefulset_at_once(const struct kube_statefulset *set);
 
-/* Whether Kubernetes updates all pods to the newest template. */
+/* Returns true if Kubernetes automatically updates all pods to the newest template. */
 bool kube_statefulset_updates_all(const struct kube_statefulset *set);
 
-/* Whether the pod has the newest revision, or Kubernetes will not update it. */
+/* Returns true if the pod has the newest revision, or if Kubernetes does not update all pods automatically. */
 bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct kube_pod *pod);
 
-/* "2" or "34%" of total (rounded up or down) as a number; -1: invalid. */
+/*
+ * Converts a number ("2") or a percentage of `total` ("34%") to an integer, rounding as specified. Returns -1 if the
+ * text is invalid.
+ */
 int64_t kube_scaled_value(const char *text, int64_t total, bool round_up);
 
-/* The items of a List; an error if it is not a List. Borrowed. */
+/* Sets *ret_items to a borrowed pointer to the items of a List object. Fails if the object is not a List. */
 int kube_list_items(const cJSON *list, const cJSON **ret_items, struct err *err) __attribute__((warn_unused_result));
 
-/* The container of that name, or NULL. */
+/* Returns the container with the given name, or NULL. */
 const struct kube_container *kube_container_find(const struct kube_container *containers, size_t count,
                                                  const char *name);
 
-/* Returns the pod's container or init container of that name, or NULL. */
+/* Returns the pod's container or init container with the given name, or NULL. */
 const struct kube_container *kube_pod_container(const struct kube_pod *pod, const char *name);
 
-/* The value of a container's environment variable; NULL if it is missing or comes from elsewhere. */
+/*
+ * Returns the literal value of a container's environment variable. Returns NULL if the variable is missing or uses
+ * valueFrom.
+ */
 const char *kube_container_env(const struct kube_container *container, const char *name);
 
 /*
- * The mount that contains path: the one with the longest matching mount path. NULL: path is in the container's own file
- * system, which is deleted with the container.
+ * Returns the volume mount that contains `path`. If several mounts match, the longest mount path wins. Returns NULL if
+ * the path is in the container's own file system, which is deleted with the container.
  */
 const struct kube_mount *kube_container_mount(const struct kube_container *container, const char *path);
 
-/* The volume of that name, or NULL. */
+/* Returns the volume with the given name, or NULL. */
 const struct kube_volume *kube_volume_find(const struct kube_volume *volumes, size_t count, const char *name);
 
-/* Whether the pod cannot be scheduled because of the node of its volume. */
+/* Returns true if the pod cannot be scheduled because of its volume's node affinity. */
 bool kube_pod_is_tied_by_volume(const struct kube_pod *pod);
 
-/* The ordinal N if pod_name is "SET_NAME-N", else -1. */
+/* Returns the ordinal N if pod_name is "SET_NAME-N", and -1 otherwise. */
 int64_t kube_ordinal(const char *set_name, const char *pod_name);
 
 /*
- * The init container that the pod waits for: the first that has not completed or, if it is a sidecar, not started.
- * NULL: none.
+ * Returns the init container that the pod is waiting for, or NULL. This is the first init container that has not
+ * completed or, in the case of a sidecar, has not started.
  */
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod);
 
-/* That one; else the first sidecar or container that is not ready, except one, which may be NULL. NULL: there is none. */
+/*
+ * Returns the init container that the pod is waiting for (kube_pod_blocker), or otherwise the first sidecar or
+ * container that is not ready. The container `except`, which may be NULL, is skipped. Returns NULL if there is no such
+ * container.
+ */
 const struct kube_container *kube_pod_unready_container(const struct kube_pod *pod, const struct kube_container *except);
 
-/* It runs, or has ended at least once: it has a log. */
+/* Returns true if the container is running or has terminated at least once, which means that it has a log. */
 bool kube_container_has_run(const struct kube_container *container);
 
-/* Whether one of its init containers goes on running. */
+/* Returns true if the pod has a sidecar, which is an init container that keeps running. */
 bool kube_pod_has_sidecar(const struct kube_pod *pod);
 
-/* The item with this metadata.name; NULL: there is none. */
+/* Returns the item with the given metadata.name, or NULL. */
 const cJSON *kube_find_named(const cJSON *items, const char *name);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * kube/objects/pod_sources.h - finds the Secret or ConfigMap from which a container gets a file or a variable. Pure.
+ * kube/objects/pod_sources.h - finds the Secret or ConfigMap from which a container gets a file or a variable. Sends no
+ * requests.
  *
  * Source: Kubernetes API reference, "Volume" and "EnvVarSource".
  */
@@ -10,15 +11,15 @@
 
 #include <cjson/cJSON.h>
 
-/* One key of an object in the pod's namespace. Owns its strings. */
+/* This struct identifies one key of a Secret or ConfigMap in the pod's namespace. The struct owns its name and key. */
 struct kube_source {
-	const char *kind; /* "secret" or "configmap", static; NULL if there is no source */
+	const char *kind; /* The static string "secret" or "configmap", or NULL if there is no source. */
 	char *name;
 	char *key;
-	bool is_fixed; /* a running container does not see changes, because it has a variable or a subPath mount */
+	bool is_fixed; /* True for a variable or a subPath mount, which is not updated in a running container. */
 };
 
-/* Returns the item of the container's volumeMounts that contains path, or NULL. Borrowed. */
+/* Returns a borrowed pointer to the item of the container's volumeMounts that contains `path`, or NULL. */
 const cJSON *kube_mount_of_path(const cJSON *container, const char *path);
 
 /*

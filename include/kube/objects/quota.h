@@ -1,5 +1,6 @@
 /*
- * kube/objects/quota.h - quantities, and what pods and claims take of a ResourceQuota. Pure.
+ * kube/objects/quota.h - parses resource quantities, and computes how much of a ResourceQuota a pod or a PVC uses.
+ * Sends no requests.
  *
  * Source: Kubernetes' pkg/quota/v1/evaluator/core (pods.go, persistent_volume_claims.go); apimachinery's Quantity.
  */
@@ -11,31 +12,42 @@
 
 #include <cjson/cJSON.h>
 
-/* "500m", "1Gi", "2" as a number; -1: it is NULL or no quantity, or has an exponent. */
+/*
+ * Converts a quantity such as "500m", "1Gi" or "2" to a number. Returns -1 if text is NULL, is not a quantity, or has
+ * an exponent.
+ */
 double kube_quantity(const char *text);
 
 /*
- * What a pod with this spec takes of a resource, named as a quota does: "pods", "memory", "limits.cpu". In thousandths, so
- * that sums are exact. 0: nothing, or it is no resource of pods.
+ * Returns how much of a resource a pod with this spec uses. `resource` is a quota key such as "pods", "memory" or
+ * "limits.cpu". The result is in thousandths, so that sums are exact. Returns 0 if the pod does not use the resource.
  */
 double kube_pod_takes(const cJSON *spec, const char *resource);
 
-/* The same for a claim: "persistentvolumeclaims", "requests.storage", and both for one storage class. */
+/*
+ * Returns how much of a resource a PVC uses, in thousandths. The supported resources are "persistentvolumeclaims" and
+ * "requests.storage", including their variants for a specific StorageClass.
+ */
 double kube_claim_takes(const cJSON *claim, const char *resource);
 
-/* The quantity of this key in an object such as status.hard, in thousandths; negative: there is none. */
+/*
+ * Returns the quantity for `key` in an object such as status.hard, in thousandths. The result is negative if the
+ * quantity is missing or invalid.
+ */
 double kube_amount_of(const cJSON *amounts, const char *key);
 
-/* One resource of one quota. The strings are borrowed. */
+/* This struct describes the limit for one resource in one ResourceQuota. The strings are borrowed. */
 struct kube_limit {
 	const char *quota;
 	const char *resource;
-	bool is_scoped;    /* only the API server knows whether it includes an object */
-	double hard, used; /* in thousandths */
+	bool is_scoped;    /* True if the quota has scopes. Only the API server knows which objects they match. */
+	double hard, used; /* The limit and the current usage, in thousandths. */
 	const char *hard_text, *used_text;
 };
 
-/* The limits of these ResourceQuotas whose use is known. The caller frees the array. */
+/*
+ * Returns the limits of these ResourceQuotas, except those whose current usage is unknown. The caller frees the array.
+ */
 struct kube_limit *kube_limits_of(const cJSON *quotas, size_t *ret_count) __attribute__((warn_unused_result));
 
 #endif

@@ -1,8 +1,10 @@
 /*
- * kube/objects/scheduling.h - on which nodes the scheduler may put the pods of a template. Pure.
+ * kube/objects/scheduling.h - determines on which nodes the scheduler may place the pods of a template. Sends no
+ * requests.
  *
- * Only rules that must be met count. What other pods use of a node does not: a node that takes a pod here may be full.
- * Nodes with the same value of a topology key are one place: a node, a zone.
+ * Only required scheduling rules are evaluated. The resources that other pods use are ignored, so a node that is
+ * reported as suitable may be full. In this module, a "place" is a topology domain: a group of nodes with the same
+ * value for a topology key, such as one node or one zone.
  */
 #ifndef KUBE_OBJECTS_SCHEDULING_H
 #define KUBE_OBJECTS_SCHEDULING_H
@@ -17,29 +19,44 @@
 #define KUBE_HOSTNAME_KEY "kubernetes.io/hostname"
 #define KUBE_RULE_HOST_PORTS "host ports"
 
-/* Why the node takes no pod with this spec, to follow its name: "is cordoned". Static; NULL: it takes one. */
+/*
+ * Returns the reason why the node cannot run a pod with this spec, or NULL if it can. The reason is a static string
+ * that is meant to follow the node name, such as "is cordoned".
+ */
 const char *kube_node_refuses(const cJSON *node, const cJSON *spec);
 
-/* Whether pods on the node can mount the PersistentVolume. */
+/* Returns true if pods on the node can mount the PersistentVolume. */
 bool kube_node_reaches(const cJSON *node, const cJSON *volume);
 
-/* Returns whether host ports or a required podAntiAffinity forbid a pod on node while another pod is on other. */
+/*
+ * Returns true if host ports or a required podAntiAffinity forbid a pod on `node` while another pod of the template
+ * runs on the node `other`.
+ */
 bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *template);
 
-/* Whether the nodes are machines of a provider, to which an autoscaler can add more: it needs their spec.providerID. */
+/*
+ * Returns true if an autoscaler might be able to add nodes. This requires nodes from a cloud provider, which are
+ * recognized by spec.providerID.
+ */
 bool kube_nodes_may_grow(const cJSON *nodes);
 
-/* How many pods of one template the nodes can run. The strings are static, or borrowed from the template. */
+/*
+ * This struct describes how many pods of one template the nodes can run. The strings are static or borrowed from the
+ * template.
+ */
 struct kube_capacity {
-	int64_t nodes;     /* that can be used */
-	bool apart;        /* host ports or a required podAntiAffinity separate the pods */
-	int64_t pods;      /* by the strictest rule; INT64_MAX: no rule limits them */
-	const char *rule;  /* that rule: "required podAntiAffinity" */
-	const char *place; /* what it counts: "node", or the topology key */
-	int64_t places;    /* how many can be used */
+	int64_t nodes;     /* The number of usable nodes. */
+	bool apart;        /* True if host ports or a required podAntiAffinity keep the pods apart. */
+	int64_t pods;      /* The number of pods that the strictest rule allows, or INT64_MAX if unlimited. */
+	const char *rule;  /* The name of the strictest rule, such as "required podAntiAffinity". */
+	const char *place; /* The topology domain of that rule: "node" or the topology key. */
+	int64_t places;    /* The number of usable topology domains. */
 };
 
-/* held: names of nodes that count whatever their state, since a pod runs there already; may be NULL. */
+/*
+ * Computes how many pods of the template the nodes can run. `held`, which may be NULL, lists nodes that are considered
+ * usable regardless of their state, because they already run one of the pods.
+ */
 struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template, const struct strv *held);
 
 #endif

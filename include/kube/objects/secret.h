@@ -1,7 +1,8 @@
 /*
- * kube/objects/secret.h - reads a Secret, and changes its keys.
+ * kube/objects/secret.h - reads a Secret and changes its keys.
  *
- * Values are wiped after use and never shown. RBAC: get and patch on secrets.
+ * Values are wiped from memory after use, and are never printed. The user needs the RBAC permissions get and patch on
+ * secrets.
  */
 #ifndef KUBE_SECRET_H
 #define KUBE_SECRET_H
@@ -19,40 +20,42 @@
 #include "util/mem.h"
 
 /*
- * Reads secret/NAME. Errors are those of kube/rest/client.h, and begin with "secret/NAME". *ret_secret is freed by
- * json_free_secret. Blocks, at the latest until deadline_ms.
+ * Reads a Secret. The caller frees *ret_secret with json_free_secret. Fails with the errors of kube/rest/client.h,
+ * prefixed with "secret/NAME". Blocks until deadline_ms at the latest.
  */
 int secret_read(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
                 cJSON **ret_secret, struct err *err) __attribute__((warn_unused_result));
 
-/* For secret_bytes. A Secret has at most 1 MiB. */
+/* This macro initializes a buffer for secret_bytes. A Secret holds at most 1 MiB. */
 #define SECRET_BUF { .max = (size_t)1024 * 1024, .secret = true }
 
 /*
- * Adds the value of one key to bytes. ERR_NOT_FOUND: there is no such key. No error names the object, or shows the
- * value.
+ * Appends the decoded value of one key to `bytes`. Fails with ERR_NOT_FOUND if the key does not exist. Error messages
+ * include neither the Secret's name nor the value.
  */
 int secret_bytes(const cJSON *secret, const char *key, struct buf *bytes, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * The value of one key, freed by free_secret; NULL: there is no such key. ERR_INVALID names object and key, not the
- * value.
+ * Sets *ret_text to the value of one key, or to NULL if the key does not exist. The caller frees the value with
+ * free_secret. Fails with ERR_INVALID if the value is not valid text. The message includes the Secret's name and the
+ * key, but not the value.
  */
 int secret_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)
     __attribute__((warn_unused_result));
 
-/* A new value for one key; NULL removes the key. */
+/* This struct holds the new value for one key. If text is NULL, the key is removed. */
 struct secret_change {
 	const char *key;
-	const char *text; /* secret, borrowed */
+	const char *text; /* The new value (secret), which is borrowed. */
 };
 
 /*
- * Changes a Secret that was read before, as this field manager, and updates *secret. ERR_CONFLICT: another user changed it
- * since; nothing was changed then. With dry_run the API server only checks the change. Blocks as secret_read.
+ * Patches a Secret that was read earlier, under the given field manager, and replaces *secret with the result. Fails
+ * with ERR_CONFLICT, and changes nothing, if someone else has modified the Secret since it was read. With dry_run, the
+ * API server only validates the change. Blocks until deadline_ms at the latest.
  *
- * If Flux has applied the Secret, the same request protects the Secret (kube/objects/sync_marks.h), because the next
- * reconciliation would otherwise restore the old values.
+ * If Flux has applied the Secret, the same request adds annotations that protect the Secret
+ * (kube/objects/sync_marks.h). Otherwise the next reconciliation would restore the old values.
  */
 int secret_patch(struct kube_client *client, const char *manager, cJSON **secret, const struct secret_change *changes,
                  size_t count, bool dry_run, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -1,5 +1,5 @@
 /*
- * kube/objects/selector.h - label selectors as Kubernetes understands them. Pure.
+ * kube/objects/selector.h - evaluates Kubernetes label selectors. Sends no requests.
  *
  * Source: apimachinery pkg/apis/meta/v1 LabelSelector, pkg/labels.
  */
@@ -12,16 +12,19 @@
 
 #include "util/err.h"
 
-/* ERR_INVALID: not a LabelSelector. A missing one (NULL, null) is valid. */
+/* Fails with ERR_INVALID if `selector` is not a LabelSelector. A missing selector (NULL or JSON null) is valid. */
 int kube_selector_check(const cJSON *selector, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Whether all of matchLabels and matchExpressions match these labels (an object; NULL: none). An empty selector matches
- * everything, a missing one nothing.
+ * Returns true if the labels satisfy all of the selector's matchLabels and matchExpressions. `labels` is a JSON object,
+ * or NULL for no labels. An empty selector matches everything, and a missing selector matches nothing.
  */
 bool kube_selector_matches(const cJSON *selector, const cJSON *labels);
 
-/* The two parts of it, which node selectors have, too. NULL matches everything. */
+/*
+ * These functions evaluate matchLabels and matchExpressions separately, and also work for node selectors. If the first
+ * argument is NULL, all labels match.
+ */
 bool kube_labels_match(const cJSON *wanted, const cJSON *labels);
 bool kube_expressions_match(const cJSON *expressions, const cJSON *labels);
 

@@ -1,15 +1,17 @@
 /*
- * kube/objects/sidecar.h - keeps service meshes out of short-lived pods. Pure.
+ * kube/objects/sidecar.h - disables service mesh sidecar injection for short-lived pods. Sends no requests.
  *
- * An injected proxy never ends, so its pod never completes. Other injectors take no notice of this: code that reads such
- * a pod finds its own container by name.
+ * An injected proxy never exits, so its pod would never complete. Other injectors ignore these labels and annotations,
+ * so code that reads such a pod must look up its own container by name.
  */
 #ifndef KUBE_SIDECAR_H
 #define KUBE_SIDECAR_H
 
 #include <cjson/cJSON.h>
 
-/* Adds the labels and annotations by which a pod opts out of Istio, Linkerd, Kuma and Consul. Returns metadata. */
+/*
+ * Adds the labels and annotations that disable sidecar injection by Istio, Linkerd, Kuma and Consul. Returns metadata.
+ */
 cJSON *kube_without_sidecars(cJSON *metadata);
 
 #endif

@@ -1,7 +1,8 @@
 /*
- * kube/objects/storage.h - which StorageClass and which PersistentVolumes a new claim would get. Pure.
+ * kube/objects/storage.h - determines which StorageClass and which PersistentVolumes a new PVC would get. Sends no
+ * requests.
  *
- * Lists are their items. Source: Kubernetes' documentation of storage classes.
+ * List arguments are the "items" arrays of List objects. Source: Kubernetes' documentation of storage classes.
  */
 #ifndef KUBE_STORAGE_H
 #define KUBE_STORAGE_H
@@ -14,13 +15,16 @@
 
 bool kube_class_is_default(const cJSON *class);
 
-/* The newest default class, or NULL; *ret_count is the number of default classes. Borrowed. */
+/*
+ * Returns a borrowed pointer to the newest default StorageClass, or NULL. Sets *ret_count to the number of default
+ * classes.
+ */
 const cJSON *kube_default_class(const cJSON *classes, size_t *ret_count);
 
-/* Whether the class leaves it to an administrator to create volumes. */
+/* Returns true if the StorageClass has no provisioner, so that an administrator must create the volumes. */
 bool kube_class_is_manual(const cJSON *class);
 
-/* The volumes of this class ("": of none) that no claim has. */
+/* Returns the number of available PersistentVolumes in this StorageClass. Pass "" for volumes without a class. */
 int64_t kube_free_volumes(const cJSON *volumes, const char *class);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * kube/objects/sync_marks.h - annotations that tell Argo CD and Flux how to treat an object. Pure.
+ * kube/objects/sync_marks.h - provides the annotations that control how Argo CD and Flux treat an object. Sends no
+ * requests.
  *
  * Sources: Argo CD, "Sync Options" and "Compare Options"; Flux, "Kustomization"; fluxcd/pkg, ssa/manager_apply.go.
  */
@@ -11,8 +12,9 @@
 #include <cjson/cJSON.h>
 
 /*
- * Returns new annotations for an object whose live contents matter more than any copy in git. With these annotations,
- * Argo CD and Flux do not prune the object, and Flux does not overwrite the object or remove the annotations.
+ * Returns new annotations for an object whose live contents must take precedence over any copy in Git. With these
+ * annotations, Argo CD and Flux do not prune the object, and Flux does not overwrite the object or remove the
+ * annotations.
  */
 cJSON *sync_marks_protect(void) __attribute__((warn_unused_result));
 

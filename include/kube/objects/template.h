@@ -1,5 +1,6 @@
 /*
- * kube/objects/template.h - the pod that a controller makes of a pod template, and what that pod needs. Pure.
+ * kube/objects/template.h - builds the pod that a controller would create from a pod template, and lists the objects
+ * that the pod depends on. Sends no requests.
  *
  * Source: Kubernetes' pkg/controller/statefulset (stateful_set_utils.go); kubelet's volume plugins and
  * makeEnvironmentVariables.
@@ -15,17 +16,18 @@
 #include "util/str.h"
 
 /*
- * The pod of this name, to be created as a dry run. owner is the object that has the template; a StatefulSet's pod gets its
- * claims and its identity. The caller owns the result.
+ * Returns a pod with the given name, for use in a dry run. `owner` is the object that contains the template. If the
+ * owner is a StatefulSet, the pod also gets its PVC volumes, its pod-name label and an owner reference. The caller owns
+ * the result.
  */
 cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *name) __attribute__((warn_unused_result));
 
-/* An object without which the pod does not start. Owns its strings. */
+/* This struct describes an object that must exist before the pod can start. The struct owns its name and keys. */
 struct kube_need {
-	const char *kind; /* "secret", "configmap", "serviceaccount"; static */
+	const char *kind; /* The static string "secret", "configmap" or "serviceaccount". */
 	char *name;
-	struct strv keys;   /* that it must have */
-	bool for_variables; /* containers read it at each start; else only a new pod does */
+	struct strv keys;   /* The keys that the object must contain. */
+	bool for_variables; /* True if every container restart reads the object, false if only a new pod does. */
 };
 
 struct kube_needs {
@@ -33,7 +35,7 @@ struct kube_needs {
 	size_t count;
 };
 
-/* Adds what a pod's spec names and does not call optional, each object once. */
+/* Adds the objects that a pod spec refers to, without duplicates. Optional references are skipped. */
 void kube_needs_of(const cJSON *spec, struct kube_needs *needs);
 void kube_needs_release(struct kube_needs *needs);
 

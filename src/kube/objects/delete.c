@@ -33,7 +33,9 @@ int kube_delete_alone(struct kube_client *client, const char *path, const char *
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
 	int status = kube_client_do(client, &call, deadline_ms, err);
 
-	/* The garbage collector first takes the owner out of each of its objects. */
+	/*
+	 * The object remains until the garbage collector has removed the owner reference from each of its dependents.
+	 */
 	while (status == 0) {
 		_cleanup_json_ cJSON *live = NULL;
 

@@ -6,7 +6,10 @@
 #define FORBIDDEN  "is forbidden: "
 #define CONTROLLER "system:serviceaccount:kube-system:"
 
-/* The user that creates the pods of this kind of object; NULL: the user of this program. */
+/*
+ * Returns the user name of the controller that creates pods for this kind of object, or NULL if the kind is unknown.
+ * With NULL, the request is sent without impersonating a controller.
+ */
 static const char *controller_of(const char *kind)
 {
 	static const char *const rows[][2] = {
@@ -34,7 +37,7 @@ static enum kube_admission admission_of(const struct kube_call *call, const char
 	const char *reason = forbidden ? forbidden + strlen(FORBIDDEN) : message;
 
 	*ret_reason = NULL;
-	/* Only a pod that was admitted can collide with another one of its name. */
+	/* A name conflict also means success, because the API server detects conflicts only after admission. */
 	if (!message || call->err.kind == ERR_CONFLICT)
 		return KUBE_ADMITTED;
 	*ret_reason = reason;
@@ -44,7 +47,9 @@ static enum kube_admission admission_of(const struct kube_call *call, const char
 		return KUBE_ADMISSION_NO_ROOM;
 	if (!*reason || str_starts_with(reason, "User \"") || str_starts_with(reason, "status unknown for quota"))
 		return KUBE_ADMISSION_UNKNOWN;
-	/* A webhook that cannot be called fails the request only if it is meant to. */
+	/*
+	 * An unreachable webhook counts as a rejection, because it fails the request only if it is configured to do so.
+	 */
 	if (forbidden || call->http_status == 422 || strstr(reason, "denied the request") ||
 	    strstr(reason, "failed calling webhook"))
 		return KUBE_ADMISSION_REFUSED;
@@ -71,7 +76,7 @@ int kube_dry_run_pod(struct kube_dry_run *run, const char *owner_kind, cJSON *po
 	_cleanup_free_ char *text = json_text_take(pod);
 	const char *controller;
 
-	/* Asked first, because a refused impersonation raises alarms in audit logs. */
+	/* The permission is checked first, because a denied impersonation attempt triggers alerts in audit logs. */
 	if (!run->review)
 		run->review = kube_batch_review(run->batch, &impersonate);
 	if (kube_batch_wait_for(run->batch, run->review, err) < 0)

@@ -24,7 +24,7 @@ static void add_ports(const cJSON *container, struct strv *ports)
 	}
 }
 
-/* Only those init containers count that keep running as sidecars. */
+/* Init containers are included only if they keep running as sidecars. */
 void kube_host_ports_of(const cJSON *pod, struct strv *ports)
 {
 	JSON_FOR_EACH (container, json_at(pod, "spec.containers"))

@@ -1,6 +1,7 @@
 /*
- * A Lease is ours if holder and acquireTime are: two containers may have the same holder text (user and process id),
- * and if the answer to a write was lost, we know what it wrote.
+ * The plugin considers the Lease its own only if both holderIdentity and acquireTime match. holderIdentity alone is not
+ * enough, because two containers can have the same user name and process ID. acquireTime also identifies the plugin's
+ * own write if the response to that write was lost.
  */
 #include "kube/objects/lease.h"
 
@@ -15,14 +16,17 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* One request. */
+/* This is the timeout for one request. */
 #define CALL_MS ((int64_t)5000)
-/* How often another holder's lease is read, or ours is checked; and the pause after a conflict. */
+/*
+ * LOOK_MS is the interval for polling another holder's Lease and for checking whether a renewal is due. CONFLICT_MS is
+ * the pause after a conflict.
+ */
 #define LOOK_MS     ((int64_t)1000)
 #define CONFLICT_MS ((int64_t)50)
-/* How often a renewal or release is repeated because the object has changed. */
+/* This is the maximum number of attempts to renew or release a Lease that keeps changing. */
 #define ROUNDS_MAX 3
-/* The largest difference between two machines' clocks that is expected. */
+/* This is the largest expected clock skew between two machines. */
 #define CLOCKS_APART_S ((int64_t)60)
 #define HOLDER_SHOWN   ((size_t)200)
 
@@ -35,12 +39,12 @@ struct kube_lease {
 	int64_t (*now_ms)(void);
 	char *list_path;
 	char *path;
-	char *acquired; /* the acquireTime that we write; NULL: kube_lease_take was not called */
-	cJSON *object;  /* as it was last read; NULL: it does not exist, or was not read */
+	char *acquired; /* The acquireTime that this process writes. NULL before kube_lease_take. */
+	cJSON *object;  /* The Lease as last read. NULL if it does not exist or was not read. */
 	bool held;
-	int64_t renewed_ms; /* when the last renewal was sent; monotonic */
+	int64_t renewed_ms; /* The monotonic time at which the last renewal was sent. */
 
-	/* The renewal, which runs beside whatever else the loop does. */
+	/* These fields hold the state of the renewal, which runs in the background on the event loop. */
 	struct loop_timer *timer;
 	struct kube_call call;
 	char *body;
@@ -48,7 +52,7 @@ struct kube_lease {
 	int rounds;
 	int64_t begun_ms;
 	int64_t deadline_ms;
-	struct err problem; /* of the last one; empty: it succeeded */
+	struct err problem; /* The error of the last renewal. Empty if it succeeded. */
 };
 
 static void on_timer(void *context);
@@ -126,7 +130,10 @@ static bool is_others(const struct kube_lease *lease)
 	return *holder_of(lease) && !is_ours(lease);
 }
 
-/* "alice@workstation (pid 1234, scale 5), since 2024-05-01T10:00:00Z", fit for a terminal. */
+/*
+ * Returns a printable description of the holder, for example "alice@workstation (pid 1234, scale 5), since
+ * 2024-05-01T10:00:00Z".
+ */
 static char *name_holder(const struct kube_lease *lease)
 {
 	_cleanup_free_ char *holder = str_visible(holder_of(lease), HOLDER_SHOWN);
@@ -143,7 +150,7 @@ static int64_t duration_ms_of(const struct kube_lease *lease)
 {
 	int64_t seconds = json_int_at(lease->object, "spec.leaseDurationSeconds", 0);
 
-	/* Without a duration our own applies. */
+	/* If the Lease has no valid duration, use the plugin's default duration. */
 	return (seconds > 0 && seconds <= INT32_MAX ? seconds : KUBE_LEASE_DURATION_S) * 1000;
 }
 
@@ -162,7 +169,7 @@ static struct kube_call call_of(const struct kube_lease *lease, enum kube_method
 		                   .body = body };
 }
 
-/* The answer becomes lease->object. A GET may find that there is none. */
+/* Stores the response in lease->object. If a GET returns "not found", lease->object becomes NULL. */
 static int take_answer(struct kube_lease *lease, struct kube_call *call, struct err *err)
 {
 	if (call->method == KUBE_GET && call->err.kind == ERR_NOT_FOUND) {
@@ -171,7 +178,7 @@ static int take_answer(struct kube_lease *lease, struct kube_call *call, struct 
 	}
 	if (err_move(err, &call->err) < 0)
 		return -1;
-	/* Without a version we would not notice that another program was faster. */
+	/* Without a resourceVersion, a concurrent write by another process could not be detected. */
 	if (str_is_empty(json_string_at(call->json, "metadata.resourceVersion")))
 		return err_set(err, ERR_PROTOCOL, "%s %s: the answer is not a Lease with a resourceVersion",
 		               kube_method_name(call->method), call->path);
@@ -190,13 +197,13 @@ static int exchange(struct kube_lease *lease, enum kube_method method, const cJS
 	return take_answer(lease, &call, err);
 }
 
-/* Reads the Lease, which may not exist. */
+/* Reads the Lease. It is not an error if the Lease does not exist. */
 static int read_lease(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
 	return exchange(lease, KUBE_GET, NULL, deadline_ms, err);
 }
 
-/* A MicroTime of now. */
+/* Returns the current time in Kubernetes' MicroTime format, as a new string. */
 static char *micro_time(void)
 {
 	struct timespec now;
@@ -208,7 +215,7 @@ static char *micro_time(void)
 	return xasprintf("%s.%06ldZ", seconds, now.tv_nsec / 1000);
 }
 
-/* The object with us as the holder; other fields stay. */
+/* Returns a copy of the Lease with this process as the holder. Unrelated fields are kept. */
 static cJSON *claimed(const struct kube_lease *lease)
 {
 	cJSON *body = cJSON_Duplicate(lease->object, true), *spec;
@@ -234,7 +241,10 @@ static cJSON *claimed(const struct kube_lease *lease)
 	return body;
 }
 
-/* Takes it. ERR_CONFLICT: it is no longer as in lease->object. */
+/*
+ * Writes the Lease with this process as the holder. Fails with ERR_CONFLICT if the Lease has changed since
+ * lease->object was read.
+ */
 static int claim(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_json_ cJSON *body = claimed(lease);
@@ -247,13 +257,19 @@ static int claim(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 	return 0;
 }
 
-/* Another write was faster. It may have been ours, or a change of a label. */
+/*
+ * Returns true if the Lease was modified or deleted after it was read. The change may be harmless, such as a new label
+ * or an earlier write by this process.
+ */
 static bool has_changed(const struct err *problem)
 {
 	return problem->kind == ERR_CONFLICT || problem->kind == ERR_NOT_FOUND;
 }
 
-/* Compares the clocks of two machines: good enough to show, not to take the lease. */
+/*
+ * Returns true if the Lease expired long ago. This compares the clocks of two machines, so the result is reliable
+ * enough for display but not for taking over the Lease.
+ */
 static bool is_long_over(const struct kube_lease *lease)
 {
 	const char *renewed = json_string_at(lease->object, "spec.renewTime");
@@ -274,9 +290,9 @@ int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_ho
 
 /* ------------------------------------------------------------------------------------------ taking */
 
-/* Another holder's lease. */
+/* This struct tracks the renewals of a Lease that someone else holds. */
 struct watch {
-	char *seen; /* identifies the last renewal; "": no holder; NULL: not read yet */
+	char *seen; /* Identifies the last renewal. "" if there is no holder, NULL before the first read. */
 	int64_t since_ms;
 	int64_t quiet_ms;
 	int64_t left_ms;
@@ -298,7 +314,10 @@ static int refuse(const struct kube_lease *lease, struct err *err)
 	                    "wait until that is done; see: kubectl get lease %s {namespace} -o yaml", lease->name);
 }
 
-/* lease->object was read at asked_ms or later. */
+/*
+ * Updates the time since the other holder's last renewal, and fails if the holder has renewed the Lease. asked_ms is
+ * the time at which the request for lease->object was sent.
+ */
 static int watch_holder(const struct kube_lease *lease, struct watch *watch, int64_t asked_ms, struct err *err)
 {
 	_cleanup_free_ char *now = renewal(lease);
@@ -314,7 +333,7 @@ static int watch_holder(const struct kube_lease *lease, struct watch *watch, int
 	return 0;
 }
 
-/* Reads the lease, and takes it if it is free or has expired. *ret_taken is false if another holder has it. */
+/* Reads the Lease, and acquires it if it is free or has expired. Sets *ret_taken to false if someone else holds it. */
 static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t deadline_ms, bool *ret_taken,
                        struct err *err)
 {
@@ -336,7 +355,7 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 	}
 	if (claim(lease, deadline_ms, err) < 0)
 		return -1;
-	/* Renews a new lease at once: if that is forbidden, the user learns it before anything is changed. */
+	/* Renew a new Lease immediately, so that a missing update permission is reported before any change is made. */
 	if (is_new && claim(lease, deadline_ms, err) < 0)
 		return -1;
 	*ret_taken = true;
@@ -345,18 +364,18 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 
 static bool is_transient(const struct kube_lease *lease, const struct err *problem, const struct watch *watch)
 {
-	/* Not found, though it was just read: deleted in between. */
+	/* "Not found" for a Lease that was just read means that the Lease was deleted in the meantime. */
 	return problem->kind == ERR_CONFLICT || (problem->kind == ERR_NOT_FOUND && lease->object) ||
 	       (watch->seen && err_is_transient(problem));
 }
 
-/* Takes problem over. */
+/* Moves `problem` to `err`, and adds which operation on the Lease failed. Returns -1. */
 static int explain_failure(const struct kube_lease *lease, const char *what, struct err *problem, struct err *err)
 {
 	if (problem->kind == ERR_REFUSED || problem->kind == ERR_INTERRUPTED)
 		return err_move(err, problem);
 	err_wrap(problem, "cannot %s lease \"%s\"", what, lease->name);
-	/* Names all permissions at once. */
+	/* The hint lists all required permissions, so that the user can request them together. */
 	if (problem->kind == ERR_FORBIDDEN)
 		replace_string(&problem->hint,
 		               printed_text(target_of(lease),
@@ -376,7 +395,7 @@ static int time_is_up(const struct kube_lease *lease, const struct err *problem,
 	               holder);
 }
 
-/* Waits until the next attempt. problem is empty while another holder has the lease. */
+/* Waits until the next attempt. `problem` is empty if the last attempt found that someone else holds the Lease. */
 static int wait_for_turn(struct kube_lease *lease, const struct watch *watch, const struct err *problem,
                          int64_t deadline_ms, struct err *err)
 {
@@ -384,7 +403,7 @@ static int wait_for_turn(struct kube_lease *lease, const struct watch *watch, co
 
 	if (!err_is_set(problem) && watch->left_ms < pause_ms)
 		pause_ms = watch->left_ms;
-	/* There is no time for another attempt. */
+	/* Fail now if the deadline would pass before the next attempt. */
 	if (deadline_ms - clock_monotonic_ms() <= pause_ms)
 		return time_is_up(lease, problem, err);
 	return loop_sleep(kube_client_loop(lease->client), pause_ms, err);
@@ -419,7 +438,7 @@ int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_wa
 	int status;
 
 	assert(!lease->held);
-	/* The same for all attempts, because one whose answer was lost may have succeeded. */
+	/* All attempts use the same acquireTime, because an attempt whose response was lost may have succeeded. */
 	replace_string(&lease->acquired, micro_time());
 	status = take(lease, &watch, deadline_ms, waiting, context, err);
 	lease->held = status == 0;
@@ -441,7 +460,10 @@ static int notify_lost(const struct kube_lease *lease, struct err *err)
 
 static void on_renewal_step(void *context, struct kube_call *call);
 
-/* A claim, or (after a conflict) a check of who has it now. */
+/*
+ * Starts the next request of a renewal. If `claims` is true, the request writes the Lease. Otherwise it reads the Lease
+ * to find the current holder after a conflict.
+ */
 static void start_step(struct kube_lease *lease, bool claims)
 {
 	enum kube_method method = !claims ? KUBE_GET : lease->object ? KUBE_PUT : KUBE_POST;
@@ -454,7 +476,7 @@ static void start_step(struct kube_lease *lease, bool claims)
 	                  lease);
 }
 
-/* Takes it again if it has no holder, or was deleted. */
+/* Handles the response to a renewal request. Acquires the Lease again if it has no holder or was deleted. */
 static void on_renewal_step(void *context, struct kube_call *call)
 {
 	struct kube_lease *lease = context;
@@ -509,7 +531,10 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	_cleanup_err_ struct err problem = ERR_INIT;
 
 	assert(lease->acquired);
-	/* A renewal that has begun already may have lost its time to a login. Each request ends by itself. */
+	/*
+	 * A renewal that is already in progress may time out because it waited for a login, so allow a second attempt.
+	 * loop_run needs no deadline, because each request has its own timeout.
+	 */
 	for (int tries = lease->is_renewing ? 2 : 1; tries > 0; tries--) {
 		renew_if_due(lease, deadline_ms);
 		if (loop_run(kube_client_loop(lease->client), has_renewed, lease, CLOCK_NEVER, err) < 0)
@@ -519,7 +544,7 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 		return notify_lost(lease, err);
 	if (err_move(&problem, &lease->problem) == 0)
 		return 0;
-	/* Waiting does not grant a permission. */
+	/* A permission error is reported immediately, because retrying would not help. */
 	if (problem.kind == ERR_FORBIDDEN)
 		return explain_failure(lease, "renew", &problem, err);
 	passed_ms = lease->now_ms() - lease->renewed_ms;
@@ -530,7 +555,7 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	               (long long)passed_ms / 1000, problem.message);
 }
 
-/* Returns 0 if there is nothing to give back. */
+/* Removes the holder from the Lease. Does nothing and returns 0 if this process does not hold the Lease. */
 static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_json_ cJSON *body = NULL;

@@ -36,12 +36,12 @@ static bool has_port(const cJSON *ports, const struct kube_connection *connectio
 	return !json_first(ports);
 }
 
-/* What is known about the end of a connection that the policies do not select. */
+/* This struct describes the remote peer of a connection, as seen from the pod that the policies select. */
 struct other_end {
-	const cJSON *pod; /* NULL: its labels are unknown */
+	const cJSON *pod; /* NULL if the peer's labels are unknown. */
 	const cJSON *namespace_labels;
-	const char *address; /* NULL: unknown */
-	bool is_elsewhere;   /* it is not in the namespace of the policies */
+	const char *address; /* NULL if the peer's IP address is unknown. */
+	bool is_elsewhere;   /* True if the peer is outside the policies' namespace. */
 };
 
 static bool is_in_block(const cJSON *block, const char *address)
@@ -80,7 +80,10 @@ static bool allows(const cJSON *rule, const struct kube_connection *connection, 
 	return has_peer && has_port(json_get(rule, "ports"), connection);
 }
 
-/* Only a policy from a file may lack its types. */
+/*
+ * Returns true if the policy applies to this direction. policyTypes can be missing only in a policy from a file, in
+ * which case Kubernetes' defaults are used.
+ */
 static bool has_type(const cJSON *spec, bool is_ingress)
 {
 	JSON_FOR_EACH (type, json_get(spec, "policyTypes"))

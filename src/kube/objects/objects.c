@@ -10,7 +10,7 @@
 
 /* ----------------------------------------------------------------------------------- parts of objects */
 
-/* Puts 'KIND "NAME": ' in front of an error. Returns -1. */
+/* Adds the prefix 'KIND "NAME": ' to the error message. Returns -1. */
 static int wrap_error(const cJSON *json, const char *kind, struct err *err)
 {
 	const char *name = json_string_at(json, "metadata.name");
@@ -18,7 +18,7 @@ static int wrap_error(const cJSON *json, const char *kind, struct err *err)
 	return err_wrap(err, "%s \"%s\"", kind, name ? name : "");
 }
 
-/* Items of a list have no kind. */
+/* Checks the object's kind. A missing kind is accepted, because the items of a List have no kind field. */
 static int check_kind(const cJSON *json, const char *kind, struct err *err)
 {
 	const char *actual = json_string_at(json, "kind");
@@ -30,7 +30,7 @@ static int check_kind(const cJSON *json, const char *kind, struct err *err)
 	return err_set(err, ERR_INVALID, "not a %s but a %s", kind, actual);
 }
 
-/* NULL if absent or null. *ret_list is borrowed. */
+/* Sets *ret_list to a borrowed pointer to the list at `path`, or to NULL if the list is absent or null. */
 static int list_at(const cJSON *json, const char *path, const cJSON **ret_list, struct err *err)
 {
 	const cJSON *list = json_at(json, path);
@@ -41,7 +41,10 @@ static int list_at(const cJSON *json, const char *path, const cJSON **ret_list, 
 	return 0;
 }
 
-/* Adds the string at item_path (NULL: the item itself) of each item of the list at path that has one. */
+/*
+ * For each item of the list at `path`, adds the string at item_path to `strings`. Items without that field are skipped.
+ * If item_path is NULL, the items themselves must be strings.
+ */
 static int add_strings(const cJSON *json, const char *path, const char *item_path, struct strv *strings,
                        struct err *err)
 {
@@ -61,7 +64,10 @@ static int add_strings(const cJSON *json, const char *path, const char *item_pat
 	return 0;
 }
 
-/* Decodes the list at path into a new array of elements of that size; ret_items is the address of the pointer to it. */
+/*
+ * Decodes the list at `path` into a new array whose elements have `size` bytes. ret_items is the address of the pointer
+ * that receives the array.
+ */
 static int decode_list(const cJSON *json, const char *path, const struct json_field *table, size_t size,
                        void *ret_items, size_t *ret_count, struct err *err)
 {
@@ -78,7 +84,7 @@ static int decode_list(const cJSON *json, const char *path, const struct json_fi
 	return 0;
 }
 
-/* More than any number of pods. */
+/* This limit is larger than any realistic number of pods. */
 #define SCALED_MAX 1000000
 
 int64_t kube_scaled_value(const char *text, int64_t total, bool round_up)
@@ -119,7 +125,7 @@ static const struct json_field mount_fields[] = {
 	{ 0 },
 };
 
-/* Source: Kubernetes API reference, Volume. A volume that names no source is an emptyDir. */
+/* Classifies a volume by its source. A volume without a source is an emptyDir (Kubernetes API reference, Volume). */
 static enum kube_volume_life life_of(const cJSON *volume)
 {
 	static const char *const of_pod[] = { "emptyDir", "ephemeral", "csi", "gitRepo" };
@@ -135,7 +141,10 @@ static enum kube_volume_life life_of(const cJSON *volume)
 	return sources > 0 ? KUBE_VOLUME_LASTS : KUBE_VOLUME_OF_POD;
 }
 
-/* source: the member configMap of a volume, or of one of a projected volume's sources. */
+/*
+ * Records the files that a ConfigMap provides to the volume. `source` is the configMap field of a volume, or of a
+ * source in a projected volume.
+ */
 static void add_config_files(const cJSON *source, struct kube_volume *volume)
 {
 	const char *name = json_string_at(source, "name");
@@ -196,7 +205,10 @@ static void release_volumes(struct kube_volume *volumes, size_t count)
 	free(volumes);
 }
 
-/* The length of above without trailing slashes if path is that directory or in it, else 0. For "/" it is 1. */
+/*
+ * If `path` is the directory `above` or is inside it, returns the length of `above` without trailing slashes (1 for
+ * "/"). Otherwise returns 0.
+ */
 static size_t length_above(const char *above, const char *path)
 {
 	size_t length = strlen(above);
@@ -283,7 +295,10 @@ static const struct json_field port_fields[] = {
 	{ 0 },
 };
 
-/* The API omits an empty value: without valueFrom it is "". */
+/*
+ * Decodes a container's env list. The API omits empty values, so a variable with neither value nor valueFrom is set to
+ * "".
+ */
 static int decode_env(const cJSON *json, struct kube_container *container, struct err *err)
 {
 	const cJSON *list;
@@ -319,7 +334,10 @@ static int decode_spec(const cJSON *json, struct kube_container *container, stru
 	                   &container->port_count, err);
 }
 
-/* Gives a waiting or terminated container a reason if the kubelet gave none. */
+/*
+ * Sets the container's state flags, and sets a default reason if the kubelet reported none for a waiting or terminated
+ * container.
+ */
 static void fill_reasons(const cJSON *json, struct kube_container *container)
 {
 	container->running = json_at(json, "state.running") != NULL;
@@ -330,7 +348,10 @@ static void fill_reasons(const cJSON *json, struct kube_container *container)
 		container->terminated_reason = xstrdup("Terminated");
 }
 
-/* Finds the container's status by name: the two lists may have another order. */
+/*
+ * Finds and decodes the container's status. The lookup uses the name, because the spec and the status may list the
+ * containers in a different order.
+ */
 static int find_status(const cJSON *statuses, struct kube_container *container, struct err *err)
 {
 	const cJSON *status = json_named(statuses, container->name);
@@ -343,7 +364,7 @@ static int find_status(const cJSON *statuses, struct kube_container *container, 
 	return 0;
 }
 
-/* The containers of a pod spec at path; of a pod also their status (status_path, or NULL). */
+/* Decodes the list of containers at `path`. If status_path is not NULL, also decodes their statuses from that list. */
 static int decode_containers(const cJSON *json, const char *path, const char *status_path,
                              struct kube_container **ret_containers, size_t *ret_count, struct err *err)
 {
@@ -458,8 +479,8 @@ static int decode_owner(const cJSON *json, struct kube_pod *pod, struct err *err
 }
 
 /*
- * The kubelet sets Ready when all containers are ready, unless a readiness gate (another controller's condition) is
- * false.
+ * Returns true if the pod has readiness gates. A readiness gate is a condition set by another controller, and it can
+ * keep the pod unready even though all containers are ready.
  */
 static bool has_gates(const cJSON *json)
 {
@@ -518,8 +539,8 @@ int kube_pod_decode(const cJSON *json, struct kube_pod *ret, struct err *err)
 }
 
 /*
- * "1 node(s) had volume node affinity conflict"; in newer versions "… didn't match PersistentVolume's node
- * affinity".
+ * The scheduler reports "1 node(s) had volume node affinity conflict", or in newer versions "… didn't match
+ * PersistentVolume's node affinity".
  */
 bool kube_pod_is_tied_by_volume(const struct kube_pod *pod)
 {
@@ -650,7 +671,7 @@ void kube_budget_release(struct kube_budget *budget)
 
 /* ------------------------------------------------------------------------------------ lists and names */
 
-/* Go may write an empty list as null. */
+/* null is accepted for the items, because Go may encode an empty list as null. */
 int kube_list_items(const cJSON *list, const cJSON **ret_items, struct err *err)
 {
 	static const cJSON empty = { .type = cJSON_Array };
@@ -696,8 +717,8 @@ const char *kube_workload_word(enum kube_workload workload)
 }
 
 /*
- * A Deployment creates ReplicaSets, which create pods. The length of its name in the ReplicaSet's name; 0: not from
- * a Deployment.
+ * Returns the length of the Deployment name at the start of a ReplicaSet name ("DEPLOYMENT-HASH"), or 0 if the name
+ * does not have that form.
  */
 static size_t deployment_length(const char *replicaset)
 {
@@ -769,7 +790,7 @@ static const struct json_field fields[] = {
 	{ 0 },
 };
 
-/* matchLabels as "a=b,c=d", sorted, so that the same selector is always the same text. */
+/* Formats matchLabels as "a=b,c=d". The labels are sorted, so that equal selectors always produce the same text. */
 static int decode_selector(const cJSON *json, struct kube_statefulset *set, struct err *err)
 {
 	const cJSON *labels = json_at(json, "spec.selector.matchLabels"), *expressions;
@@ -791,7 +812,7 @@ static int decode_selector(const cJSON *json, struct kube_statefulset *set, stru
 	return 0;
 }
 
-/* Larger numbers would break the arithmetic in other modules. */
+/* Rejects numbers that are negative or large enough to cause an overflow in other modules. */
 static int check_numbers(const struct kube_statefulset *set, struct err *err)
 {
 	if (set->replicas < 0 || set->replicas > INT32_MAX)
@@ -801,7 +822,7 @@ static int check_numbers(const struct kube_statefulset *set, struct err *err)
 	return 0;
 }
 
-/* A projected volume has several sources. */
+/* Collects the names of the Secrets in the template's volumes, including the sources of projected volumes. */
 static int decode_secrets(const cJSON *json, struct kube_statefulset *set, struct err *err)
 {
 	const cJSON *volumes;
@@ -815,7 +836,10 @@ static int decode_secrets(const cJSON *json, struct kube_statefulset *set, struc
 	return 0;
 }
 
-/* A claim template replaces a volume of the same name, as in Kubernetes. */
+/*
+ * Decodes the volumes. The volumeClaimTemplates come first so that, as in Kubernetes, they override volumes with the
+ * same name.
+ */
 static int decode_volumes(const cJSON *json, struct kube_statefulset *set, struct err *err)
 {
 	if (add_strings(json, "spec.volumeClaimTemplates", "metadata.name", &set->claim_templates, err) < 0)

@@ -31,7 +31,7 @@ const cJSON *kube_mount_of_path(const cJSON *container, const char *path)
 	return found;
 }
 
-/* Returns the key that a Secret's or ConfigMap's volume source writes to file, or NULL. */
+/* Returns the key that a secret or configMap volume source mounts as `file`, or NULL. */
 static const char *key_of_file(const cJSON *source, const char *file, bool needs_item)
 {
 	const cJSON *items = json_get(source, "items");
@@ -42,7 +42,10 @@ static const char *key_of_file(const cJSON *source, const char *file, bool needs
 	return json_first(items) || needs_item || !*file || strchr(file, '/') ? NULL : file;
 }
 
-/* holder is a volume, or one of the sources of a projected volume. */
+/*
+ * Fills *ret_source and returns true if `holder` provides the file. `holder` is a volume or a source of a projected
+ * volume.
+ */
 static bool take_source(const cJSON *holder, const char *file, bool needs_item, struct kube_source *ret_source)
 {
 	const cJSON *secret = json_get(holder, "secret"), *source = secret ? secret : json_get(holder, "configMap");

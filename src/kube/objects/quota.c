@@ -7,12 +7,12 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define ONE        1000.0 /* in thousandths */
+#define ONE        1000.0 /* The number 1, in thousandths. */
 #define DIGITS     "0123456789"
 #define DIGITS_MAX 20
 #define OF_CLASS   ".storageclass.storage.k8s.io/"
 
-/* What a suffix multiplies by; 0: there is no such suffix. */
+/* Returns the multiplier for a quantity suffix, or 0 if the suffix is unknown. */
 static double factor_of(const char *suffix)
 {
 	static const struct {
@@ -42,7 +42,7 @@ double kube_quantity(const char *text)
 	if (whole + fraction == 0 || length > DIGITS_MAX)
 		return -1;
 	number = xstrndup(text, length);
-	/* Divided, 500m is exactly 0.5. */
+	/* Divide instead of multiplying by 0.001, so that 500m is exactly 0.5. */
 	if (str_equal(text + length, "m"))
 		return strtod(number, NULL) / 1000;
 	factor = factor_of(text + length);
@@ -56,7 +56,10 @@ double kube_amount_of(const cJSON *amounts, const char *key)
 	return round(ONE * (cJSON_IsNumber(value) ? value->valuedouble : kube_quantity(cJSON_GetStringValue(value))));
 }
 
-/* side: "requests" or "limits". Without a request, the limit is the request. */
+/*
+ * Returns the container's request or limit for a resource. `side` is "requests" or "limits". A missing request defaults
+ * to the limit.
+ */
 static double container_takes(const cJSON *container, const char *side, const char *name)
 {
 	const cJSON *resources = json_get(container, "resources");
@@ -65,7 +68,10 @@ static double container_takes(const cJSON *container, const char *side, const ch
 	return fmax(0, amount >= 0 ? amount : kube_amount_of(json_get(resources, "limits"), name));
 }
 
-/* Init containers run one after the other, except sidecars, which run beside the containers. */
+/*
+ * Returns the peak total of a resource over the pod's containers. Init containers run one at a time, except for
+ * sidecars, which keep running alongside the other containers.
+ */
 static double containers_take(const cJSON *spec, const char *side, const char *name)
 {
 	double running = 0, starting = 0;

@@ -19,7 +19,10 @@ static bool is_owned(const cJSON *revision, const char *uid)
 	return false;
 }
 
-/* Another set with the same labels has its revisions in this list, too. */
+/*
+ * Moves the revisions that the StatefulSet owns from `list` to `revisions`. The list can also contain revisions of
+ * another StatefulSet with the same labels.
+ */
 static void take_items(cJSON *list, const char *uid, cJSON *revisions)
 {
 	cJSON *items = list ? json_member(list, "items") : NULL, *next;
@@ -42,7 +45,7 @@ static char *page_path(const struct kube_statefulset *set, const char *token)
 	return buf_detach(&path);
 }
 
-/* Reads one page, and sets *token for the next; NULL: there is none. */
+/* Reads one page of revisions. Sets *token to the continue token for the next page, or to NULL after the last page. */
 static int list_page(struct kube_client *client, const struct kube_statefulset *set, char **token, int64_t deadline_ms,
                      cJSON *revisions, struct err *err)
 {
@@ -95,7 +98,10 @@ static const cJSON *find_before(const cJSON *revisions, const cJSON *newest)
 	return found;
 }
 
-/* NULL: there is none. */
+/*
+ * Returns the previous revision as described for kube_revision_previous, or NULL. of_current is the number of pods that
+ * use status.currentRevision.
+ */
 static const cJSON *choose(const cJSON *revisions, const struct kube_statefulset *set, int64_t of_current)
 {
 	const cJSON *newest = kube_find_named(revisions, set->update_revision);

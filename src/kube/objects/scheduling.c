@@ -24,7 +24,10 @@ static bool tolerates(const cJSON *toleration, const cJSON *taint)
 	return !str_is_empty(key) && str_equal(wanted ? wanted : "", value ? value : "");
 }
 
-/* A node that is not ready has a taint, too. */
+/*
+ * Returns true if the taint prevents scheduling. This also covers nodes that are not ready, because such nodes have a
+ * taint.
+ */
 static bool keeps_away(const cJSON *taint, const cJSON *tolerations)
 {
 	const char *effect = json_string_at(taint, "effect");
@@ -37,7 +40,7 @@ static bool keeps_away(const cJSON *taint, const cJSON *tolerations)
 	return true;
 }
 
-/* The only field that a node is selected by is metadata.name. */
+/* Evaluates matchFields. metadata.name is the only field by which a node can be selected. */
 static bool meets_fields(const cJSON *node, const cJSON *expressions)
 {
 	_cleanup_json_ cJSON *fields =
@@ -46,7 +49,7 @@ static bool meets_fields(const cJSON *node, const cJSON *expressions)
 	return kube_expressions_match(expressions, fields);
 }
 
-/* One of the terms must be met, if there are any. */
+/* Returns true if the node matches at least one of the terms, or if `terms` is NULL. */
 static bool meets_terms(const cJSON *node, const cJSON *terms)
 {
 	const cJSON *labels = json_at(node, "metadata.labels");
@@ -94,7 +97,7 @@ bool kube_nodes_may_grow(const cJSON *nodes)
 	JSON_FOR_EACH (node, nodes) {
 		const char *id = json_string_at(node, "spec.providerID");
 
-		/* These distributions give every node an id, also without a provider. */
+		/* These distributions set a providerID on every node, even without a cloud provider. */
 		if (!str_is_empty(id) && !str_starts_with(id, "kind://") && !str_starts_with(id, "k3s://") &&
 		    !str_starts_with(id, "rke2://"))
 			return true;
@@ -111,7 +114,7 @@ static const char *place_of(const cJSON *node, const char *key)
 	return !place && str_equal(key, KUBE_HOSTNAME_KEY) ? json_string_at(node, "metadata.name") : place;
 }
 
-/* The topology key of a term or constraint that is about the template's own pods; NULL: it is about others. */
+/* Returns the topology key of a term or constraint if it selects the template's own pods, and NULL otherwise. */
 static const char *own_key(const cJSON *term, const cJSON *template)
 {
 	bool is_own = kube_selector_matches(json_get(term, "labelSelector"), json_at(template, "metadata.labels"));
@@ -178,7 +181,9 @@ struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template
 		capacity.apart = true;
 		limit(&capacity, capacity.nodes, KUBE_RULE_HOST_PORTS, KUBE_HOSTNAME_KEY, capacity.nodes);
 	}
-	/* A constraint only keeps the places even. But while there are fewer than minDomains, each has maxSkew at most.
+	/*
+	 * A topology spread constraint normally only balances the pods. However, if there are fewer than minDomains
+	 * domains, each domain can hold at most maxSkew pods.
 	 */
 	JSON_FOR_EACH (term, json_at(template, "spec.topologySpreadConstraints")) {
 		const char *key = own_key(term, template);

@@ -24,7 +24,7 @@ int secret_read(struct kube_client *client, const char *namespace_name, const ch
 	return 0;
 }
 
-/* {"metadata":{"resourceVersion":"7"},"data":{"token":"…","next":null}} */
+/* Returns a merge patch such as {"metadata":{"resourceVersion":"7"},"data":{"token":"…","next":null}}. */
 static cJSON *patch_of(const cJSON *secret, const char *version, const struct secret_change *changes, size_t count)
 {
 	cJSON *data = cJSON_CreateObject();
@@ -51,7 +51,7 @@ int secret_patch(struct kube_client *client, const char *manager, cJSON **secret
 	_cleanup_json_secret_ cJSON *changed = NULL;
 	_cleanup_free_ char *path = NULL;
 
-	/* Without a version the change could undo that of another user. */
+	/* Without a resourceVersion, the patch could overwrite another user's change. */
 	if (!name || !namespace_name || !version)
 		return err_set(err, ERR_PROTOCOL, "secret/%s cannot be changed: it has no resourceVersion",
 		               name ? name : "");

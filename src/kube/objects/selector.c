@@ -16,7 +16,7 @@ int kube_selector_check(const cJSON *selector, struct err *err)
 	return 0;
 }
 
-/* The value of a label; NULL: there is no such label. */
+/* Returns the value of a label, or NULL if the label does not exist. */
 static const char *value_of(const cJSON *labels, const char *key)
 {
 	return key ? cJSON_GetStringValue(json_get(labels, key)) : NULL;
@@ -30,7 +30,7 @@ static bool is_among(const cJSON *values, const char *value)
 	return false;
 }
 
-/* An unknown operator matches nothing: the API server rejects it. */
+/* Evaluates one match expression. An unknown operator matches nothing, because the API server would reject it. */
 static bool expression_matches(const cJSON *expression, const cJSON *labels)
 {
 	const char *relation = json_string_at(expression, "operator");

@@ -30,7 +30,7 @@ const cJSON *kube_default_class(const cJSON *classes, size_t *ret_count)
 		if (!kube_class_is_default(class))
 			continue;
 		(*ret_count)++;
-		/* RFC 3339 in UTC: text sorts as time does. */
+		/* RFC 3339 timestamps in UTC sort chronologically when they are compared as text. */
 		if (!newest || (at && strcmp(at, made) > 0)) {
 			newest = class;
 			made = at ? at : "";

@@ -11,7 +11,8 @@
 
 /*
  * Flux normally takes over the fields of every manager whose name begins with "kubectl", and then removes the fields
- * that git lacks. "ssa: Merge" turns that off, so the other marks also remain if a user enables reconciliation again.
+ * that are not in Git. "ssa: Merge" disables this behavior, so the other annotations remain even if a user enables
+ * reconciliation again.
  */
 cJSON *sync_marks_protect(void)
 {

@@ -31,7 +31,10 @@ static void add_claims(const cJSON *set, const char *pod_name, cJSON *spec)
 	}
 }
 
-/* Policies often refuse pods that no controller owns. NULL: the owner does not exist yet. */
+/*
+ * Returns ownerReferences that point to the StatefulSet, or NULL if the StatefulSet does not exist yet. They are needed
+ * because admission policies often reject pods that have no controller.
+ */
 static cJSON *owned_by(const cJSON *set)
 {
 	const char *uid = json_string_at(set, "metadata.uid");
@@ -69,7 +72,10 @@ static struct kube_need *need(struct kube_needs *needs, const char *kind, const 
 	return &needs->items[needs->count - 1];
 }
 
-/* reference has the object's name, and may have one key, or items with keys. */
+/*
+ * Adds the object that `reference` refers to. The reference contains the object's name, and may also contain one key or
+ * a list of items with keys.
+ */
 static void add_reference(struct kube_needs *needs, const char *kind, const cJSON *reference, bool for_variables)
 {
 	const char *name = json_string_at(reference, json_get(reference, "secretName") ? "secretName" : "name");
@@ -111,7 +117,7 @@ void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
 {
 	const char *account = json_string_at(spec, "serviceAccountName");
 
-	/* Kubernetes creates the default account again by itself. */
+	/* The default ServiceAccount is skipped, because Kubernetes recreates it automatically. */
 	if (!str_is_empty(account) && !str_equal(account, "default"))
 		need(needs, "serviceaccount", account);
 	JSON_FOR_EACH (volume, json_get(spec, "volumes")) {

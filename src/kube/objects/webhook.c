@@ -18,7 +18,7 @@ struct kube_webhook_rejection kube_webhook_rejection_of(const char *message)
 {
 	const char *unreachable = message ? strstr(message, UNREACHABLE) : NULL;
 	const char *denied = message ? strstr(message, DENIED) : NULL;
-	/* The reason that a webhook gives may quote the other phrase. */
+	/* Use the phrase that appears first, because the webhook's own reason may quote the other phrase. */
 	const bool is_unreachable = unreachable && (!denied || unreachable < denied);
 	const char *words = is_unreachable ? unreachable : denied, *begin, *end;
 	_cleanup_free_ char *name = NULL;
