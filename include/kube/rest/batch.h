@@ -1,5 +1,5 @@
 /*
- * kube/rest/batch.h - several requests to the API server at the same time.
+ * kube/rest/batch.h - sends several requests to the API server concurrently.
  *
  *     _cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
  *     struct kube_call *set = kube_batch_get(&batch, kube_object_path(KUBE_STATEFULSETS, namespace_name, name));
@@ -8,9 +8,10 @@
  *     if (kube_batch_wait(&batch, err) < 0 || err_move(err, &set->err) < 0)
  *             return -1;
  *
- * A request starts when it is added, and goes on whenever the client's loop runs; beyond KUBE_BATCH_AT_ONCE it waits for
- * its turn. The batch owns each call with its path, body and answer, until kube_batch_release. A batch with calls must
- * not move; its calls never do.
+ * A request starts when it is added, and makes progress whenever the client's event loop runs. If KUBE_BATCH_AT_ONCE
+ * requests are already running, the new request is queued. The batch owns each call, including its path, body and
+ * response, until kube_batch_release. A batch that contains calls must not be moved in memory. Pointers to its calls
+ * remain valid when more calls are added.
  */
 #ifndef KUBE_BATCH_H
 #define KUBE_BATCH_H
@@ -22,39 +23,48 @@
 #include "kube/rest/resource.h"
 #include "util/mem.h"
 
-/* Each request takes some 100 KiB, and libcurl's work grows with the square of their number. */
+/*
+ * Concurrency is limited because each request uses about 100 KiB, and libcurl's work grows quadratically with the
+ * number of requests.
+ */
 #define KUBE_BATCH_AT_ONCE 100
 
 struct kube_batch {
 	struct kube_client *client;
-	int64_t deadline_ms;  /* of each call; monotonic */
-	kube_call_done *done; /* optional: called from loop_run for each call that ends; it may add calls */
+	int64_t deadline_ms;  /* The monotonic deadline for each call. */
+	kube_call_done *done; /* An optional callback that loop_run calls for each finished call. It may add calls. */
 	void *context;
 
-	/* read only */
-	struct kube_call **calls; /* in the order in which they were added */
+	/* Callers may read the following fields, but must not modify them. */
+	struct kube_call **calls; /* The calls, in the order in which they were added. */
 	size_t count;
-	size_t left; /* how many have not ended */
+	size_t left; /* The number of unfinished calls. */
 
-	/* internal */
+	/* The following fields are private. */
 	size_t started;
 	size_t running;
 };
 
 #define KUBE_BATCH(client_, deadline_ms_) ((struct kube_batch){ .client = (client_), .deadline_ms = (deadline_ms_) })
 
-/* Cancels what is under way, and wipes the answers. The batch can be used again. A batch of zeros is fine. */
+/*
+ * Cancels unfinished calls, and wipes and frees the responses. The batch can then be reused. A zero-initialized batch
+ * is also accepted.
+ */
 void kube_batch_release(struct kube_batch *batch);
 #define _cleanup_batch_ _cleanup_(kube_batch_release)
 
-/* Adds a GET. Takes path. */
+/* Adds a GET request. Takes ownership of `path`. */
 struct kube_call *kube_batch_get(struct kube_batch *batch, char *path) __attribute__((returns_nonnull));
 
-/* Adds any request, such as (struct kube_call){ .wants_text = true }. Takes path, and copies the body. */
+/*
+ * Adds an arbitrary request, such as (struct kube_call){ .wants_text = true }. Takes ownership of `path`, and copies
+ * the body.
+ */
 struct kube_call *kube_batch_add(struct kube_batch *batch, char *path, struct kube_call request)
     __attribute__((returns_nonnull));
 
-/* What the user may want to do. Each field but verb and resource may be NULL. */
+/* This struct describes an action whose permission is checked. All fields except verb and resource may be NULL. */
 struct kube_access {
 	const char *verb;
 	const char *group;    /* "apps" */
@@ -63,27 +73,30 @@ struct kube_access {
 	const char *name;
 };
 
-/* Adds a SelfSubjectAccessReview: its answer has status.allowed. */
+/* Adds a SelfSubjectAccessReview. The result is in status.allowed of the response. */
 struct kube_call *kube_batch_review(struct kube_batch *batch, const struct kube_access *access)
     __attribute__((returns_nonnull));
 
-/* The first call with this path; NULL: none. */
+/* Returns the first call with this path, or NULL. */
 struct kube_call *kube_batch_find(const struct kube_batch *batch, const char *path);
 
 /*
- * Blocks until all calls have ended. Each has its own err; the function fails only when interrupted, and then the calls
- * that had not ended have that error, too.
+ * Blocks until all calls have finished. Each call reports its own failure in call->err. The function itself fails only
+ * if it is interrupted, in which case the unfinished calls get the same error.
  */
 int kube_batch_wait(struct kube_batch *batch, struct err *err) __attribute__((warn_unused_result));
 
-/* The same, but only until this call has ended; the others go on. */
+/* Works like kube_batch_wait, but returns as soon as this call has finished. The other calls keep running. */
 int kube_batch_wait_for(struct kube_batch *batch, struct kube_call *call, struct err *err)
     __attribute__((warn_unused_result));
 
-/* The same as kube_batch_wait, but gives up the calls that have not ended at until_ms. */
+/* Works like kube_batch_wait, but cancels the calls that have not finished by until_ms. */
 int kube_batch_wait_until(struct kube_batch *batch, int64_t until_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Ends the call with ERR_TIMEOUT, "no answer in time"; done is not called. Does nothing if it has ended. */
+/*
+ * Cancels the call and sets its error to ERR_TIMEOUT. The `done` callback is not called. Does nothing if the call has
+ * already finished.
+ */
 void kube_batch_give_up(struct kube_batch *batch, struct kube_call *call);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * kube/rest/client.h - REST requests to one API server, several at the same time over one HTTP/2 connection.
+ * kube/rest/client.h - sends REST requests to one API server. Concurrent requests share one HTTP/2 connection.
  *
- * GETs are retried after a connection reset, all requests after a 429 or 5xx with an integer Retry-After, until the
- * call's deadline. Credentials are sent over https only.
+ * GET requests are retried after a connection reset. All requests are retried after a 429 or 5xx response that has an
+ * integer Retry-After header. Retries stop at the call's deadline. Credentials are sent only over HTTPS.
  */
 #ifndef KUBE_CLIENT_H
 #define KUBE_CLIENT_H
@@ -19,23 +19,26 @@
 #include "util/loop.h"
 #include "util/str.h"
 
-/* Most bytes of one answer's body; a list of 5,000 large pods has less. */
+/* This is the maximum size of a response body, in bytes. It is enough for a list of 5,000 large pods. */
 #define KUBE_BODY_MAX ((size_t)64 * 1024 * 1024)
-/* Most bytes of one answer's header lines, all together. */
+/* This is the maximum total size of a response's headers, in bytes. */
 #define KUBE_HEADER_MAX ((size_t)64 * 1024)
 
 struct kube_client;
 
-/* Borrowed for the client's life. */
+/* The strings in this struct are borrowed, and must outlive the client. */
 struct kube_client_options {
-	const char *command;                /* "kubectl consul health", for the header Kubectl-Command (audit logs); NULL: none */
-	int64_t request_timeout_ms;         /* --request-timeout; 0: only the call's deadline */
-	bool disable_compression;           /* else answers may be compressed by gzip */
-	int verbosity;                      /* -v: 6 and above logs method, URL, status and milliseconds to stderr */
-	struct connection_flags connection; /* for commands in hints */
+	const char *command;                /* The Kubectl-Command header for audit logs, or NULL. */
+	int64_t request_timeout_ms;         /* --request-timeout. If 0, only the call's deadline applies. */
+	bool disable_compression;           /* If false, responses may be compressed with gzip. */
+	int verbosity;                      /* -v. Level 6 and above logs the method, URL, status and duration. */
+	struct connection_flags connection; /* The connection options for commands that are printed in hints. */
 };
 
-/* config and loop must outlive the client. Fails if libcurl cannot be loaded, or the certificates are invalid. */
+/*
+ * Creates a client. config and loop must outlive the client. Fails if libcurl cannot be loaded, or if the certificates
+ * are invalid.
+ */
 int kube_client_new(struct loop *loop, const struct kube_config *config, const struct kube_client_options *options,
 		    struct kube_client **ret_client, struct err *err) __attribute__((warn_unused_result));
 void kube_client_free(struct kube_client *client);
@@ -44,84 +47,94 @@ enum kube_method { KUBE_GET, KUBE_POST, KUBE_PUT, KUBE_PATCH, KUBE_DELETE };
 
 const char *kube_method_name(enum kube_method method); /* "GET" */
 
-/* One request and its result. Initialise with KUBE_CALL_INIT, release after use. */
+/* This struct holds one request and its result. Initialize it with KUBE_CALL_INIT, and release it after use. */
 struct kube_call {
-	/* in; borrowed until done */
+	/* The caller sets these fields. The strings are borrowed until the call has finished. */
 	enum kube_method method;
-	const char *path;          /* "/api/v1/…?query", already escaped */
-	const char *content_type;  /* NULL: application/json */
+	const char *path;          /* The URL-escaped path and query, such as "/api/v1/…?query". */
+	const char *content_type;  /* NULL means application/json. */
 	const char *body;          /* NUL-terminated JSON or YAML, or NULL */
-	const char *as_user;       /* impersonates this user, unless the config impersonates one; NULL: none */
-	bool wants_metadata;       /* of a list: only the metadata of its objects, not the content of Secrets */
-	bool wants_own_metadata;   /* the same of one object */
-	bool wants_text;           /* the answer is plain text (a log): json is a string, up to the first NUL */
+	const char *as_user;       /* A user to impersonate, or NULL. Ignored if the config already impersonates a user. */
+	bool wants_metadata;       /* For a list: request only the objects' metadata, without any Secret data. */
+	bool wants_own_metadata;   /* For a single object: request only its metadata. */
+	bool wants_text;           /* Expect plain text, such as a log. json is then a string that ends at the first NUL. */
 
-	/* out */
-	long http_status;          /* 0: no answer */
-	int64_t answered_at;       /* by the server's clock, seconds since 1970; 0: unknown */
-	cJSON *json;               /* the decoded body of a 2xx answer; NULL: it was empty */
-	struct err err;            /* empty: success */
-	size_t retries;            /* how often it was repeated */
+	/* The client sets these fields. */
+	long http_status;          /* 0 if there was no response. */
+	int64_t answered_at;       /* The API server's time of the response, in seconds since 1970. 0 if unknown. */
+	cJSON *json;               /* The decoded body of a 2xx response, or NULL if the body was empty. */
+	struct err err;            /* Empty if the call succeeded. */
+	size_t retries;            /* The number of times that the request was retried. */
 };
 
 #define KUBE_CALL_INIT { 0 }
-void kube_call_release(struct kube_call *call); /* wipes the answer, which may be a Secret */
+void kube_call_release(struct kube_call *call); /* Also wipes the response, which may be a Secret. */
 
 /*
- * Starts the call; done is called once, from loop_run. call must not move until then. deadline_ms is monotonic
- * (util/clock.h).
+ * kube_client_start starts a call. When the call finishes, loop_run invokes `done` exactly once. The call must not be
+ * moved in memory until then. deadline_ms is a monotonic time (util/clock.h).
  */
 typedef void kube_call_done(void *context, struct kube_call *call);
 void kube_client_start(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, kube_call_done *done,
 		       void *context);
 
-/* Cancels a started call: done is not called. Does nothing if it is done. */
+/* Cancels a started call without invoking its callback. Does nothing if the call has already finished. */
 void kube_client_cancel(struct kube_client *client, struct kube_call *call);
 
 /*
- * Sends the call, and blocks until it is done; kube/rest/batch.h sends several. The result is in the call: the function fails
- * only when interrupted, and then the call has that error, too.
+ * Sends the call and blocks until it has finished. The result, including any error, is stored in the call. The function
+ * itself fails only if it is interrupted, in which case the call gets the same error. To send several calls, use
+ * kube/rest/batch.h.
  */
 int kube_client_try(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same, but the call's failure moves to err. */
+/* Works like kube_client_try, but also fails if the call fails, and moves the call's error to `err`. */
 int kube_client_do(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* One GET; the caller owns *ret_json. */
+/* Sends a GET request and waits for the response. The caller owns *ret_json. */
 int kube_client_get(struct kube_client *client, const char *path, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * GETs the object at path; *ret_json is NULL if that fails for any reason. Blocks until deadline_ms at the latest; fails
- * only when interrupted.
+ * Reads the object at `path`, and sets *ret_json to NULL if the request fails for any reason. Blocks until deadline_ms
+ * at the latest. Fails only if it is interrupted.
  */
 int kube_get_optional(struct kube_client *client, const char *path, int64_t deadline_ms, cJSON **ret_json,
 		      struct err *err) __attribute__((warn_unused_result));
 
 /*
- * The pause of a loop that asks again and again. If the user's credentials have expired, it also waits for the login, which
- * may take longer than a request: until deadline_ms, or for KUBE_LOGIN_MS. Fails only when interrupted.
+ * kube_client_sleep pauses between the iterations of a polling loop. If the user's credentials have expired, it also
+ * waits for the login, which may take longer than a request. That wait ends at deadline_ms or after KUBE_LOGIN_MS. The
+ * function fails only if it is interrupted.
  */
 #define KUBE_LOGIN_MS ((int64_t)5 * 60 * 1000)
 int kube_client_sleep(struct kube_client *client, int64_t milliseconds, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The API server's warnings so far (kube/rest/warning.h), each text once, printable. Borrowed. */
+/*
+ * Returns the warnings that the API server has sent so far (kube/rest/warning.h), without duplicates and safe to print.
+ * The list is borrowed.
+ */
 const struct strv *kube_client_warnings(const struct kube_client *client);
 
-/* For commands that lead to this API server again. The names are borrowed, and may be NULL. */
+/*
+ * Returns a target for printed commands that connect to the same API server. The names are borrowed, and may be NULL.
+ */
 struct command_target kube_client_target(const struct kube_client *client, const char *namespace_name,
 					 const char *set_name);
 
-/* The loop it runs on. Borrowed. */
+/* Returns a borrowed pointer to the client's event loop. */
 struct loop *kube_client_loop(struct kube_client *client);
 
-/* For kube/stream/websocket.h, which shares TLS and credentials. Borrowed. */
+/*
+ * Returns a borrowed pointer to the transport, so that kube/stream/websocket.h can use the same TLS settings and
+ * credentials.
+ */
 struct kube_transport *kube_client_transport(struct kube_client *client);
 
-/* State of the WebSocket layer for this client; release is called by kube_client_free. */
+/* The pool holds the WebSocket layer's state for this client. kube_client_free frees it by calling `release`. */
 struct kube_websocket_pool;
 struct kube_websocket_pool **kube_client_pool(struct kube_client *client);
 void kube_client_set_pool_release(struct kube_client *client, void (*release)(struct kube_websocket_pool *pool));

@@ -1,9 +1,10 @@
 /*
- * kube/rest/libcurl.h - libcurl's functions, loaded when the first connection is needed.
+ * kube/rest/libcurl.h - provides libcurl's functions, which are loaded when the first connection is needed.
  *
- * A dynamic libcurl loads some thirty libraries, which takes longer than `--help`, `explain` or completion. So the
- * library is opened at first use (libcurl_load), and its functions are called through this table: `curl->easy_init()`.
- * A static build (KUBECTL_CONSUL_STATIC) links them, and fills the table from there.
+ * A dynamically linked libcurl loads about thirty other libraries, which takes longer than running `--help`, `explain`
+ * or shell completion. Therefore the library is opened on first use (libcurl_load), and its functions are called
+ * through a table, as in `curl->easy_init()`. A static build (KUBECTL_CONSUL_STATIC) fills the table with the linked
+ * functions.
  */
 #ifndef KUBE_LIBCURL_H
 #define KUBE_LIBCURL_H
@@ -14,7 +15,7 @@
 
 #include "util/err.h"
 
-/* curl_easy_setopt and friends are macros for type checks in some versions: the table needs the functions. */
+/* Some libcurl versions define these names as type-checking macros, but the table needs the real functions. */
 #undef curl_easy_setopt
 #undef curl_easy_getinfo
 #undef curl_multi_setopt
@@ -32,19 +33,24 @@ struct libcurl {
 #undef LIBCURL_MEMBER
 };
 
-/* Valid once libcurl_load has succeeded. */
+/* This table is valid only after libcurl_load has succeeded. */
 extern const struct libcurl *curl;
 
-/* Loads and initialises libcurl; later calls do nothing. ERR_FAILED with a hint if it is not installed. */
+/*
+ * Loads and initializes libcurl. Later calls do nothing. Fails with ERR_FAILED and a hint if libcurl is not installed.
+ */
 int libcurl_load(struct err *err) __attribute__((warn_unused_result));
 
-/* Adds a copy of the line at the end of the list. */
+/* Appends a copy of the line to the list. */
 void libcurl_append(struct curl_slist **list, const char *line);
 
-/* A function of a library that libcurl uses, such as its TLS library. NULL: none of that name. */
+/*
+ * Returns the address of a function in libcurl or in a library that libcurl uses, such as its TLS library. Returns NULL
+ * if there is no such function.
+ */
 void *libcurl_symbol(const char *name);
 
-/* Whether the program and libcurl call the same function of that name. */
+/* Returns true if the plugin and libcurl resolve this name to the same function. */
 bool libcurl_shares(const char *name);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * kube/rest/multi.h - runs a libcurl multi handle on the event loop (util/loop.h).
  *
- * There is one for REST requests, one for WebSocket connections, and one for requests in tunnels.
+ * REST requests, WebSocket connections and requests through tunnels each use a separate multi handle.
  */
 #ifndef KUBE_MULTI_H
 #define KUBE_MULTI_H
@@ -11,19 +11,25 @@
 
 struct kube_multi;
 
-/* Called from loop_run when a transfer has ended; the easy handle is still in the multi. */
+/*
+ * loop_run calls this function when a transfer has finished. The easy handle has not yet been removed from the multi
+ * handle.
+ */
 typedef void kube_multi_done(void *context, CURL *easy, CURLcode code);
 
 struct kube_multi *kube_multi_new(struct loop *loop);
-void kube_multi_free(struct kube_multi *multi); /* every easy handle must have been removed. NULL is fine */
+void kube_multi_free(struct kube_multi *multi); /* Remove all easy handles first. Accepts NULL. */
 
-/* To set options of the multi handle (CURLMOPT_…). Borrowed. */
+/* Returns the borrowed libcurl multi handle, so that the caller can set CURLMOPT_ options. */
 CURLM *kube_multi_handle(struct kube_multi *multi);
 
-/* Adds an easy handle, and uses its CURLOPT_PRIVATE and CURLOPT_PREREQFUNCTION. */
+/* Adds an easy handle. This overwrites the handle's CURLOPT_PRIVATE and CURLOPT_PREREQFUNCTION options. */
 void kube_multi_add(struct kube_multi *multi, CURL *easy, kube_multi_done *done, void *context);
 
-/* Removes it, before curl_easy_cleanup; a CONNECT_ONLY connection is closed. Safe in done. */
+/*
+ * Removes an easy handle, which must be done before curl_easy_cleanup. A CONNECT_ONLY connection is closed. It is safe
+ * to call this function from the `done` callback.
+ */
 void kube_multi_remove(struct kube_multi *multi, CURL *easy);
 
 #endif

@@ -8,8 +8,8 @@
 typedef int kube_page_visitor(void *context, const cJSON *page, struct err *err);
 
 /*
- * Calls visit for each page of the list at path, which may have a query. All pages show the moment of the first one. Blocks,
- * and stops at the first error.
+ * Calls `visit` for each page of the list at `path`, which may include a query. All pages reflect the state at the time
+ * of the first request. Blocks, and stops at the first error.
  */
 int kube_read_pages(struct kube_client *client, const char *path, int64_t deadline_ms, kube_page_visitor *visit,
 		    void *context, struct err *err) __attribute__((warn_unused_result));

@@ -1,7 +1,7 @@
 /*
- * kube/rest/patch.h - changes an object with PATCH.
+ * kube/rest/patch.h - modifies an object with a PATCH request.
  *
- * Both functions block, until the deadline at the latest. Their errors are those of kube/rest/client.h.
+ * Both functions block until the deadline at the latest, and fail with the errors of kube/rest/client.h.
  */
 #ifndef KUBE_PATCH_H
 #define KUBE_PATCH_H
@@ -15,28 +15,34 @@
 enum kube_patch_type { KUBE_PATCH_MERGE, KUBE_PATCH_STRATEGIC, KUBE_PATCH_APPLY };
 
 struct kube_patch {
-	const char *path;        /* of the object, without a query */
-	const char *subresource; /* "scale"; NULL: none */
+	const char *path;        /* The object's path, without a query. */
+	const char *subresource; /* A subresource such as "scale", or NULL. */
 	enum kube_patch_type type;
-	const char *manager; /* the field manager; NULL: the API server names one */
-	bool force;          /* KUBE_PATCH_APPLY takes over the fields of other managers */
-	bool dry_run;        /* the API server only checks the change */
+	const char *manager; /* The field manager. If NULL, the API server chooses a name. */
+	bool force;          /* With KUBE_PATCH_APPLY, take over the fields of other managers. */
+	bool dry_run;        /* If true, the API server only validates the change. */
 	int64_t deadline_ms;
 };
 
-/* Takes body, and wipes it. The caller owns *ret_object, the changed object; ret_object may be NULL. */
+/*
+ * Sends the patch. Takes ownership of `body` and wipes it. Unless ret_object is NULL, it receives the modified object,
+ * which the caller owns.
+ */
 int kube_patch(struct kube_client *client, const struct kube_patch *patch, cJSON *body, cJSON **ret_object, struct err *err)
     __attribute__((warn_unused_result));
 
-/* The patch for the object as it is now, with its resourceVersion. It leaves *ret_body NULL if nothing is to change. */
+/*
+ * Builds the patch for the current version of the object. The patch must include the object's resourceVersion. If
+ * nothing needs to change, the function leaves *ret_body NULL.
+ */
 typedef int kube_patch_maker(void *context, const cJSON *object, cJSON **ret_body, struct err *err);
 
 #define KUBE_UPDATE_TRIES 5
 
 /*
- * Patches an object that others may change at the same time. *object is the object as it was read, or NULL, and is kept
- * up to date. After a conflict the object is read again, and make is asked again; the last of KUBE_UPDATE_TRIES conflicts
- * is the error.
+ * Patches an object that others may be modifying concurrently. *object is the object as last read, or NULL, and is kept
+ * up to date. After a conflict, the function reads the object again and calls `make` again. It fails with the conflict
+ * error after KUBE_UPDATE_TRIES attempts.
  */
 int kube_update(struct kube_client *client, const struct kube_patch *patch, kube_patch_maker *make, void *context,
                 cJSON **object, struct err *err) __attribute__((warn_unused_result));

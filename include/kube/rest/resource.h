@@ -1,7 +1,8 @@
 /*
- * kube/rest/resource.h - the resources of the Kubernetes API that this program uses, and their paths. Pure.
+ * kube/rest/resource.h - lists the Kubernetes API resources that the plugin uses, and builds their paths. Sends no
+ * requests.
  *
- * Paths are new strings, and names in them are escaped.
+ * Each path is returned as a new string in which the names are URL-escaped.
  */
 #ifndef KUBE_RESOURCE_H
 #define KUBE_RESOURCE_H
@@ -11,8 +12,8 @@
 
 enum kube_resource {
 	KUBE_BUDGETS,      /* PodDisruptionBudgets */
-	KUBE_BUDGETS_BETA, /* the same before Kubernetes 1.21 */
-	KUBE_CERTIFICATES, /* of cert-manager */
+	KUBE_BUDGETS_BETA, /* PodDisruptionBudgets before Kubernetes 1.21 */
+	KUBE_CERTIFICATES, /* cert-manager Certificates */
 	KUBE_CERTIFICATE_REQUESTS,
 	KUBE_CLAIMS,       /* PersistentVolumeClaims */
 	KUBE_CLUSTER_ISSUERS,
@@ -46,37 +47,43 @@ struct kube_resource_type {
 	const char *api;    /* "/apis/apps/v1" */
 	const char *plural; /* "statefulsets" */
 	const char *kind;   /* "StatefulSet" */
-	bool is_global;     /* its objects have no namespace */
+	bool is_global;     /* True for a cluster-scoped resource. */
 };
 
 const struct kube_resource_type *kube_resource_type(enum kube_resource resource) __attribute__((returns_nonnull));
 
-/* "/api/v1/namespaces/ns/pods/consul-0". A global resource ignores namespace_name. */
+/*
+ * Returns the path of an object, such as "/api/v1/namespaces/ns/pods/consul-0". namespace_name is ignored for a
+ * cluster-scoped resource.
+ */
 char *kube_object_path(enum kube_resource resource, const char *namespace_name, const char *name)
     __attribute__((warn_unused_result));
 
-/* "/api/v1/namespaces/ns/pods?limit=500". namespace_name NULL: of all namespaces. query is escaped already, or NULL. */
+/*
+ * Returns the path of a list, such as "/api/v1/namespaces/ns/pods?limit=500". If namespace_name is NULL, the list
+ * covers all namespaces. `query` must already be URL-escaped, or be NULL.
+ */
 char *kube_list_path(enum kube_resource resource, const char *namespace_name, const char *query)
     __attribute__((warn_unused_result));
 
-/* The list of the objects that a label selector selects; NULL selects all. */
+/* Returns the path that lists the objects that match a label selector. A NULL selector matches all objects. */
 char *kube_selector_path(enum kube_resource resource, const char *namespace_name, const char *selector)
     __attribute__((warn_unused_result));
 
-/* Which lines of a container's log are wanted. A field that is 0 sets no limit. */
+/* This struct selects lines of a container's log. A field that is 0 sets no limit. */
 struct kube_log_query {
 	const char *container;
-	bool previous; /* of the container's last run */
+	bool previous; /* Read the log of the container's previous run. */
 	bool timestamps;
-	int64_t since_s;    /* the last seconds */
-	int64_t since_time; /* seconds since 1970, by the node's clock */
-	int64_t tail_lines; /* KUBE_LOG_NO_LINES: none */
+	int64_t since_s;    /* Read only lines from the last since_s seconds. */
+	int64_t since_time; /* The start time in seconds since 1970, according to the node's clock. */
+	int64_t tail_lines; /* The number of lines to read from the end. Use KUBE_LOG_NO_LINES for zero. */
 	int64_t limit_bytes;
 };
 
 #define KUBE_LOG_NO_LINES (-1)
 
-/* The answer is plain text: see wants_text of struct kube_call. */
+/* Returns the path of a container's log. The response is plain text, so set wants_text in struct kube_call. */
 char *kube_log_path(const char *namespace_name, const char *pod, const struct kube_log_query *query)
     __attribute__((warn_unused_result));
 

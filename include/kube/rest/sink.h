@@ -1,10 +1,11 @@
 /*
- * kube/rest/sink.h - a function that takes a long answer piece by piece, for kube/stream/tunnel.h and
+ * kube/rest/sink.h - defines a callback that receives a long response in chunks, for kube/stream/tunnel.h and
  * kube/stream/exec.h.
  *
- * It is called from loop_run with a few KiB at a time (at most KUBE_WEBSOCKET_MESSAGE_MAX), in order. It may block
- * briefly, as writing to a file does: nothing is read meanwhile, so a slow sink slows the sender instead of filling
- * memory. If it fails (-1), the request ends with its err. It must not free the request.
+ * loop_run calls the sink with the chunks in order, a few KiB at a time (at most KUBE_WEBSOCKET_MESSAGE_MAX). The sink
+ * may block briefly, for example to write to a file. Nothing is read during that time, so a slow sink slows down the
+ * sender instead of filling memory. If the sink returns -1, the request fails with the sink's error. The sink must not
+ * free the request.
  */
 #ifndef KUBE_SINK_H
 #define KUBE_SINK_H

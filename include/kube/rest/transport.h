@@ -1,7 +1,8 @@
 /*
- * kube/rest/transport.h - what all connections to the API server share: TLS, credentials, error messages.
+ * kube/rest/transport.h - provides the TLS settings, credentials and error messages that all connections to the API
+ * server share.
  *
- * Below kube/rest/client.h and kube/stream/websocket.h.
+ * kube/rest/client.h and kube/stream/websocket.h are built on this module.
  */
 #ifndef KUBE_TRANSPORT_H
 #define KUBE_TRANSPORT_H
@@ -17,96 +18,118 @@
 struct kube_transport;
 
 /*
- * Loads libcurl, and checks the server's URL and the certificates. ERR_CONFIG: an unreadable certificate, a key that
- * does not fit, an encrypted key (there is no prompt), or credentials for a plain http server. config and command must
- * outlive the transport. Keys are never written to files.
+ * Loads libcurl, and validates the server URL and the certificates. Fails with ERR_CONFIG if a certificate is
+ * unreadable, if the key does not match the certificate, if the key is encrypted (there is no password prompt), or if
+ * credentials are configured for a plain HTTP server. config and command must outlive the transport. Keys are never
+ * written to files.
  */
 int kube_transport_new(const struct kube_config *config, const char *command, struct kube_transport **ret_transport,
 		       struct err *err) __attribute__((warn_unused_result));
 void kube_transport_free(struct kube_transport *transport);
 
 /*
- * A new easy handle for this API server: TLS 1.2 or newer, the config's proxy or none, HTTP/1.1, no redirects, the
- * current client certificate. The caller sets the URL.
+ * Returns a new easy handle for this API server. The handle uses TLS 1.2 or newer, HTTP/1.1, the configured proxy (if
+ * any) and the current client certificate, and does not follow redirects. The caller sets the URL.
  */
 CURL *kube_transport_easy(struct kube_transport *transport);
 
 /*
- * The headers of one request: Authorization (https only; the token file is read again when a minute old),
- * Impersonate-…, User-Agent, Kubectl-Command, Kubectl-Session. At most KUBE_TRANSPORT_HEADERS_MAX. Appends to *list.
- * The caller frees the secret list with kube_transport_headers_free.
+ * kube_transport_headers appends the headers for one request to *list: Authorization (only over HTTPS), Impersonate-…,
+ * User-Agent, Kubectl-Command and Kubectl-Session. It appends at most KUBE_TRANSPORT_HEADERS_MAX headers, and rereads
+ * the token file if it was last read a minute ago. The list contains secrets, so the caller must free it with
+ * kube_transport_headers_free.
  */
 #define KUBE_TRANSPORT_HEADERS_MAX (IMPERSONATION_MAX + 16)
 int kube_transport_headers(struct kube_transport *transport, struct curl_slist **list, struct err *err)
 	__attribute__((warn_unused_result));
 void kube_transport_headers_free(struct curl_slist *list);
 
-/* Whether these headers name another user. */
+/* Returns true if the configuration impersonates another user. */
 bool kube_transport_impersonates(const struct kube_transport *transport);
 
-/* ----------------------------------------------------------------------------- credential plugins
- * If config->exec is set, a plugin provides the credentials. It runs when the first request waits for them, once for
- * all that wait, and again when the credentials have expired or the server answers 401 (if they came expired: only
- * then). A user may be logging in: it runs on when a request gives up, until the transport is freed. So a request
+/*
+ * ----------------------------------------------------------------------------- credential plugins
+ * If config->exec is set, a credential plugin provides the credentials. It runs when the first request needs
+ * credentials, and one run serves all waiting requests. It runs again when the credentials expire or the server
+ * responds with 401. Credentials that were already expired on arrival are replaced only after a 401. Because the user
+ * may be in the middle of logging in, the credential plugin keeps running after a request times out, until the
+ * transport is freed.
  *
- *  1. checks kube_transport_is_ready, and if not, waits (kube_transport_wait) until its own deadline,
- *  2. connects, with a new easy handle, or an old one after kube_transport_identify,
- *  3. remembers the generation of its credentials; after a 401, kube_transport_renew tells whether to start again from
- *     1, once.
+ * Each request must follow these steps:
  *
- * Without a plugin the credentials are always ready, and a 401 is final.
+ *  1. Call kube_transport_is_ready. If it returns false, call kube_transport_wait, and wait until the request's own
+ *     deadline at the latest.
+ *  2. Connect, using either a new easy handle or an old handle that was updated with kube_transport_identify.
+ *  3. Remember the generation of the credentials. After a 401, call kube_transport_renew. If it returns true, start
+ *     again from step 1, but only once.
+ *
+ * Without a credential plugin, the credentials are always ready, and a 401 is not retried.
  */
 struct kube_transport_wait {
-	/* Called once, from loop_run: send the request; or err: there are no credentials. */
+	/*
+	 * loop_run calls this function once. If err is NULL, the request can be sent. Otherwise err explains why there
+	 * are no credentials.
+	 */
 	void (*ready)(void *context, const struct err *err);
 	void *context;
 
-	/* internal */
+	/* The following fields are private. */
 	struct kube_transport_wait *next;
-	struct kube_transport_wait **place; /* NULL: not waiting */
+	struct kube_transport_wait **place; /* NULL if the request is not waiting. */
 };
 
-/* The loop for plugins; set it before the first wait. */
+/* Sets the event loop on which credential plugins run. Call this function before the first kube_transport_wait. */
 void kube_transport_set_loop(struct kube_transport *transport, struct loop *loop);
 
 bool kube_transport_is_ready(const struct kube_transport *transport);
 
-/* wait must not move until ready is called, or kube_transport_unwait, which does nothing if it is not waiting. */
+/*
+ * `wait` must not be moved in memory until its `ready` callback or kube_transport_unwait is called.
+ * kube_transport_unwait does nothing if the request is not waiting.
+ */
 void kube_transport_wait(struct kube_transport *transport, struct kube_transport_wait *wait);
 void kube_transport_unwait(struct kube_transport *transport, struct kube_transport_wait *wait);
 
 /*
- * Blocks until there are credentials. For commands that run long: a login may take more time than one of their requests
- * has. Errors are those of a request.
+ * Blocks until credentials are available. Long-running commands use this function, because a login may take longer than
+ * the timeout of a single request. Fails with the same errors as a request.
  */
 int kube_transport_log_in(struct kube_transport *transport, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The error for a wait that took too long: "… exec: executable X has not ended within 10.0 s". Returns -1. */
+/* Sets the error for a request that timed out while waiting for the credential plugin. Returns -1. */
 int kube_transport_wait_error(const struct kube_transport *transport, struct err *err);
 
 unsigned kube_transport_generation(const struct kube_transport *transport);
 bool kube_transport_renew(struct kube_transport *transport, unsigned generation);
 
-/* Sets the client certificate from the plugin, if any. Connections with another certificate are not reused. */
+/*
+ * Sets the credential plugin's client certificate, if any, on the easy handle. Connections that used a different
+ * certificate are not reused.
+ */
 void kube_transport_identify(struct kube_transport *transport, CURL *easy);
 
 /*
- * The beginning of CURLOPT_URL, without a trailing slash. With tls-server-name it has that name, while the easy handle
- * connects to the configured host. The authority is the configured "host:port", for messages and for the Host header,
- * which must always be set. Borrowed.
+ * kube_transport_url returns the prefix for CURLOPT_URL, without a trailing slash. If tls-server-name is set, the URL
+ * contains that name, but the easy handle still connects to the configured host.
+ *
+ * kube_transport_authority returns the configured "host:port". It is used in messages and in the Host header, which the
+ * caller must always set. Both strings are borrowed.
  */
 const char *kube_transport_url(const struct kube_transport *transport);
 const char *kube_transport_authority(const struct kube_transport *transport);
 
-/* "http://HOST:PORT (HTTPS_PROXY)": the proxy, for messages; NULL: none. Borrowed. */
+/*
+ * Returns a borrowed description of the proxy for messages, such as "http://HOST:PORT (HTTPS_PROXY)", or NULL if no
+ * proxy is used.
+ */
 const char *kube_transport_proxy(const struct kube_transport *transport);
 
 /*
- * Sets err for a failed connection, with kubectl's messages: "The connection to the server HOST:PORT was refused - did
- * you specify the right host or port?", "Unable to connect to the server: …" (unknown authority, name mismatch, expired
- * certificate, time-out, DNS …), with a hint. detail is CURLOPT_ERRORBUFFER's text; the easy handle has the system's
- * error. Returns -1.
+ * Sets err and a hint for a failed connection, and returns -1. The messages follow kubectl: "The connection to the
+ * server HOST:PORT was refused - did you specify the right host or port?", or "Unable to connect to the server: …" for
+ * an unknown CA, a name mismatch, an expired certificate, a timeout, a DNS failure and so on. `detail` is the text of
+ * CURLOPT_ERRORBUFFER. The operating system's error is read from the easy handle.
  */
 int kube_transport_easy_error(const struct kube_transport *transport, CURL *easy, CURLcode code, const char *detail,
 			      struct err *err);

@@ -6,7 +6,7 @@
 #include "util/json.h"
 #include "util/str.h"
 
-/* A call of a batch is the first member of this. */
+/* `call` must be the first member, so that entry_of can convert a call pointer to an entry pointer. */
 struct entry {
 	struct kube_call call;
 	char *path;
@@ -94,7 +94,7 @@ struct kube_call *kube_batch_find(const struct kube_batch *batch, const char *pa
 	return NULL;
 }
 
-/* reason NULL: there was no answer in time. */
+/* Cancels an unfinished call, and sets its error to `reason`. If reason is NULL, the error is a timeout. */
 static void cancel(struct kube_batch *batch, struct kube_call *call, const struct err *reason)
 {
 	if (entry_of(call)->state == ENTRY_ENDED)
@@ -147,7 +147,7 @@ int kube_batch_wait_until(struct kube_batch *batch, int64_t until_ms, struct err
 	return run(batch, have_all_ended, batch, until_ms, err);
 }
 
-/* Each call ends at the deadline by itself, with an error that names it. */
+/* No overall deadline is needed, because each call times out on its own with an error that identifies the request. */
 int kube_batch_wait(struct kube_batch *batch, struct err *err)
 {
 	return kube_batch_wait_until(batch, CLOCK_NEVER, err);

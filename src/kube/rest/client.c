@@ -1,4 +1,4 @@
-/* The client starts and ends requests; each request is sent, read and repeated by itself. */
+/* The client starts and cancels requests. Each request then handles its own sending, response and retries. */
 #include "kube/rest/client.h"
 
 #include <assert.h>
@@ -16,7 +16,7 @@
 #include "util/str.h"
 #include "warning.h"
 
-/* Most idle requests that are kept for reuse, each with an easy handle of a few KiB. */
+/* This is the maximum number of idle requests that are kept for reuse. Each has a libcurl easy handle of a few KiB. */
 #define SPARE_MAX 16
 
 #define READ_BUFFER_BYTES  65536L
@@ -26,7 +26,7 @@
 #define EXCERPT_MAX        120
 #define EXCERPT_READ       1024
 #define LOG_VERBOSITY      6
-/* CURLE_TOO_LARGE, which libcurl has from 8.6. */
+/* This is the value of CURLE_TOO_LARGE, which is defined only in libcurl 8.6 and later. */
 #define LIBCURL_TOO_LARGE 100
 
 struct kube_client {
@@ -35,8 +35,8 @@ struct kube_client {
 	const struct kube_client_options *options;
 	struct kube_transport *transport;
 	struct kube_multi *multi;
-	struct kube_request *active; /* doubly linked */
-	struct kube_request *spare;  /* linked by next: reuses their easy handles */
+	struct kube_request *active; /* A doubly linked list of the requests in progress. */
+	struct kube_request *spare;  /* A singly linked list of idle requests, kept for their easy handles. */
 	size_t spare_count;
 	struct kube_websocket_pool *pool;
 	void (*release_pool)(struct kube_websocket_pool *pool);
@@ -44,10 +44,10 @@ struct kube_client {
 };
 
 enum request_state {
-	REQUEST_RUNNING,      /* in the multi; its timer is the deadline */
-	REQUEST_WAITING,      /* until it is sent again */
-	REQUEST_UNIDENTIFIED, /* until there are credentials; its timer is the deadline */
-	REQUEST_ENDED,        /* the result is in the call; done is called when the timer fires */
+	REQUEST_RUNNING,      /* libcurl is running the request. The timer is set to the deadline. */
+	REQUEST_WAITING,      /* The request is waiting to be retried. */
+	REQUEST_UNIDENTIFIED, /* The request is waiting for credentials. The timer is set to the deadline. */
+	REQUEST_ENDED,        /* The result is stored in the call. `done` is called when the timer fires. */
 };
 
 struct kube_request {
@@ -59,17 +59,17 @@ struct kube_request {
 	void *context;
 	enum request_state state;
 	int64_t deadline_ms;
-	int64_t begun_ms; /* the call */
-	int64_t sent_ms;  /* this attempt */
+	int64_t begun_ms; /* When the call was started. */
+	int64_t sent_ms;  /* When the current attempt was sent. */
 	struct loop_timer *timer;
 	CURL *easy;
 	struct curl_slist *headers;
 	struct kube_transport_wait credentials;
-	unsigned generation; /* of its credentials */
-	bool was_renewed;    /* repeated with new credentials, once */
-	struct buf body;     /* of the answer */
+	unsigned generation; /* The generation of the credentials that were sent. */
+	bool was_renewed;    /* True after the single retry with new credentials. */
+	struct buf body;     /* The response body. */
 	size_t header_bytes;
-	int64_t retry_after_s; /* -1: no such header */
+	int64_t retry_after_s; /* -1 if the response has no valid Retry-After header. */
 	bool is_too_large;
 	char detail[CURL_ERROR_SIZE];
 };
@@ -85,7 +85,7 @@ static void request_free(struct kube_request *request)
 	free(request);
 }
 
-/* Cancels the attempt. */
+/* Cancels the current attempt, and resets the request for another attempt. */
 static void request_abandon(struct kube_request *request)
 {
 	kube_transport_unwait(request->client->transport, &request->credentials);
@@ -100,7 +100,7 @@ static void request_abandon(struct kube_request *request)
 	request->detail[0] = '\0';
 }
 
-/* Moves a request to the spare ones, or frees it. */
+/* Moves a request to the list of idle requests, or frees it if that list is full. */
 static void put_back(struct kube_request *request)
 {
 	struct kube_client *client = request->client;
@@ -122,7 +122,7 @@ static void put_back(struct kube_request *request)
 	client->spare_count++;
 }
 
-/* The result is in the call: calls done, which may free the client. */
+/* Finishes a request whose result is already stored in the call. The `done` callback may free the client. */
 static void request_end(struct kube_request *request)
 {
 	struct kube_call *call = request->call;
@@ -135,7 +135,7 @@ static void request_end(struct kube_request *request)
 
 /* ----------------------------------------------------------------------------------------- results */
 
-/* Ends the request from the loop, because kube_client_start must not call done. */
+/* Schedules the request to finish from the event loop, because kube_client_start must not call `done` directly. */
 static void end_soon(struct kube_request *request)
 {
 	request->state = REQUEST_ENDED;
@@ -187,7 +187,10 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 {
 	const long status = request->call->http_status;
 
-	/* After the status line, that is how libcurl reports a header line above its own limit. */
+	/*
+	 * libcurl also reports an oversized header line as CURLE_OUT_OF_MEMORY, but only after it has received the
+	 * status line.
+	 */
 	if (code == CURLE_OUT_OF_MEMORY && status == 0)
 		return err_set(err, ERR_FAILED, "%s %s: this program has run out of memory",
 		               kube_method_name(request->call->method), request->call->path);
@@ -203,7 +206,10 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 
 /* ----------------------------------------------------------------------------------------- retries */
 
-/* Whether the connection broke, as when a server restarts, and was not refused. */
+/*
+ * Returns true if an established connection was lost, for example because the server restarted. A refused connection
+ * does not count.
+ */
 static bool is_broken(CURLcode code, const char *detail)
 {
 	const bool is_transfer = code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR || code == CURLE_GOT_NOTHING ||
@@ -211,13 +217,13 @@ static bool is_broken(CURLcode code, const char *detail)
 	const bool is_handshake =
 	    code == CURLE_SSL_CONNECT_ERROR && (strstr(detail, "SSL_ERROR_SYSCALL") || strstr(detail, "reset by peer"));
 
-	/* If a proxy refused the connection, it will do so again. */
+	/* If a proxy refused the connection, it would also refuse a retry. */
 	if (strstr(detail, "CONNECT"))
 		return false;
 	return (is_transfer || is_handshake) && !strstr(detail, "alert") && !strstr(detail, "certificate required");
 }
 
-/* The pause before the next attempt; -1: there is none. */
+/* Returns the delay before the next attempt, or -1 if the request must not be retried. */
 static int64_t retry_delay_ms(const struct kube_request *request, CURLcode code)
 {
 	const struct kube_call *call = request->call;
@@ -240,7 +246,7 @@ static int64_t retry_delay_ms(const struct kube_request *request, CURLcode code)
 
 /* ----------------------------------------------------------------------------------------- the log */
 
-/* As kubectl -v 6: request, status and time, never headers or bodies. */
+/* Logs the request, its status and its duration, like `kubectl -v 6`. Headers and bodies are never logged. */
 static void log_attempt(const struct kube_request *request)
 {
 	const struct kube_call *call = request->call;
@@ -270,7 +276,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *context)
 	return 0;
 }
 
-/* The value of a header line with this name ("date:"); a new string; NULL: another header. */
+/* If the line is the header `name` (for example "date:"), returns its value as a new string. Otherwise returns NULL. */
 static char *header_value(const char *line, size_t length, const char *name)
 {
 	const size_t name_length = strlen(name);
@@ -280,7 +286,7 @@ static char *header_value(const char *line, size_t length, const char *name)
 	return str_trim(line + name_length, length - name_length);
 }
 
-/* As in kubectl, only a number of seconds leads to a retry, not a date. */
+/* Returns the Retry-After value in seconds, or -1. As in kubectl, a date is not accepted. */
 static int64_t parse_retry_after(const char *text)
 {
 	int64_t seconds;
@@ -311,7 +317,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *context)
 	return length;
 }
 
-/* The server does not accept the credentials: a plugin may have new ones. */
+/* Returns true if the server rejected the credentials and a credential plugin may be able to provide new ones. */
 static bool is_worth_new_credentials(const struct kube_request *request, CURLcode code)
 {
 	return code == CURLE_OK && request->call->http_status == 401 && !request->was_renewed &&
@@ -426,7 +432,7 @@ static void on_credentials(void *context, const struct err *err)
 	request_end(request);
 }
 
-/* Starts an attempt. Errors also end the request from the loop. */
+/* Starts an attempt. Even an immediate error is reported later, from the event loop. */
 static void request_send(struct kube_request *request)
 {
 	struct kube_transport *transport = request->client->transport;
@@ -442,7 +448,7 @@ static void request_send(struct kube_request *request)
 	kube_transport_wait(transport, &request->credentials);
 }
 
-/* The hint tells whether there was a connection. */
+/* Sets the timeout error. If no connection was established, adds a hint about that. */
 static int timed_out(struct kube_request *request, struct err *err)
 {
 	const struct kube_call *call = request->call;
@@ -488,7 +494,7 @@ static void on_timer(void *context)
 	request_end(request);
 }
 
-/* An idle request with its easy handle. */
+/* Returns a new idle request with a configured easy handle. */
 static struct kube_request *request_new(struct kube_client *client)
 {
 	struct kube_request *request = xcalloc(1, sizeof(*request));
@@ -501,9 +507,12 @@ static struct kube_request *request_new(struct kube_client *client)
 	request->retry_after_s = -1;
 	request->credentials = (struct kube_transport_wait){ .ready = on_credentials, .context = request };
 	curl->easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_2TLS);
-	/* Over plain http all requests would wait for the first answer, to learn that it is not HTTP/2. */
+	/*
+	 * PIPEWAIT is disabled for plain HTTP, because all requests would wait for the first response only to find that
+	 * the server does not use HTTP/2.
+	 */
 	curl->easy_setopt(easy, CURLOPT_PIPEWAIT, str_starts_with(client->config->server, "https://") ? 1L : 0L);
-	/* KUBE_BODY_MAX limits the decompressed size. Without zlib this has no effect. */
+	/* KUBE_BODY_MAX limits the decompressed size. This option has no effect if libcurl was built without zlib. */
 	if (!client->options->disable_compression)
 		curl->easy_setopt(easy, CURLOPT_ACCEPT_ENCODING, "gzip");
 	curl->easy_setopt(easy, CURLOPT_BUFFERSIZE, READ_BUFFER_BYTES);
@@ -705,7 +714,7 @@ int kube_get_optional(struct kube_client *client, const char *path, int64_t dead
 	return status;
 }
 
-/* The next request tells of a login that has failed. */
+/* A failed login is ignored here, because the next request reports it. */
 int kube_client_sleep(struct kube_client *client, int64_t milliseconds, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;

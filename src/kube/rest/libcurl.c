@@ -24,7 +24,10 @@ const struct libcurl *curl = &functions;
 
 #ifdef KUBECTL_CONSUL_STATIC
 
-/* All functions that are found by name: libcurl's, and those of libssl for transport_tls.c. */
+/*
+ * This table lists all functions that are looked up by name: libcurl's functions, and the libssl functions that
+ * transport_tls.c needs.
+ */
 static const struct {
 	const char *name;
 	void (*function)(void);
@@ -62,12 +65,12 @@ bool libcurl_shares(const char *name)
 #else
 
 #ifdef __APPLE__
-#define LIBRARY "@rpath/libcurl.4.dylib" /* Homebrew's, which uses the same OpenSSL; not the system's */
+#define LIBRARY "@rpath/libcurl.4.dylib" /* Homebrew's libcurl, which uses the same OpenSSL as the plugin. */
 #else
 #define LIBRARY "libcurl.so.4"
 #endif
 
-static void *library; /* never closed: libraries below it register exit handlers */
+static void *library; /* Never closed, because its dependencies register exit handlers. */
 
 static int open_library(struct err *err)
 {
@@ -117,7 +120,10 @@ static int find_functions(struct libcurl *ret_functions, struct err *err)
 			err_set(err, ERR_FAILED, "this libcurl cannot be used: it lacks %s", symbols[i].name);
 			return err_hint(err, "install libcurl %s or newer", OLDEST_VERSION_TEXT);
 		}
-		/* ISO C does not convert object pointers to function pointers; in POSIX they have the same bits. */
+		/*
+		 * ISO C does not allow converting an object pointer to a function pointer, but POSIX guarantees that
+		 * they have the same representation.
+		 */
 		memcpy((char *)ret_functions + symbols[i].offset, &address, sizeof(address));
 	}
 	return 0;

@@ -1,6 +1,6 @@
 /*
- * libcurl's callbacks only change watches and timers of the loop, whose callbacks then call libcurl. Finished transfers
- * are read after each of these calls.
+ * libcurl's callbacks only update the event loop's watches and timers. The event loop's callbacks then call libcurl,
+ * and collect the finished transfers after each call.
  */
 #include "kube/rest/multi.h"
 
@@ -17,10 +17,10 @@ struct kube_multi {
 	struct loop_timer *timer;
 	struct loop_timer *wake_timer;
 	size_t transfer_count;
-	bool finishing; /* done callbacks are running: finish_transfers frees the struct, not kube_multi_free */
+	bool finishing; /* True during `done` callbacks. kube_multi_free then defers the free to finish_transfers. */
 };
 
-/* CURLOPT_PRIVATE of an added easy handle points to this. */
+/* The CURLOPT_PRIVATE option of each added easy handle points to this struct. */
 struct transfer {
 	kube_multi_done *done;
 	void *context;
@@ -37,7 +37,10 @@ static void finish_transfer(const CURLMsg *message)
 		transfer->done(transfer->context, message->easy_handle, message->data.result);
 }
 
-/* Calls done for each finished transfer. done may add and remove handles, and free the multi. */
+/*
+ * Calls the `done` callback of each finished transfer. A callback may add and remove handles, and may free the
+ * kube_multi.
+ */
 static void finish_transfers(struct kube_multi *multi)
 {
 	const CURLMsg *message;
@@ -96,8 +99,9 @@ static int on_timer_wish(CURLM *handle, long timeout_ms, void *context)
 }
 
 /*
- * With CURLOPT_PIPEWAIT, transfers wait to learn whether a new connection speaks HTTP/2. If it does not, libcurl 8.14
- * leaves them waiting until its answer is complete. No call wakes them, but the removal of any handle does.
+ * Wakes up transfers that are waiting because of CURLOPT_PIPEWAIT. Such transfers wait to find out whether a new
+ * connection supports HTTP/2. If it does not, libcurl 8.14 leaves them waiting until the first response is complete.
+ * libcurl has no function to wake them, but removing any handle has that effect.
  */
 static void wake_waiting(void *context)
 {
@@ -111,7 +115,7 @@ static void wake_waiting(void *context)
 	curl->easy_cleanup(easy);
 }
 
-/* A transfer has its connection, and is about to send. */
+/* libcurl calls this function when a transfer is connected and is about to send its request. */
 static int on_connected(void *context, char *remote_ip, char *local_ip, int remote_port, int local_port)
 {
 	struct kube_multi *multi = context;

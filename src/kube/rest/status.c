@@ -11,23 +11,24 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of the server's text in an error. */
+/* These constants limit how much of the server's text is included in an error. */
 #define MESSAGE_SHOWN ((size_t)4096)
 #define CAUSE_SHOWN   ((size_t)500)
 #define CAUSES_SHOWN  50
 #define WORD_SHOWN    ((size_t)100)
 #define BODY_SHOWN    ((size_t)200)
 #define PROXY_WORDS   "a proxy before the API server blocks exec and port-forward: "
-/* Most bytes that are read of a body that is not a Status. */
+/* This is the maximum number of bytes that are examined in a body that is not a Status. */
 #define BODY_READ ((size_t)64 * 1024)
 
-/* ---------------------------------------------------------------------------------------- by status
- * The messages of apimachinery's NewGenericServerResponse, for bodies that are not a Status.
+/*
+ * ---------------------------------------------------------------------------------------- by status
+ * These messages follow apimachinery's NewGenericServerResponse, and are used for bodies that are not a Status.
  */
 struct meaning {
 	long http_status;
 	enum err_kind kind;
-	const char *reason; /* as a Status would have it */
+	const char *reason; /* The reason that a Status object would contain. */
 	const char *message;
 };
 
@@ -103,7 +104,7 @@ const char *kube_status_text(long http_status)
 
 /* ------------------------------------------------------------------------------------- other bodies */
 
-/* On one line, printable. */
+/* Returns a printable, single-line copy of the text. */
 static char *one_line(const char *text, size_t max_bytes)
 {
 	_cleanup_free_ char *line = str_one_line(text, BODY_READ);
@@ -111,7 +112,7 @@ static char *one_line(const char *text, size_t max_bytes)
 	return str_visible(line, max_bytes);
 }
 
-/* The text between <title> and </title>, or NULL. A new string. */
+/* Returns the text between <title> and </title> as a new string, or NULL. */
 static char *html_title(const char *html)
 {
 	const char *start = strcasestr(html, "<title"), *end;
@@ -128,7 +129,7 @@ static bool is_html(const char *text)
 	       strcasestr(text, "<title");
 }
 
-/* HTML without its tags. A new string. */
+/* Returns the HTML without its tags, as a new string. */
 static char *html_words(const char *html)
 {
 	struct buf words = BUF_TEXT;
@@ -147,7 +148,7 @@ static char *html_words(const char *html)
 	return buf_detach(&words);
 }
 
-/* The text of a body that is not a Status, short and on one line; may be "". A new string. */
+/* Returns a short, single-line excerpt of a body that is not a Status. The result is a new string, and may be "". */
 static char *body_words(const char *body, size_t length)
 {
 	_cleanup_free_ char *text = length ? xstrndup(body, length < BODY_READ ? length : BODY_READ) : xstrdup("");
@@ -163,7 +164,7 @@ static char *body_words(const char *body, size_t length)
 
 /* ------------------------------------------------------------------------------------------- hints */
 
-/* A word that is safe in a shell command; NULL: it is not. */
+/* Returns a copy of the word if it is safe to use in a shell command, and NULL otherwise. */
 static char *safe_word(const char *text, size_t length)
 {
 	static const char safe[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-/";
@@ -173,7 +174,10 @@ static char *safe_word(const char *text, size_t length)
 	return xstrndup(text, length);
 }
 
-/* The word in quotes after mark, if it is safe, else NULL. A new string. */
+/*
+ * Returns a copy of the quoted word that follows `mark`, or NULL if the word is missing or is not safe to use in a
+ * shell command.
+ */
 static char *quoted_after(const char *message, const char *mark)
 {
 	const char *start = strstr(message, mark);
@@ -184,7 +188,10 @@ static char *quoted_after(const char *message, const char *mark)
 	return safe_word(start, strcspn(start, "\""));
 }
 
-/* 'User "U" cannot VERB resource "R" in API group "G" in the namespace "NS"': which permission is missing. */
+/*
+ * Adds a hint about the missing permission. The message has the form 'User "U" cannot VERB resource "R" in API group
+ * "G" in the namespace "NS"'.
+ */
 static int hint_forbidden(const struct connection_flags *connection, const char *message, struct err *err)
 {
 	const char *cannot = strstr(message, " cannot ");
@@ -225,7 +232,10 @@ static int hint(const struct connection_flags *connection, long http_status, con
 
 /* ---------------------------------------------------------------------------------------- the error */
 
-/* A 422 with causes: 'The KIND "NAME" is invalid: FIELD: MESSAGE', several as "[…, …]". False without causes. */
+/*
+ * Sets the error for a 422 response with causes: 'The KIND "NAME" is invalid: FIELD: MESSAGE'. Several causes are
+ * formatted as "[…, …]". Returns false if the Status has no causes.
+ */
 static bool set_invalid(const cJSON *status, struct err *err)
 {
 	const cJSON *causes = json_at(status, "details.causes");
@@ -339,7 +349,10 @@ int kube_status_error(const struct connection_flags *connection, long http_statu
 
 /* ---------------------------------------------------------------------------------------- upgrades */
 
-/* 'pods "consul-0" is forbidden: ' without a reason, or with RBAC's trouble with a binding. */
+/*
+ * Returns true if a message such as 'pods "consul-0" is forbidden: ' gives no reason, or only reports an RBAC problem
+ * with a binding.
+ */
 static bool lacks_reason(const char *message)
 {
 	static const char forbidden[] = " is forbidden:";
@@ -352,7 +365,10 @@ static bool lacks_reason(const char *message)
 	return !*reason || str_starts_with(reason, "RBAC: ");
 }
 
-/* The part of a path between mark and one of ends; NULL: there is none, or it is not a safe word. New string. */
+/*
+ * Returns a copy of the part of the path between `mark` and the first character in `ends`. Returns NULL if that part is
+ * missing or is not safe to use in a shell command.
+ */
 static char *path_part(const char *path, const char *mark, const char *ends)
 {
 	const char *part = strstr(path, mark);
@@ -361,8 +377,9 @@ static char *path_part(const char *path, const char *mark, const char *ends)
 }
 
 /*
- * Whether a proxy answered. Kubernetes refuses an upgrade with a Status, the kubelet with a line of text and 404 or
- * 500; both report missing upgrade headers.
+ * Returns true if the response shows that a proxy interfered with the upgrade. Kubernetes rejects an upgrade with a
+ * Status, and the kubelet rejects it with a line of text and status 404 or 500. Both report missing upgrade headers,
+ * which means that a proxy dropped them.
  */
 static bool is_of_proxy(long http_status, const char *body, size_t length, const struct err *err)
 {

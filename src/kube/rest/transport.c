@@ -12,7 +12,7 @@
 #include "util/random.h"
 #include "util/str.h"
 
-/* As kubectl's dialer. */
+/* These values match kubectl's dialer. */
 #define CONNECT_TIMEOUT_MS 30000L
 #define KEEPALIVE_S        30L
 #define TOKEN_MAX          ((size_t)64 * 1024)
@@ -59,8 +59,8 @@ static int check_credentials(const struct kube_transport *transport, struct err 
 }
 
 /*
- * libcurl compares the certificate with the host in the URL. So for another expected name, the URL has that name, and
- * CURLOPT_CONNECT_TO the real host.
+ * libcurl verifies the certificate against the host in the URL. To verify a different name (tls-server-name), the URL
+ * contains that name, and CURLOPT_CONNECT_TO contains the real host.
  */
 static void set_url(struct kube_transport *transport)
 {
@@ -170,8 +170,9 @@ static int close_on_exec(void *context, curl_socket_t fd, curlsocktype purpose)
 }
 
 /*
- * Keeps libcurl from reading the environment: "" means no proxy, and no host is exempt from a given one. TLS to the
- * proxy is always verified, without a client certificate.
+ * Configures the proxy explicitly, so that libcurl ignores the proxy environment variables. An empty CURLOPT_PROXY
+ * disables the proxy, and an empty CURLOPT_NOPROXY exempts no host. A TLS connection to the proxy is always verified,
+ * and does not use a client certificate.
  */
 static void apply_proxy(const struct kube_transport *transport, CURL *easy)
 {
@@ -192,7 +193,7 @@ static void apply_proxy(const struct kube_transport *transport, CURL *easy)
 	curl->easy_setopt(easy, CURLOPT_PROXYUSERNAME, proxy->user);
 	curl->easy_setopt(easy, CURLOPT_PROXYPASSWORD, proxy->password);
 	curl->easy_setopt(easy, CURLOPT_HEADEROPT, (long)CURLHEADER_SEPARATE);
-	/* "Retry-After" and "Date" must come from the server. */
+	/* Ignore the proxy's headers, because "Retry-After" and "Date" must come from the API server. */
 	curl->easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
 	if (proxy->kind != KUBE_PROXY_HTTPS)
 		return;
@@ -218,14 +219,14 @@ CURL *kube_transport_easy(struct kube_transport *transport)
 	curl->easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 #if LIBCURL_VERSION_NUM >= 0x075700
 	/*
-	 * Without this, cancelling waits for the thread that resolves the name, which may take longer than a
+	 * Without this option, canceling a request waits for the DNS resolver thread, which may take longer than the
 	 * deadline.
 	 */
 	curl->easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
 #endif
 	curl->easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
 	curl->easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
-	curl->easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L); /* a path with ".." must stay as it is */
+	curl->easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L); /* Do not normalize ".." in paths. */
 	curl->easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	curl->easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_TIMEOUT_MS);
 	curl->easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
@@ -264,7 +265,10 @@ static int read_token_file(const char *path, char **ret_token, struct err *err)
 	return 0;
 }
 
-/* If the file cannot be read, the last token is used: it may just be changing. */
+/*
+ * Rereads the token file if the cached token is too old. If the file cannot be read, the previous token is kept,
+ * because the file may be in the middle of an update.
+ */
 static int refresh_token(struct kube_transport *transport, struct err *err)
 {
 	const int64_t now_ms = clock_monotonic_ms();

@@ -1,4 +1,4 @@
-/* Errors of connections, with kubectl's messages. */
+/* This file converts connection failures to errors with kubectl's messages. */
 #include "transport_state.h"
 
 #include <errno.h>
@@ -9,19 +9,19 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of libcurl's message that are shown. */
+/* This is the maximum number of bytes of libcurl's message that are shown. */
 #define DETAIL_MAX 300
 
-/* libcurl's description of a failed connection. */
+/* This struct holds libcurl's description of a failed connection. */
 struct transport_failure {
 	CURLcode code;
 	const char *detail;
-	long os_errno;            /* 0: unknown; likewise below */
-	long connect_status;      /* the proxy's answer to CONNECT */
-	CURLproxycode proxy_code; /* the answer of a SOCKS proxy */
+	long os_errno;            /* This field and the following fields are 0 if unknown. */
+	long connect_status;      /* The HTTP status of the proxy's response to CONNECT. */
+	CURLproxycode proxy_code; /* The result code of a SOCKS proxy. */
 };
 
-/* A part of a message of libcurl or OpenSSL, and Go's message for it. */
+/* This struct maps a substring of a libcurl or OpenSSL message to the equivalent Go message. */
 struct wording {
 	const char *detail;
 	const char *words;
@@ -213,7 +213,7 @@ static int no_authorities_error(const char *detail, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- proxies */
 
-/* Begins Go's message if the proxy cannot be reached. */
+/* Go's message starts with this prefix if the proxy is unreachable. */
 #define PROXY_PREFIX "proxyconnect tcp: "
 
 static int proxy_connect_error(const struct kube_proxy *proxy, long os_errno, struct err *err)
@@ -225,7 +225,7 @@ static int proxy_connect_error(const struct kube_proxy *proxy, long os_errno, st
 	return unable(err, PROXY_PREFIX "dial tcp %s: connect: %s", proxy->address, reason);
 }
 
-/* The proxy's answer to CONNECT was not 2xx. */
+/* Sets the error for a proxy that responded to CONNECT with a status other than 2xx. */
 static int proxy_answer_error(const struct kube_proxy *proxy, long status, struct err *err)
 {
 	_cleanup_free_ char *number = xasprintf("unknown status code %ld", status);
@@ -241,7 +241,7 @@ static int proxy_answer_error(const struct kube_proxy *proxy, long status, struc
 	                proxy->shown);
 }
 
-/* Go's message for a SOCKS error; NULL: none. */
+/* Returns Go's message for a SOCKS error, or NULL if there is no equivalent. */
 static const char *socks_words(CURLproxycode code)
 {
 	static const struct {
@@ -325,7 +325,7 @@ static int explain_proxy_failure(const struct kube_transport *transport, const s
 	return 0;
 }
 
-/* Sets err and returns -1 if the proxy, or the connection to it, failed; else 0. */
+/* If the proxy or the connection to the proxy failed, sets err and returns -1. Otherwise returns 0. */
 static int proxy_error(const struct kube_transport *transport, const struct transport_failure *failure, struct err *err)
 {
 	const struct kube_proxy *proxy = &transport->config->proxy;

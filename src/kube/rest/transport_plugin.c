@@ -1,4 +1,4 @@
-/* Runs the user's credential plugin, while requests wait for it. */
+/* This file runs the user's credential plugin, and notifies the requests that are waiting for credentials. */
 #include <assert.h>
 #include <signal.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of a command's name in a message. */
+/* This is the maximum length, in bytes, of a command name in a message. */
 #define COMMAND_SHOWN ((size_t)200)
 
 #define DOCUMENTATION                                                                                                  \
@@ -32,7 +32,10 @@ static int hint_install(const struct exec_plugin *plugin, const struct err *reas
 	return err_hint(err, "install the credential plugin that the kubeconfig names; see " DOCUMENTATION);
 }
 
-/* kubectl's messages differ for a name, which is found in PATH, and a path. */
+/*
+ * Sets the error for a credential plugin that could not be started. Like kubectl, it uses different messages for a path
+ * and for a name that is looked up in PATH.
+ */
 static int start_error(const struct exec_plugin *plugin, const struct err *reason, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(plugin->command, COMMAND_SHOWN);
@@ -52,7 +55,7 @@ static int end_error(const struct exec_plugin *plugin, const struct process_end 
 {
 	_cleanup_free_ char *shown = str_visible(plugin->command, COMMAND_SHOWN);
 
-	/* Ctrl-C reaches the plugin, too. */
+	/* Ctrl-C also sends SIGINT to the credential plugin. */
 	if (end->signal == SIGINT)
 		return err_set(err, ERR_INTERRUPTED, "interrupted");
 	if (end->is_too_large)
@@ -95,8 +98,8 @@ static void unlist(struct kube_transport_wait *wait)
 }
 
 /*
- * Calls ready for all waits. Each call may cancel other waits, start a new one, or free the transport: so the list is
- * taken from the transport first.
+ * Calls the `ready` callback of every waiting request. The list is detached from the transport first, because a
+ * callback may cancel other waits, start a new wait, or free the transport.
  */
 static void notify_all(struct transport_plugin *plugin, const struct err *err)
 {
@@ -131,8 +134,8 @@ static int take_answer(struct kube_transport *transport, const struct process_en
 		return label(err);
 	}
 	/*
-	 * If the credentials come expired (the clocks may differ), use them until the server answers 401: else the
-	 * plugin would run for every request.
+	 * If the credentials are already expired, possibly because of clock skew, use them until the server responds
+	 * with 401. Otherwise the credential plugin would run for every request.
 	 */
 	if (credential.expires_at_s <= clock_wall_s())
 		credential.expires_at_s = INT64_MAX;

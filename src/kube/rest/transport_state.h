@@ -1,6 +1,4 @@
-/*
- * transport_state.h - what transport*.c share: the transport and its parts.
- */
+/* transport_state.h - defines the transport's internal state, which the transport*.c files share. */
 #ifndef KUBE_TRANSPORT_STATE_H
 #define KUBE_TRANSPORT_STATE_H
 
@@ -16,25 +14,26 @@
 #include "util/process.h"
 
 /*
- * Certificates and key, parsed once. is_shared: every connection uses these objects. Else libcurl parses the PEM for
- * each connection, which takes a third of the time of a handshake.
+ * This struct holds the certificates and the key, which are parsed only once. If is_shared is true, every connection
+ * uses these objects. Otherwise libcurl parses the PEM text for each connection, which takes a third of the handshake
+ * time.
  */
 struct transport_tls {
 	bool is_shared;
-	X509_STORE *authorities;     /* NULL: the system's, or none when insecure */
-	X509 *certificate;           /* of the client; NULL: none */
-	struct stack_st_X509 *chain; /* the other certificates in its PEM */
+	X509_STORE *authorities;     /* NULL if the system CAs are used or verification is disabled. */
+	X509 *certificate;           /* The client certificate, or NULL. */
+	struct stack_st_X509 *chain; /* The remaining certificates in the client's PEM text. */
 	EVP_PKEY *key;
 };
 
-/* A credential plugin: its output, and its process. */
+/* This struct holds a credential plugin's output and its process. */
 struct transport_plugin {
 	struct loop *loop;
-	struct loop_timer *timer; /* starts it, from the loop */
+	struct loop_timer *timer; /* Starts the process from the event loop. */
 	struct exec_credential credential;
-	bool is_there;       /* there is a credential; false again after a 401 */
-	unsigned generation; /* the number of credentials so far */
-	struct process *process; /* NULL: not running */
+	bool is_there;       /* True if `credential` is set. Reset to false after a 401. */
+	unsigned generation; /* The number of credentials received so far. */
+	struct process *process; /* NULL if the credential plugin is not running. */
 	int64_t started_ms;
 	struct kube_transport_wait *waits;
 };
@@ -42,37 +41,43 @@ struct transport_plugin {
 struct kube_transport {
 	const struct kube_config *config;
 	struct server_address address;
-	char *url;                     /* for libcurl: with the host of the expected certificate */
-	struct curl_slist *connect_to; /* if another host must be connected to */
+	char *url;                     /* The URL for libcurl. Its host is the name expected in the certificate. */
+	struct curl_slist *connect_to; /* The real host, if it differs from the host in `url`. */
 	char *user_agent;
-	char *command; /* NULL: none */
+	char *command; /* The Kubectl-Command header line, or NULL. */
 	char *session;
-	char *file_token;         /* secret; the token file's content, or NULL */
-	int64_t file_token_at_ms; /* when it was read */
-	CURLSH *tls_sessions;     /* later connections resume a session, which saves both sides the certificates */
+	char *file_token;         /* The token from the token file (secret), or NULL. */
+	int64_t file_token_at_ms; /* When the token file was last read. */
+	CURLSH *tls_sessions;     /* A session cache, so that later connections skip the certificate exchange. */
 	struct transport_tls tls;
 	struct transport_plugin plugin;
 };
 
-/* transport_tls.c. Parses and checks the config's certificates and key; needs libcurl. */
+/*
+ * Parses and validates the configured certificates and key. libcurl must already be loaded. The transport_tls functions
+ * are defined in transport_tls.c.
+ */
 int transport_tls_init(struct transport_tls *tls, const struct kube_config *config, struct err *err)
     __attribute__((warn_unused_result));
 void transport_tls_release(struct transport_tls *tls);
 
-/* Sets them in an easy handle, as objects or as PEM. */
+/* Sets the certificates and the key on an easy handle, either as parsed objects or as PEM text. */
 void transport_tls_apply(struct transport_tls *tls, const struct kube_config *config, CURL *easy);
 
-/* Fails unless the certificate (with its chain) and the key fit together. */
+/* Fails unless the certificate (with its chain) and the private key are valid and match each other. */
 int transport_tls_check(const char *certificate_pem, const char *key_pem, struct err *err)
     __attribute__((warn_unused_result));
 
-/* Sets them in an easy handle, copied by libcurl. */
+/* Sets a client certificate and its key on an easy handle. libcurl copies both. */
 void transport_tls_apply_client(const char *certificate_pem, const char *key_pem, CURL *easy);
 
-/* transport_plugin.c. No request may be waiting. */
+/*
+ * Stops the credential plugin and frees its state. No request may be waiting. This function is defined in
+ * transport_plugin.c.
+ */
 void transport_plugin_release(struct transport_plugin *plugin);
 
-/* When the client certificate expires; INT64_MAX: there is none. */
+/* Returns the expiry time of the client certificate, or INT64_MAX if there is no client certificate. */
 int64_t transport_tls_not_after_s(const struct transport_tls *tls);
 
 #endif

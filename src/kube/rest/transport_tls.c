@@ -1,10 +1,10 @@
 /*
- * Parses and checks certificates and keys, before the first connection: libcurl's errors would say less, and it would
- * prompt for the password of an encrypted key.
+ * This file parses and validates certificates and keys before the first connection, because libcurl's errors are less
+ * informative, and because libcurl would prompt for the password of an encrypted key.
  *
- * Connections get the parsed objects through CURLOPT_SSL_CTX_FUNCTION. That needs functions of libcurl's libssl, which
- * must use the same libcrypto as this program. Otherwise (another TLS library), and for a proxy with TLS, libcurl gets
- * the PEM.
+ * Connections receive the parsed objects through CURLOPT_SSL_CTX_FUNCTION. This requires functions from libcurl's
+ * libssl, which must use the same libcrypto as the plugin. If libcurl uses a different TLS library, or if the proxy
+ * uses TLS, libcurl receives the PEM text instead.
  */
 #include "transport_state.h"
 
@@ -20,7 +20,7 @@
 
 /* -------------------------------------------------------------------------------- parsing and checking */
 
-/* The next certificate, or NULL at the end. Skips other blocks, as Go does. */
+/* Returns the next certificate, or NULL at the end of the input. Other PEM blocks are skipped, as in Go. */
 static X509 *next_certificate(BIO *bio)
 {
 	bool asked = false;
@@ -133,7 +133,7 @@ int64_t transport_tls_not_after_s(const struct transport_tls *tls)
 
 /* ------------------------------------------------------------------------------- giving it to libcurl */
 
-/* The cluster's authorities, else the system's; NULL: use libcurl's. */
+/* Returns the cluster's CA certificates, or otherwise the system's. NULL means that libcurl's default CAs are used. */
 static char *trusted_pem(const struct kube_config *config)
 {
 	return config->ca_pem ? config->ca_pem : config->system_ca_pem;
@@ -154,7 +154,10 @@ static bool find(const char *name, void *function, size_t size)
 	return address != NULL;
 }
 
-/* Whether libcurl's libssl can be used, with the same libcrypto as ours. */
+/*
+ * Looks up the functions of libcurl's libssl. Returns false if they are missing, or if libcurl uses a different
+ * libcrypto than the plugin.
+ */
 static bool find_libssl(void)
 {
 	return libcurl_shares("X509_STORE_new") &&
@@ -164,7 +167,7 @@ static bool find_libssl(void)
 	       find("SSL_CTX_set1_cert_store", &ssl.set_authorities, sizeof(ssl.set_authorities));
 }
 
-/* Called for the context of each new connection. */
+/* libcurl calls this function with the SSL_CTX of each new connection. */
 static CURLcode on_context(CURL *easy, void *context, void *shared)
 {
 	const struct transport_tls *tls = shared;
@@ -190,7 +193,10 @@ static CURLcode set_blob(CURL *easy, CURLoption option, char *pem)
 	return curl->easy_setopt(easy, option, &blob);
 }
 
-/* Chooses how connections get the certificates; -1: this libcurl supports neither way. */
+/*
+ * Chooses whether connections receive the certificates as parsed objects or as PEM text. Fails if this libcurl supports
+ * neither method.
+ */
 static int find_way(struct transport_tls *tls, const struct kube_config *config, struct err *err)
 {
 	CURL *easy = curl->easy_init();
@@ -198,7 +204,10 @@ static int find_way(struct transport_tls *tls, const struct kube_config *config,
 
 	if (!easy)
 		abort();
-	/* on_context would also be called for the connection to a proxy. */
+	/*
+	 * Parsed objects cannot be used with an HTTPS proxy, because libcurl would also call on_context for the
+	 * connection to the proxy.
+	 */
 	tls->is_shared = find_libssl() && config->proxy.kind != KUBE_PROXY_HTTPS &&
 	                 curl->easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_context) == CURLE_OK;
 	takes_pem = set_blob(easy, CURLOPT_CAINFO_BLOB, trusted_pem(config)) == CURLE_OK &&
@@ -216,7 +225,7 @@ void transport_tls_apply(struct transport_tls *tls, const struct kube_config *co
 	curl->easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, config->insecure ? 0L : 1L);
 	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, config->insecure ? 0L : 2L);
-	/* Trust only the cluster's authority: libcurl would add the system's. */
+	/* Trust only the selected CAs. By default, libcurl would also load its own CA bundle. */
 	if (trusted_pem(config) || config->insecure) {
 		curl->easy_setopt(easy, CURLOPT_CAINFO, NULL);
 		curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);
@@ -236,14 +245,14 @@ static void copy_blob(CURL *easy, CURLoption option, const char *pem)
 {
 	struct curl_blob blob = { .len = strlen(pem), .flags = CURL_BLOB_COPY };
 
-	memcpy(&blob.data, &pem, sizeof(blob.data)); /* libcurl does not change it, but the type is not const */
+	memcpy(&blob.data, &pem, sizeof(blob.data)); /* libcurl only reads the data, but the field is not const. */
 	if (curl->easy_setopt(easy, option, &blob) != CURLE_OK)
 		abort();
 }
 
 /*
- * Always as PEM: libcurl compares it before it reuses a connection. No session is resumed, because a session keeps the
- * certificate with which it began.
+ * The certificate is always passed as PEM text, because libcurl compares that text before it reuses a connection.
+ * Session resumption is disabled, because a resumed session keeps its original certificate.
  */
 void transport_tls_apply_client(const char *certificate_pem, const char *key_pem, CURL *easy)
 {
@@ -262,7 +271,7 @@ int transport_tls_init(struct transport_tls *tls, const struct kube_config *conf
 		status = read_authorities(tls, trusted_pem(config), err);
 	if (status == 0 && (config->client_cert_pem || config->client_key_pem))
 		status = read_client(tls, config, err);
-	/* libcurl would report errors that stay in this queue as its own. */
+	/* Clear OpenSSL's error queue, because libcurl would report leftover errors as its own. */
 	ERR_clear_error();
 	return status == 0 ? find_way(tls, config, err) : -1;
 }

@@ -6,8 +6,8 @@
 #define CODE "299 "
 
 /*
- * Reads the quoted string at *at, without quotes and backslashes, and moves *at behind it. NULL: there is none. New
- * string.
+ * Reads the quoted string at *at, and advances *at past it. Returns the unquoted and unescaped text as a new string, or
+ * NULL if there is no quoted string.
  */
 static char *quoted_string(const char **at)
 {
@@ -45,13 +45,13 @@ void kube_warning_parse(const char *value, struct strv *list)
 		known = str_starts_with(value, CODE);
 		value += strcspn(value, " ");
 		value += strspn(value, " ");
-		value += strcspn(value, " "); /* the agent's name, or "-" */
+		value += strcspn(value, " "); /* Skip the warn-agent field, which is a name or "-". */
 		value += strspn(value, " ");
 		text = quoted_string(&value);
 		if (!text)
 			return;
 		value += strspn(value, " ");
-		free(quoted_string(&value)); /* the date */
+		free(quoted_string(&value)); /* Skip the optional date. */
 		if (known)
 			keep(text, list);
 	}
