@@ -1,7 +1,8 @@
 /*
- * kube/stream/exchange.h - one question and its answer on a TCP port in a pod, for protocols other than HTTP.
+ * kube/stream/exchange.h - sends one request to a TCP port in a pod and reads the response, for protocols other than
+ * HTTP.
  *
- * RBAC: as kube/stream/tunnel.h.
+ * The user needs the same RBAC permissions as for kube/stream/tunnel.h.
  */
 #ifndef KUBE_EXCHANGE_H
 #define KUBE_EXCHANGE_H
@@ -17,11 +18,14 @@ struct kube_exchange {
 	uint16_t port;
 	const void *question;
 	size_t question_length;
-	unsigned char *answer; /* gets the beginning of the answer */
+	unsigned char *answer; /* Receives the first answer_length bytes of the response. */
 	size_t answer_length;
 };
 
-/* Blocks until answer is full, until deadline_ms at most. Errors begin with "pod NAME port N". */
+/*
+ * Sends the request, and blocks until the `answer` buffer is full or deadline_ms is reached. Error messages begin with
+ * "pod NAME port N".
+ */
 int kube_exchange(struct kube_client *client, const struct kube_exchange *exchange, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,16 +1,19 @@
 /*
- * kube/stream/exec.h - runs commands in containers, of many pods at the same time.
+ * kube/stream/exec.h - runs commands in containers, in many pods concurrently.
  *
- * pods/exec over a WebSocket (kube/stream/websocket.h), subprotocol v4.channel.k8s.io, v5 on refusal without a Status.
- * RBAC: get on pods/exec (create too from Kubernetes 1.35). The command line is part of the URL and appears in audit
- * logs: send secrets over stdin. Closing the connection may kill the process in the container, or leave it running.
+ * Commands use pods/exec over a WebSocket (kube/stream/websocket.h) with the subprotocol v4.channel.k8s.io. If the
+ * server rejects v4 without a Status, v5 is tried. The user needs the RBAC permission get on pods/exec, and since
+ * Kubernetes 1.35 also create.
  *
- * stdin never ends, since v4 cannot close it alone: the command must stop reading by itself (`head -c N`, `read -r
- * line`).
+ * The command line is part of the URL and appears in audit logs, so send secrets over stdin. Closing the connection may
+ * kill the process in the container, or may leave it running. The command never sees the end of stdin, because v4
+ * cannot close a single stream. The command must therefore stop reading on its own (`head -c N`, `read -r line`).
  *
- * Errors name the pod. ERR_FAILED: an error of the container runtime (no such program, …). ERR_PROTOCOL: also a stream
- * that ended without an exit code; the command may have run. ERR_TIMEOUT, ERR_TOO_LARGE. For a refused upgrade the
- * errors of kube_status_error (ERR_NOT_FOUND, ERR_FORBIDDEN, …).
+ * Error messages include the pod name. The error kinds are:
+ * - ERR_FAILED for an error from the container runtime, such as a missing executable.
+ * - ERR_PROTOCOL, which includes a stream that ended without an exit code. In that case, the command may have run.
+ * - ERR_TIMEOUT and ERR_TOO_LARGE.
+ * - The errors of kube_status_error, such as ERR_NOT_FOUND and ERR_FORBIDDEN, if the upgrade is rejected.
  *
  * Source: kubernetes staging/src/k8s.io/apiserver pkg/util/wsstream, client-go tools/remotecommand (v4).
  */
@@ -26,27 +29,29 @@
 #include "util/buf.h"
 #include "util/err.h"
 
-/* Most bytes of stdout (unless it goes to a sink), and of stderr. */
+/* This is the maximum size of stdout and of stderr, in bytes. It does not apply to stdout that is passed to a sink. */
 #define KUBE_EXEC_OUTPUT_MAX ((size_t)16 * 1024 * 1024)
 
-/* One command in one container, and its result. Initialise with KUBE_EXEC_INIT or kube_exec_in. */
+/*
+ * This struct holds one command for one container, and its result. Initialize it with KUBE_EXEC_INIT or kube_exec_in.
+ */
 struct kube_exec {
-	/* in; borrowed until done */
+	/* The caller sets these fields. The pointers are borrowed until the command has finished. */
 	const char *namespace_name;
 	const char *pod;
 	const char *container;
-	const char *const *argv; /* NULL-terminated, at least one */
-	const void *input;       /* stdin; NULL: none */
+	const char *const *argv; /* A NULL-terminated array with at least one element. */
+	const void *input;       /* The data for stdin, or NULL. */
 	size_t input_length;
-	kube_sink *sink;         /* gets stdout, without a limit; NULL: it is kept in output */
+	kube_sink *sink;         /* Receives stdout without a size limit. If NULL, stdout is stored in `output`. */
 	void *sink_context;
-	int64_t idle_ms;         /* each piece for the sink moves the deadline that far ahead; 0: nothing does */
+	int64_t idle_ms;         /* If not 0, each chunk for the sink extends the deadline to this far from now. */
 
-	/* out */
-	struct buf output;       /* stdout, also if the command failed */
-	struct buf error_output; /* stderr */
-	int exit_code;           /* of the command; -1: unknown */
-	struct err err;          /* set if the command did not end normally; a non-zero exit code is not an err */
+	/* These fields receive the result. */
+	struct buf output;       /* Standard output, even if the command failed. */
+	struct buf error_output; /* Standard error. */
+	int exit_code;           /* The command's exit code, or -1 if it is unknown. */
+	struct err err;          /* Set if the command did not exit normally. A nonzero exit code is not an error. */
 
 	void *internal;
 };
@@ -58,22 +63,22 @@ struct kube_exec {
 	}
 void kube_exec_release(struct kube_exec *exec);
 
-/* To run argv (borrowed) in a container of the pod. */
+/* Returns a struct kube_exec that runs argv in a container of the pod. All arguments are borrowed. */
 struct kube_exec kube_exec_in(const struct kube_pod *pod, const struct kube_container *container, const char *const *argv);
 
 typedef void kube_exec_done(void *context, struct kube_exec *exec);
 
 /*
- * Starts the command; done is called once, from loop_run, at deadline_ms at the latest. exec must not move until
- * then.
+ * Starts the command. loop_run calls `done` exactly once, at deadline_ms at the latest. `exec` must not be moved in
+ * memory until then.
  */
 void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t deadline_ms, kube_exec_done *done,
                      void *context);
 
-/* Cancels it: done is not called. Does nothing if it is done or was not started. */
+/* Cancels the command without calling `done`. Does nothing if the command has finished or was not started. */
 void kube_exec_cancel(struct kube_exec *exec);
 
-/* Starts count commands at the same time, and blocks until all are done; fails only when interrupted. */
+/* Starts `count` commands concurrently, and blocks until all have finished. Fails only if it is interrupted. */
 int kube_exec_perform(struct kube_client *client, struct kube_exec *execs, size_t count, int64_t deadline_ms,
                       struct err *err) __attribute__((warn_unused_result));
 

@@ -1,8 +1,9 @@
 /*
- * kube/stream/terminal.h - runs a command, such as a shell, in a container on this program's terminal.
+ * kube/stream/terminal.h - runs an interactive command, such as a shell, in a container, attached to the user's
+ * terminal.
  *
- * Uses pods/exec with tty: the command gets all keys, including Ctrl-C, and the size of the window. RBAC: as
- * kube/stream/exec.h.
+ * The command runs through pods/exec with a TTY. It receives all keystrokes, including Ctrl-C, and the window size. The
+ * user needs the same RBAC permissions as for kube/stream/exec.h.
  */
 #ifndef KUBE_TERMINAL_H
 #define KUBE_TERMINAL_H
@@ -10,19 +11,19 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Borrowed for the call of kube_terminal_run. */
+/* The fields of this struct are borrowed for the duration of kube_terminal_run. */
 struct kube_terminal_options {
 	const char *namespace_name;
 	const char *pod;
 	const char *container;
-	const char *const *argv; /* ended by NULL */
-	int fd;                  /* the terminal */
-	int resized_fd;          /* becomes readable when the window was resized; -1: none */
+	const char *const *argv; /* A NULL-terminated array. */
+	int fd;                  /* The terminal's file descriptor. */
+	int resized_fd;          /* A descriptor that becomes readable when the window is resized, or -1. */
 };
 
 /*
- * Blocks until the command ends; *ret_exit_code is its exit code. Restores the terminal. ERR_INTERRUPTED: SIGTERM;
- * other errors as in kube/stream/exec.h.
+ * Runs the command, blocks until it exits, and stores its exit code in *ret_exit_code. Restores the terminal settings
+ * afterwards. Fails with ERR_INTERRUPTED on SIGTERM, and otherwise with the errors described in kube/stream/exec.h.
  */
 int kube_terminal_run(struct kube_client *client, const struct kube_terminal_options *options, int *ret_exit_code,
                       struct err *err) __attribute__((warn_unused_result));

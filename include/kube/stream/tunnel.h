@@ -1,30 +1,32 @@
 /*
- * kube/stream/tunnel.h - HTTP to a port inside a pod's network namespace, without a process there.
+ * kube/stream/tunnel.h - sends HTTP requests to a port in a pod's network namespace, without running a process in the
+ * pod.
  *
- * pods/portforward over a WebSocket (kube/stream/websocket.h), subprotocol v4.channel.k8s.io; libcurl sends HTTP or
- * HTTPS over a connection on 127.0.0.1, which accepts no other program, and whose data goes through the WebSocket.
- * RBAC: get (and create) on pods/portforward.
+ * The tunnel uses pods/portforward over a WebSocket (kube/stream/websocket.h) with the subprotocol v4.channel.k8s.io.
+ * libcurl sends HTTP or HTTPS to a socket on 127.0.0.1, and the tunnel relays that data through the WebSocket. The
+ * socket accepts no connections from other programs. The user needs the RBAC permission get (and create) on
+ * pods/portforward.
  *
- * Any number of requests can be queued. Up to three run at the same time (one with https, whose handshakes cost more
- * than waiting), each on its own connection to the port, through one WebSocket; the others follow with keep-alive. If
- * all connections have ended, the next request opens the tunnel again.
+ * Any number of requests can be queued. Up to three run concurrently through one WebSocket, each on its own connection
+ * to the port. With HTTPS, only one runs at a time, because additional handshakes cost more than waiting. The remaining
+ * requests reuse the connections (keep-alive). If all connections have ended, the next request reopens the tunnel.
  *
- * Errors begin with "pod NAME port N". ERR_UNREACHABLE: nothing listens on the port, a TLS error, or an incomplete
- * answer; ERR_TIMEOUT; for a refused upgrade the errors of kube_status_error. A request is repeated on another
- * connection only if no part of it was sent.
+ * Error messages begin with "pod NAME port N". ERR_UNREACHABLE means that nothing is listening on the port, that TLS
+ * failed, or that the response was incomplete. The other errors are ERR_TIMEOUT and, for a rejected upgrade, the errors
+ * of kube_status_error. A request is retried on another connection only if none of it was sent.
  *
- * With containerd before 1.6 the tunnel does not show that the pod closed the connection, so answers must have a
- * length. Without one, an answer of status 400 or above (Go's answer to http on an https port) ends after 300 ms of
- * silence, others at the deadline.
+ * With containerd before 1.6, the tunnel cannot detect that the pod closed the connection, so responses must specify
+ * their length. A response without a length is considered complete after 300 ms of silence if its status is 400 or
+ * above (such as Go's response to HTTP on an HTTPS port). Any other response without a length ends at the deadline.
  *
- * A tunnel is protected by the connections to the API server and from there to the kubelet, and ends at the pod's own
- * loopback. So a token may be sent without https, or without verifying the certificate. TLS sessions are not resumed,
- * so that each connection shows the current certificate.
+ * The tunnel is secured by the connections to the API server and from there to the kubelet, and it ends at the pod's
+ * own loopback interface. It is therefore safe to send a token without HTTPS, or without verifying the certificate. TLS
+ * sessions are not resumed, so that each connection presents the current certificate.
  *
- * While a sink is slow, or libcurl has unread data, nothing more is read from the API server.
+ * While a sink is busy or libcurl has unread data, the tunnel stops reading from the API server.
  *
- * Source: kubernetes pkg/kubelet/cri/streaming/portforward/websocket.go: for each port a data channel 2i and
- * an error channel 2i+1, each beginning with the port number, two bytes, little-endian.
+ * Source: kubernetes pkg/kubelet/cri/streaming/portforward/websocket.go. Each port has a data channel 2i and an error
+ * channel 2i+1. Both begin with the port number, as two little-endian bytes.
  */
 #ifndef KUBE_TUNNEL_H
 #define KUBE_TUNNEL_H
@@ -38,71 +40,88 @@
 #include "util/buf.h"
 #include "util/err.h"
 
-/* Most bytes of an answer's body, unless it goes to a sink. */
+/* This is the maximum size of a response body, in bytes. It does not apply to a body that is passed to a sink. */
 #define KUBE_TUNNEL_BODY_MAX ((size_t)16 * 1024 * 1024)
 
 struct kube_tunnel;
 
-/* The port, and how to use it. Strings are borrowed for the tunnel's life. */
+/* This struct specifies the port and how to connect to it. The strings are borrowed, and must outlive the tunnel. */
 struct kube_tunnel_options {
 	const char *namespace_name;
 	const char *pod;
 	uint16_t port;
-	bool https;        /* the certificate is not verified */
-	const char *token; /* secret; sent as X-Consul-Token when not NULL */
-	bool all_at_once;  /* up to seven requests run at the same time, also with https: saves round trips */
-	bool in_turn;      /* else one at a time, also without https: saves connections in the pod */
+	bool https;        /* Use HTTPS, without verifying the certificate. */
+	const char *token; /* The ACL token (secret) for the X-Consul-Token header, or NULL. */
+	bool all_at_once;  /* Run up to seven requests concurrently, even with HTTPS, to save round trips. */
+	bool in_turn;      /* Run one request at a time, to save connections in the pod. all_at_once overrides this. */
 };
 
-/* Starts to open a tunnel; never blocks or fails: errors are in the requests. kube_tunnel_free closes it. */
+/*
+ * Creates a tunnel. This function never blocks or fails, because errors are reported by the requests. Close the tunnel
+ * with kube_tunnel_free.
+ */
 struct kube_tunnel *kube_tunnel_open(struct kube_client *client, const struct kube_tunnel_options *options);
-void kube_tunnel_free(struct kube_tunnel *tunnel); /* cancels its requests; NULL is fine */
+void kube_tunnel_free(struct kube_tunnel *tunnel); /* Cancels the tunnel's requests. Accepts NULL. */
 
 /*
- * Opens count connections (TCP and TLS) for later tunnels, at most 64 at a time. Never blocks or fails.
- * If no connection is ready after 25 ms, the API server is far, and it opens up to far_count: a later call no more than
- * were used since the call before.
+ * Opens `count` connections (TCP and TLS) to the API server in advance, for use by later tunnels. Only a limited number
+ * of handshakes run at the same time. Never blocks or fails.
+ *
+ * If no connection is ready after 25 ms, the latency to the API server is high, and the total is raised to far_count
+ * connections. On later calls, far_count is capped at the number of WebSockets that were opened since the previous
+ * call.
  */
 void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
 
-/* What the last warming has found. Then all_at_once is worth its cost. */
+/*
+ * Returns true if the last kube_tunnel_warm found that the latency to the API server is high. In that case, all_at_once
+ * is worth its cost.
+ */
 bool kube_tunnel_is_far(struct kube_client *client);
 
 /*
- * For a token that is not known yet. A held tunnel opens for the queued requests, but sends none of them and calls no
- * done function, until kube_tunnel_go. token: as in the options.
+ * Use these functions if the token is not known yet. After kube_tunnel_hold, the tunnel connects for the queued
+ * requests, but does not send them or call any `done` callback. kube_tunnel_go sets options.token and releases the
+ * requests.
  */
 void kube_tunnel_hold(struct kube_tunnel *tunnel);
 void kube_tunnel_go(struct kube_tunnel *tunnel, const char *token);
 
-/* One HTTP request through the tunnel, and its answer. Initialise with KUBE_TUNNEL_CALL_INIT. */
+/* This struct holds one HTTP request through the tunnel, and its response. Initialize it with KUBE_TUNNEL_CALL_INIT. */
 struct kube_tunnel_call {
-	/* in; borrowed until done */
+	/* The caller sets these fields. The pointers are borrowed until the call has finished. */
 	enum kube_method method;
 	const char *path; /* "/v1/agent/members" */
-	const char *body; /* NULL: none */
-	size_t body_length; /* 0: body is a string */
-	/* Instead of body: this many bytes of a regular file, from its beginning, whatever its size. 0: none. */
+	const char *body; /* The request body, or NULL. */
+	size_t body_length; /* 0 if `body` is a NUL-terminated string. */
+	/*
+	 * If file_size is not 0, the request body is the first file_size bytes of the regular file `file`, instead of
+	 * `body`. There is no size limit.
+	 */
 	uint64_t file_size;
 	int file;
-	kube_sink *sink;  /* gets the body of an answer of status 200, without a limit; NULL: it is kept in body_out */
+	kube_sink *sink;  /* Receives the body of a 200 response without a size limit. If NULL, body_out is used. */
 	void *sink_context;
-	int64_t idle_ms; /* each piece of the file, or for the sink, moves the deadline that far ahead; 0: nothing does */
-	bool wants_certificate; /* https: sets certificate */
-	bool wants_chain;       /* certificate also contains the intermediate CAs that the server presents */
+	int64_t idle_ms; /* If not 0, each chunk of the file or for the sink extends the deadline to this far from now. */
+	bool wants_certificate; /* With HTTPS, store the server's certificate in `certificate`. */
+	bool wants_chain;       /* Also store the intermediate CAs that the server presents. */
 	/*
-	 * Not 0: the call sends no request. A TLS handshake with this port of the pod sets certificate, beside the requests
-	 * that are queued with it; its failure does not concern them.
+	 * If handshake_port is not 0, the call sends no HTTP request. It only performs a TLS handshake with this port
+	 * of the pod, and sets `certificate`. The handshake runs in parallel with the other queued requests, and its
+	 * failure does not affect them.
 	 */
 	uint16_t handshake_port;
 
-	/* out */
-	long http_status; /* 0: no answer, or not all of it */
+	/* These fields receive the result. */
+	long http_status; /* 0 if no complete response was received. */
 	struct buf body_out;
-	bool is_filtered; /* the answer has the header X-Consul-Results-Filtered-By-ACLs */
-	int64_t answered_at; /* from the header Date, in seconds since 1970; 0 if there is none */
-	struct err err; /* set if there is no complete answer; a status of 500 is not an err */
-	/* The server's certificate, leaf only, PEM, verified or not. Only the first request on a connection gets it. */
+	bool is_filtered; /* True if the response has the header X-Consul-Results-Filtered-By-ACLs. */
+	int64_t answered_at; /* The Date header in seconds since 1970, or 0 if it is missing. */
+	struct err err; /* Set if no complete response was received. An HTTP status such as 500 does not set it. */
+	/*
+	 * This is the server's unverified certificate in PEM format. It contains only the leaf, unless wants_chain is
+	 * set. Only the first request on a connection receives the certificate.
+	 */
 	char *certificate;
 };
 
@@ -113,15 +132,15 @@ struct kube_tunnel_call {
 void kube_tunnel_call_release(struct kube_tunnel_call *call);
 
 typedef void kube_tunnel_done(void *context, struct kube_tunnel_call *call);
-kube_tunnel_done kube_tunnel_count_down; /* context is a size_t, as for loop_run_all */
+kube_tunnel_done kube_tunnel_count_down; /* Decrements the size_t that context points to, for loop_run_all. */
 
-/* Queues the request; done is called once, from loop_run, at deadline_ms at the latest. */
+/* Queues the request. loop_run calls `done` exactly once, at deadline_ms at the latest. */
 void kube_tunnel_start(struct kube_tunnel *tunnel, struct kube_tunnel_call *call, int64_t deadline_ms,
                        kube_tunnel_done *done, void *context);
 
 /*
- * Sends the request and blocks until the answer; fails with call's err if there is none. After ERR_INTERRUPTED, free
- * the tunnel before the loop runs again.
+ * Sends the request and blocks until the response arrives. Fails with the call's error if there is no response. After
+ * ERR_INTERRUPTED, free the tunnel before the event loop runs again.
  */
 int kube_tunnel_perform(struct kube_tunnel *tunnel, struct kube_tunnel_call *call, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));

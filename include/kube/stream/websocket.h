@@ -1,16 +1,16 @@
 /*
- * kube/stream/websocket.h - one WebSocket connection to the API server, for exec and tunnels.
+ * kube/stream/websocket.h - implements one WebSocket connection to the API server, for exec and tunnels.
  *
- * libcurl connects (TCP, TLS, client certificate; CURLOPT_CONNECT_ONLY), kube/stream/handshake.h does the upgrade,
- * kube/stream/frames.h (wslay) the framing. kube_tunnel_warm opens connections before it is known which pods they
- * are for, and kube_websocket_open uses them.
+ * libcurl establishes the TCP and TLS connection, including the client certificate (CURLOPT_CONNECT_ONLY).
+ * kube/stream/handshake.h performs the upgrade, and kube/stream/frames.h (wslay) does the framing. kube_tunnel_warm
+ * opens "warm" connections before the target pods are known, and kube_websocket_open uses them.
  *
- * A request is sent once: if the connection breaks before anything was sent, it is replaced, later it is an error,
- * since the command may have run.
+ * A request is never sent twice, because the command may already have run. If the connection breaks before anything was
+ * sent, a new connection is used. If it breaks later, the request fails.
  *
- * Load balancers close connections that carry no data. So an open WebSocket sends pings, as often as kubectl does.
- * But not while data arrives: the server may have closed already, and then a ping resets the connection, and the data that a
- * slow reader has not taken yet is lost.
+ * Because load balancers close idle connections, an open WebSocket sends pings at the same interval as kubectl. No
+ * pings are sent while data is arriving. The server may already have closed its side, and a ping would then reset the
+ * connection and discard data that a slow reader has not yet read.
  */
 #ifndef KUBE_WEBSOCKET_H
 #define KUBE_WEBSOCKET_H
@@ -21,55 +21,62 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Most bytes of one message; servers send pieces of about 32 KiB, kubelet's own limit is 32 MiB. */
+/*
+ * This is the maximum size of one message, in bytes. Servers send chunks of about 32 KiB, and the kubelet's own limit
+ * is 32 MiB.
+ */
 #define KUBE_WEBSOCKET_MESSAGE_MAX ((size_t)1024 * 1024)
-/* Most bytes that wait to be sent. */
+/* This is the maximum number of bytes in the send queue. */
 #define KUBE_WEBSOCKET_QUEUE_MAX ((size_t)8 * 1024 * 1024)
-/* Time between two pings. */
+/* This is the interval between pings. */
 #define KUBE_WEBSOCKET_PING_MS ((int64_t)5000)
 
 struct kube_websocket;
 
 /*
- * Called from loop_run. The owner may free the WebSocket in them, and must do so after on_end, which is the last
- * call.
+ * loop_run calls these callbacks. The owner may free the WebSocket in any callback. on_end is the last callback, and
+ * the owner must free the WebSocket during or after it.
  */
 struct kube_websocket_events {
-	void (*on_open)(void *context);                       /* the upgrade was accepted; may be NULL */
-	void (*on_message)(void *context, const unsigned char *data, size_t length); /* one binary message, not empty */
-	void (*on_drained)(void *context);                    /* the queue is sent; may be NULL */
-	void (*on_end)(void *context, const struct err *err); /* err NULL: the server closed it normally */
+	void (*on_open)(void *context);                       /* The upgrade was accepted. May be NULL. */
+	void (*on_message)(void *context, const unsigned char *data, size_t length); /* Receives a non-empty binary message. */
+	void (*on_drained)(void *context);                    /* The send queue is empty. May be NULL. */
+	void (*on_end)(void *context, const struct err *err); /* err is NULL if the server closed the WebSocket normally. */
 };
 
-/* Closes the warm connections that were not used. */
+/* Closes the unused connections that kube_tunnel_warm opened in advance. */
 void kube_websocket_cool(struct kube_client *client);
 
 /*
- * Connects (or takes a warm connection) and sends the upgrade for path, with the first of protocols (ended by NULL). If
- * the server refuses it with a 400 or 403 without a Status, the next is tried on a new connection. After a 101 nothing
- * is repeated. A refused upgrade ends with the error of kube_status_error. path and events are copied; protocols are
- * borrowed for the WebSocket's life.
+ * Opens a connection, or uses one from kube_tunnel_warm, and requests an upgrade for `path` with the first entry of the
+ * NULL-terminated list `protocols`. If the server responds with 400 or 403 without a Status, the next protocol is tried
+ * on a new connection. Nothing is retried after a 101 response. If the upgrade is rejected, on_end receives the error
+ * from kube_status_error. path and events are copied. protocols is borrowed, and must outlive the WebSocket.
  */
 struct kube_websocket *kube_websocket_open(struct kube_client *client, const char *path, const char *const *protocols,
                                            const struct kube_websocket_events *events, void *context);
 
 /*
- * Queues one binary message: the channel byte, then the bytes. ERR_TOO_LARGE: the queue is full. Messages that are
- * queued before on_open are sent after it; those that are queued together go out in one write.
+ * Queues one binary message, which consists of the channel byte followed by `bytes`. Fails with ERR_TOO_LARGE if the
+ * queue is full. Messages that are queued before on_open are sent after it. Messages that are queued together are sent
+ * in one write.
  */
 int kube_websocket_send(struct kube_websocket *websocket, unsigned char channel, const void *bytes, size_t length,
                         struct err *err) __attribute__((warn_unused_result));
 
-/* Bytes queued and not yet sent. */
+/* Returns the number of bytes that are queued but not yet sent. */
 size_t kube_websocket_queued(const struct kube_websocket *websocket);
 
 /*
- * Stops and resumes reading, so that a slow consumer slows the server instead of filling memory. Data that was already
- * read (16 KiB) may still complete a message.
+ * Pauses or resumes reading, so that a slow consumer slows down the server instead of filling memory. Data that was
+ * already read (up to 16 KiB) may still be delivered as a message after the pause.
  */
 void kube_websocket_pause(struct kube_websocket *websocket, int paused);
 
-/* Closes the connection. Safe in its own callbacks. NULL is fine. */
+/*
+ * Closes the connection and frees the WebSocket. It is safe to call this function from the WebSocket's own callbacks.
+ * Accepts NULL.
+ */
 void kube_websocket_free(struct kube_websocket *websocket);
 
 #endif

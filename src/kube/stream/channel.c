@@ -8,14 +8,16 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of a Status; the server's messages have a few hundred. */
+/* This is the maximum size of a Status, in bytes. A typical Status has a few hundred bytes. */
 #define STATUS_MAX ((size_t)64 * 1024)
-/* Most bytes of the server's text in an error. */
+/* This is the maximum number of bytes of the server's text in an error. */
 #define SHOWN_MAX 1000
 
 #define INTERNAL_PREFIX "Internal error occurred: "
 
-/* The exit code is only in the cause with the reason ExitCode; -1: there is none. */
+/*
+ * Returns the exit code, or -1 if the Status has none. The code is stored only in the cause whose reason is ExitCode.
+ */
 static int exit_code_of(const cJSON *status)
 {
 	int64_t code;
@@ -71,7 +73,10 @@ static int decode_end(const char *text, size_t length, struct channel_event *eve
 	return 0;
 }
 
-/* Servers first send an empty message on the lowest channel, which may be stdin. */
+/*
+ * Returns true if the server may send on this channel. An empty stdin message is allowed, because servers first send an
+ * empty message on the lowest channel.
+ */
 static bool is_known(unsigned char channel, size_t length)
 {
 	return channel == CHANNEL_CLOSE || (channel <= CHANNEL_END && (channel != CHANNEL_STDIN || length == 1));

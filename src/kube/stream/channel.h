@@ -1,8 +1,9 @@
 /*
- * kube/stream/channel.h - decodes the messages of pods/exec (v4.channel.k8s.io, v5.channel.k8s.io). Pure.
+ * kube/stream/channel.h - decodes the messages of pods/exec (v4.channel.k8s.io, v5.channel.k8s.io). Sends no requests.
  *
- * Byte 0 of a message is the channel: 1 stdout, 2 stderr, 3 the exit status (a Status as JSON, last and once). Empty
- * messages are ignored. If the stream ends without channel 3, the exit status is unknown: an error.
+ * The first byte of a message is the channel number: 1 for stdout, 2 for stderr, and 3 for the exit status. The exit
+ * status is a JSON Status object, which is sent once, as the last message. Empty messages are ignored. If the stream
+ * ends without a message on channel 3, the exit status is unknown, which is an error.
  *
  * Source: apimachinery pkg/util/remotecommand, client-go tools/remotecommand/v4.go.
  */
@@ -18,30 +19,34 @@ enum channel_number {
 	CHANNEL_STDOUT = 1,
 	CHANNEL_STDERR = 2,
 	CHANNEL_END = 3,
-	CHANNEL_CLOSE = 255, /* v5: a stream is closed */
+	CHANNEL_CLOSE = 255, /* In v5, signals that a stream was closed. */
 };
 
 enum channel_kind {
-	CHANNEL_NOTHING, /* nothing to do */
-	CHANNEL_OUTPUT,  /* data is stdout */
-	CHANNEL_ERROR,   /* data is stderr */
-	CHANNEL_EXIT,    /* the command ended with exit_code */
+	CHANNEL_NOTHING, /* The message can be ignored. */
+	CHANNEL_OUTPUT,  /* `data` contains standard output. */
+	CHANNEL_ERROR,   /* `data` contains standard error. */
+	CHANNEL_EXIT,    /* The command exited with exit_code. */
 };
 
 struct channel_event {
 	enum channel_kind kind;
-	const unsigned char *data; /* borrowed from the message */
+	const unsigned char *data; /* Points into the message. */
 	size_t length;
 	int exit_code;
 };
 
-/* The path for a command (argv ends with NULL) and its streams ("stdin=true&stdout=true"); pod is the pod's path. */
+/*
+ * Returns the exec path for a command, as a new string. `pod` is the pod's API path, argv is NULL-terminated, and
+ * `streams` is a query such as "stdin=true&stdout=true".
+ */
 char *channel_path(const char *pod, const char *container, const char *const *argv, const char *streams)
     __attribute__((warn_unused_result));
 
 /*
- * Decodes one message. ERR_PROTOCOL: an unknown channel or an invalid Status. ERR_FAILED, with the message of the
- * Status: the command did not run normally (no such program, container gone, …).
+ * Decodes one message. Fails with ERR_PROTOCOL for an unknown channel or an invalid Status. Fails with ERR_FAILED and
+ * the Status message if the command did not run normally, for example because the executable or the container does not
+ * exist.
  */
 int channel_decode(const unsigned char *message, size_t length, struct channel_event *ret_event, struct err *err)
     __attribute__((warn_unused_result));

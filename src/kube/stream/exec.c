@@ -10,11 +10,11 @@
 #include "util/clock.h"
 #include "util/mem.h"
 
-/* stdin is sent in pieces of this size, a few at a time. */
+/* stdin is sent in chunks of INPUT_PIECE bytes, and only about INPUT_WAITING_MAX bytes are queued at a time. */
 #define INPUT_PIECE       ((size_t)32 * 1024)
 #define INPUT_WAITING_MAX ((size_t)128 * 1024)
 
-/* A running command; kube_exec.internal. */
+/* This struct holds the state of a running command. kube_exec.internal points to it. */
 struct run {
 	struct kube_exec *exec;
 	struct kube_websocket *websocket;
@@ -44,7 +44,10 @@ static void finish(struct run *run)
 	done(context, exec);
 }
 
-/* Ends it with exec->err. The server's errors already name the pod. */
+/*
+ * Finishes the command with exec->err. Adds the pod name, unless the message already contains it, as the API server's
+ * errors do.
+ */
 static void fail(struct run *run)
 {
 	struct kube_exec *exec = run->exec;
@@ -67,7 +70,7 @@ static void on_deadline(void *context)
 
 /* ------------------------------------------------------------------------------------------- events */
 
-/* Queues stdin up to a limit; on_drained continues. */
+/* Queues stdin data up to the limit. on_drained queues more when the data has been sent. */
 static int send_input(struct run *run)
 {
 	struct kube_exec *exec = run->exec;
@@ -107,7 +110,10 @@ static void take_output(struct run *run, struct buf *output, const char *name, c
 	fail(run);
 }
 
-/* A sink's error stays as it is: it has nothing to do with the pod. */
+/*
+ * Stores stdout or passes it to the sink. The pod name is not added to a sink's error, because that error is unrelated
+ * to the pod.
+ */
 static void take_stdout(struct run *run, const struct channel_event *event)
 {
 	struct kube_exec *exec = run->exec;
@@ -149,7 +155,7 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 	}
 }
 
-/* The exit status comes before the end; without it the result is unknown. */
+/* A normal run finishes when the exit status arrives. If the stream ends before that, the result is unknown. */
 static void on_end(void *context, const struct err *cause)
 {
 	struct run *run = context;
@@ -199,7 +205,7 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	run->deadline_ms = deadline_ms;
 	loop_timer_set(run->deadline, deadline_ms);
 	run->websocket = kube_websocket_open(client, path, protocols, &events, run);
-	/* This is sent after the upgrade, and fits, because the queue is empty. */
+	/* The input is sent after the upgrade. Queuing it cannot fail, because the queue is empty. */
 	status = send_input(run);
 	assert(status == 0);
 	(void)status;

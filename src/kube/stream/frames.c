@@ -7,7 +7,7 @@
 
 #include "util/mem.h"
 
-/* Most bytes of a frame's head: 2, 8 for the length, 4 for the mask. */
+/* This is the maximum size of a frame header: 2 bytes, plus 8 for the length and 4 for the mask. */
 #define FRAME_HEAD_MAX 14
 
 struct frames {
@@ -15,7 +15,7 @@ struct frames {
 	frames_message *on_message;
 	void *message_context;
 	size_t message_max;
-	const unsigned char *input; /* of frames_feed */
+	const unsigned char *input; /* The unread part of the bytes passed to frames_feed. */
 	size_t input_left;
 	struct buf output;
 	size_t fragment_count;
@@ -60,7 +60,10 @@ static int on_mask(wslay_event_context_ptr context, uint8_t *buffer, size_t coun
 	return -1;
 }
 
-/* wslay allocates memory for each fragment: many tiny ones would need a hundred times their size. */
+/*
+ * Rejects text frames and limits the number of fragments. wslay allocates memory for each fragment, so many tiny
+ * fragments would use a hundred times their size.
+ */
 static void on_frame(wslay_event_context_ptr context, const struct wslay_event_on_frame_recv_start_arg *frame,
                      void *user_data)
 {
@@ -120,7 +123,10 @@ void frames_free(struct frames *frames)
 	free(frames);
 }
 
-/* Why wslay stopped reading. Only the Close that it sends tells the reason. */
+/*
+ * Sets an error that explains why wslay stopped reading. wslay reveals the reason only through the Close frame that it
+ * sends.
+ */
 static int fail_as_wslay(const struct frames *frames, struct err *err)
 {
 	if (frames->got_text)

@@ -1,9 +1,9 @@
 /*
- * kube/stream/frames.h - WebSocket framing for a client: bytes to messages, and messages to bytes. Pure.
+ * kube/stream/frames.h - converts between bytes and WebSocket messages for a client. Performs no I/O.
  *
- * wslay does the framing; this adds limits, and buffers instead of a socket. Sent messages are never fragmented
- * (Kubernetes' servers would read the first byte of each fragment as a channel). The answers to pings and to a Close
- * are added to the output.
+ * The wslay library does the framing. This module adds size limits, and uses buffers instead of a socket. Outgoing
+ * messages are never fragmented, because Kubernetes servers would interpret the first byte of each fragment as a
+ * channel number. Replies to Ping and Close frames are added to the output automatically.
  */
 #ifndef KUBE_FRAMES_H
 #define KUBE_FRAMES_H
@@ -14,42 +14,53 @@
 #include "util/buf.h"
 #include "util/err.h"
 
-/* Most frames that one received message may be split into. */
+/* This is the maximum number of frames that one received message may be split into. */
 #define FRAMES_FRAGMENTS_MAX 1024
 
 struct frames;
 
-/* Called from frames_feed for each binary message, also empty ones. May call frames_send, but not frames_free. */
+/*
+ * frames_feed calls this function for each binary message, including empty messages. It may call frames_send, but not
+ * frames_free.
+ */
 typedef void frames_message(void *context, const unsigned char *data, size_t length);
 
-/* message_max: most bytes of a received message; output_max: most bytes of output. */
+/*
+ * Creates the framing state. message_max limits the size of a received message, and output_max limits the size of the
+ * pending output. Both are in bytes.
+ */
 struct frames *frames_new(size_t message_max, size_t output_max, frames_message *on_message, void *context);
 void frames_free(struct frames *frames);
 
 /*
- * Reads the next bytes. ERR_PROTOCOL: a masked or malformed frame, or text. ERR_TOO_LARGE: a message above its limit,
- * or too many pings. After a failure only frames_free is allowed. Bytes after the server's Close are ignored.
+ * Processes received bytes. Fails with ERR_PROTOCOL for a masked frame, a malformed frame or a text message. Fails with
+ * ERR_TOO_LARGE if a message exceeds its limit or there are too many pings. After a failure, only frames_free may be
+ * called. Bytes after the server's Close frame are ignored.
  */
 int frames_feed(struct frames *frames, const void *bytes, size_t count, struct err *err)
     __attribute__((warn_unused_result));
 
-/* Whether the server has sent a Close: no more messages will come. */
+/* Returns true if the server has sent a Close frame, after which no more messages arrive. */
 bool frames_closed(const struct frames *frames);
 
 /*
- * Call it at the end of the connection. Returns 0 if the server closed with 1000 or without a code. ERR_PROTOCOL: there
- * was no Close. ERR_FAILED: another code, with its reason.
+ * Checks how the server closed the WebSocket. Call it when the connection has ended. Returns 0 if the Close frame had
+ * code 1000 or no code. Fails with ERR_PROTOCOL if there was no Close frame, and with ERR_FAILED and the server's
+ * reason for any other code.
  */
 int frames_end(const struct frames *frames, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds one binary message, first then bytes, to the output. ERR_TOO_LARGE: above output_max. */
+/*
+ * Adds one binary message to the output. The message consists of the byte `first` followed by `bytes`. Fails with
+ * ERR_TOO_LARGE if the output would exceed output_max.
+ */
 int frames_send(struct frames *frames, unsigned char first, const void *bytes, size_t count, struct err *err)
     __attribute__((warn_unused_result));
 
 /* Adds a ping to the output, unless the WebSocket is closed. The output must be empty. */
 void frames_ping(struct frames *frames);
 
-/* Bytes of output. */
+/* Returns the size of the pending output, in bytes. */
 size_t frames_output_length(const struct frames *frames);
 
 /* Moves the output into an empty buf, which then owns the memory. */

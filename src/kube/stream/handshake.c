@@ -9,12 +9,15 @@
 #include "util/random.h"
 #include "util/str.h"
 
-/* RFC 6455, section 1.3. */
+/* This GUID is defined in RFC 6455, section 1.3. */
 #define ACCEPT_GUID "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
-/* Most bytes of the server's text in an error. */
+/* This is the maximum number of bytes of the server's text in an error. */
 #define SHOWN_MAX 80
 
-/* The current part of the answer. Those before AT_LINES_END are read line by line. */
+/*
+ * This enum identifies the part of the response that is being parsed. The parts before AT_LINES_END are read line by
+ * line.
+ */
 enum parse_state {
 	AT_STATUS,
 	AT_HEADER,
@@ -23,8 +26,8 @@ enum parse_state {
 	AT_TRAILER,
 	AT_LINES_END,
 	AT_CHUNK,
-	AT_LENGTH,  /* a body with a length */
-	AT_FOREVER, /* a body that ends with the connection */
+	AT_LENGTH,  /* A body with a Content-Length. */
+	AT_FOREVER, /* A body that ends when the connection closes. */
 };
 
 /* --------------------------------------------------------------------------------------- request */
@@ -88,7 +91,7 @@ static int fail_as_no_http(const char *text, struct err *err)
 	return err_set(err, ERR_PROTOCOL, "the server's answer is not HTTP/1.1: \"%s\"", shown);
 }
 
-/* "HTTP/1.1 101 Switching Protocols"; the reason may be missing. */
+/* Parses a status line such as "HTTP/1.1 101 Switching Protocols". The reason phrase is optional. */
 static int read_status_line(struct handshake_answer *answer, const char *line, struct err *err)
 {
 	const char *code = line + strlen("HTTP/1.x ");
@@ -108,7 +111,7 @@ static int read_status_line(struct handshake_answer *answer, const char *line, s
 	return 0;
 }
 
-/* Whether the comma-separated list contains token, in any case. */
+/* Returns true if the comma-separated list contains the token, ignoring case. */
 static bool has_token(const char *list, const char *token)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;
@@ -172,7 +175,7 @@ static int take_header(struct handshake_answer *answer, const char *name, const 
 	return 0;
 }
 
-/* "Name: value", spaces around the value removed. line is changed. */
+/* Parses a "Name: value" line, and trims the spaces around the value. Modifies `line`. */
 static int read_header(struct handshake_answer *answer, char *line, struct err *err)
 {
 	char *colon = strchr(line, ':');
@@ -212,7 +215,7 @@ static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 	return 0;
 }
 
-/* After an informational answer (100, 103) the real one follows. */
+/* Resets the parser after an informational response (100, 103), because the final response follows. */
 static void start_again(struct handshake_answer *answer)
 {
 	size_t head_length = answer->head_length;
@@ -241,7 +244,10 @@ static int end_head(struct handshake_answer *answer, struct err *err)
 	return 0;
 }
 
-/* An invalid chunk ends the body: the status and the text so far are more useful than an error about it. */
+/*
+ * Parses a chunk size. An invalid size ends the body without an error, because the status and the text received so far
+ * are more useful than a parse error.
+ */
 static void read_chunk_size(struct handshake_answer *answer, const char *line)
 {
 	size_t digits = strspn(line, "0123456789abcdefABCDEF");
@@ -281,7 +287,10 @@ static int read_line(struct handshake_answer *answer, char *line, struct err *er
 	return -1;
 }
 
-/* Lines of the head count towards its limit; lines between chunks have the same limit, each. */
+/*
+ * Appends bytes to the current line. The status line and the headers together must fit in HANDSHAKE_HEAD_MAX. For the
+ * lines between chunks, that limit applies to each line.
+ */
 static int add_to_line(struct handshake_answer *answer, const char *bytes, size_t count, struct err *err)
 {
 	bool in_head = answer->state == AT_STATUS || answer->state == AT_HEADER;
@@ -294,7 +303,10 @@ static int add_to_line(struct handshake_answer *answer, const char *bytes, size_
 	return 0;
 }
 
-/* Takes bytes up to the end of the line, or all. A wrong status line is an error before its end. */
+/*
+ * Consumes bytes up to the end of the line, or all bytes if the line is incomplete. An invalid status line is reported
+ * without waiting for its end.
+ */
 static int feed_line(struct handshake_answer *answer, const char *bytes, size_t count, size_t *ret_used,
                      struct err *err)
 {

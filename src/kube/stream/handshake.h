@@ -1,10 +1,11 @@
 /*
- * kube/stream/handshake.h - the HTTP/1.1 upgrade to a WebSocket: writes the request, and reads the answer piece by piece.
- * Pure.
+ * kube/stream/handshake.h - builds the HTTP/1.1 request for a WebSocket upgrade, and parses the response incrementally.
+ * Performs no I/O.
  *
- * A 101 that follows RFC 6455, section 4, ends the answer; bytes after its head are the first frames, for the caller.
- * Any other status is a refusal, whose body is read for kube_status_error (kube/rest/status.h): by Content-Length, in
- * chunks, or up to the end of the connection, but at most HANDSHAKE_BODY_MAX bytes.
+ * A 101 response that conforms to RFC 6455, section 4, completes the handshake. Any bytes after its headers are the
+ * first WebSocket frames, which the caller must process. Any other status is a rejection, and its body is read for
+ * kube_status_error (kube/rest/status.h). The body is delimited by Content-Length, by chunked encoding, or by the end
+ * of the connection. At most HANDSHAKE_BODY_MAX bytes are read.
  */
 #ifndef KUBE_STREAM_HANDSHAKE_H
 #define KUBE_STREAM_HANDSHAKE_H
@@ -16,77 +17,84 @@
 #include "util/buf.h"
 #include "util/err.h"
 
-/* Most bytes of an answer's head, informational answers before it (100, 103) included. */
+/*
+ * This is the maximum size of a response's status line and headers, in bytes. Preceding informational responses (100,
+ * 103) count toward the limit.
+ */
 #define HANDSHAKE_HEAD_MAX ((size_t)32 * 1024)
-/* Most bytes of a refusal's body that are kept. */
+/* This is the maximum number of bytes that are kept from the body of a rejection. */
 #define HANDSHAKE_BODY_MAX ((size_t)64 * 1024)
 
-/* A Sec-WebSocket-Key: 16 random bytes, base64, and a NUL. */
+/* This struct holds a Sec-WebSocket-Key, which is 16 random bytes encoded as a NUL-terminated base64 string. */
 struct handshake_key {
 	char text[25];
 };
 
-/* ERR_FAILED: the system has no random bytes. */
+/* Generates a key. Fails with ERR_FAILED if the system cannot provide random bytes. */
 int handshake_key_make(struct handshake_key *ret_key, struct err *err) __attribute__((warn_unused_result));
 
-/* All strings are borrowed for the call. */
+/* All strings in this struct are borrowed for the duration of the call. */
 struct handshake_request {
-	const char *path;           /* "/api/v1/…?query", escaped */
+	const char *path;           /* The URL-escaped path and query, such as "/api/v1/…?query". */
 	const char *authority;      /* "host:port" */
-	const char *protocol;       /* one subprotocol */
-	const char *const *headers; /* more lines, without line ends: "Authorization: Bearer …" */
+	const char *protocol;       /* The single subprotocol to request. */
+	const char *const *headers; /* Additional header lines without line endings, such as "Authorization: Bearer …". */
 	size_t header_count;
 	const struct handshake_key *key;
 };
 
 /*
- * Appends the request to out, which must be secret if headers contain credentials. ERR_INVALID, with nothing appended:
- * a path or header contains a control character, which could end a line.
+ * Appends the request to `out`, which must be a secret buffer if the headers contain credentials. Fails with
+ * ERR_INVALID, and appends nothing, if the path or a header contains a control character, which could end a line.
  */
 int handshake_request_render(const struct handshake_request *request, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
 enum handshake_phase {
-	HANDSHAKE_READING,  /* feed more */
-	HANDSHAKE_ACCEPTED, /* 101: frames follow */
-	HANDSHAKE_REFUSED,  /* status and body are read */
+	HANDSHAKE_READING,  /* More bytes are needed. */
+	HANDSHAKE_ACCEPTED, /* The server responded with 101, and frames follow. */
+	HANDSHAKE_REFUSED,  /* The upgrade was rejected. `status` and `body` are available. */
 };
 
 struct handshake_answer {
-	/* out */
+	/* These fields receive the result. */
 	enum handshake_phase phase;
-	long status;         /* 0: not read yet */
-	struct buf body;     /* of a refusal */
+	long status;         /* 0 until the status line has been read. */
+	struct buf body;     /* The body of a rejection. */
 
-	/* for handshake.c only */
+	/* The following fields are private to handshake.c. */
 	const struct handshake_key *key;
 	const char *protocol;
 	int state;
 	struct buf line;
 	size_t head_length;
-	uint64_t left; /* of the body, or of the chunk */
+	uint64_t left; /* The number of bytes remaining in the body or the current chunk. */
 	bool chunked;
 	bool has_length;
-	bool upgrades; /* Upgrade: websocket */
-	bool switches; /* Connection: Upgrade */
-	bool accepts;  /* the right Sec-WebSocket-Accept */
+	bool upgrades; /* True if the response has "Upgrade: websocket". */
+	bool switches; /* True if the response has "Connection: Upgrade". */
+	bool accepts;  /* True if Sec-WebSocket-Accept is correct. */
 	bool has_accept;
-	bool extends;         /* Sec-WebSocket-Extensions, which was not asked for */
-	char *named_protocol; /* Sec-WebSocket-Protocol */
+	bool extends;         /* True if the response has Sec-WebSocket-Extensions, which is never requested. */
+	char *named_protocol; /* The value of Sec-WebSocket-Protocol. */
 };
 
-/* key and protocol are those of the request, borrowed until release. */
+/* Initializes the parser with the request's key and protocol. Both are borrowed until handshake_answer_release. */
 void handshake_answer_init(struct handshake_answer *answer, const struct handshake_key *key, const char *protocol);
 void handshake_answer_release(struct handshake_answer *answer);
 
 /*
- * Reads the next bytes while phase is HANDSHAKE_READING; *ret_used is how many belong to the answer. ERR_PROTOCOL: not
- * HTTP, or an invalid 101. ERR_TOO_LARGE: the head is above its limit. After a failure only release is allowed.
+ * Parses more bytes while the phase is HANDSHAKE_READING. Sets *ret_used to the number of bytes that belong to the
+ * response. Fails with ERR_PROTOCOL if the response is not HTTP or is an invalid 101, and with ERR_TOO_LARGE if the
+ * headers exceed their limit. After a failure, only handshake_answer_release may be called.
  */
 int handshake_answer_feed(struct handshake_answer *answer, const void *bytes, size_t count, size_t *ret_used,
 			  struct err *err) __attribute__((warn_unused_result));
 
-/* Call it at the end of the connection. A refusal becomes HANDSHAKE_REFUSED, with the body so far; else ERR_PROTOCOL. */
+/*
+ * Finishes parsing when the connection has ended. If the body of a rejection was being read, the phase becomes
+ * HANDSHAKE_REFUSED, with the body received so far. Fails with ERR_PROTOCOL if the headers were incomplete.
+ */
 int handshake_answer_end(struct handshake_answer *answer, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -15,25 +15,28 @@
 #include "util/str.h"
 #include "util/system.h"
 
-/* Maximum size of one read from a local connection. */
+/* This is the maximum size of one read from a local connection. */
 #define PIECE ((size_t)32 * 1024)
-/* Reading stops while this many bytes wait to be sent to the pod. */
+/* Reading from the local connection pauses while this many bytes are waiting to be sent to the pod. */
 #define QUEUED_ENOUGH ((size_t)128 * 1024)
-/* Maximum number of bytes that wait for the local connection: some arrive after reading was stopped. */
+/*
+ * This is the maximum number of bytes that are buffered for the local connection. The buffer is needed because some
+ * data still arrives after the WebSocket is paused.
+ */
 #define PENDING_MAX (2 * KUBE_WEBSOCKET_MESSAGE_MAX)
 #define SHOWN_MAX   300
 
-/* One local connection and its WebSocket. */
+/* A link consists of one local connection and its WebSocket. */
 struct link {
 	struct kube_local_port *forward;
 	struct link *next;
 	int fd;
-	int watched; /* LOOP_… */
+	int watched; /* The LOOP_ events that are being watched on fd. */
 	struct kube_websocket *websocket;
 	struct portforward protocol;
-	struct buf pending; /* from the pod, for the local connection */
-	size_t written;     /* of pending */
-	bool ends;          /* the pod has closed it: close it when pending is written */
+	struct buf pending; /* Data from the pod that is waiting to be written to fd. */
+	size_t written;     /* The number of bytes of `pending` that were already written. */
+	bool ends;          /* True if the pod closed the connection. Close fd after writing `pending`. */
 };
 
 struct kube_local_port {
@@ -101,7 +104,10 @@ static void link_watch(struct link *link)
 	link->watched = events;
 }
 
-/* False: the local connection has ended, and link is freed. */
+/*
+ * Writes pending data to the local connection. Returns false if the connection has ended, in which case the link has
+ * been freed.
+ */
 static bool link_write(struct link *link)
 {
 	struct buf *pending = &link->pending;

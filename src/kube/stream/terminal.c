@@ -14,7 +14,7 @@
 #include "util/mem.h"
 #include "util/term.h"
 
-/* Maximum size of one read from the terminal. */
+/* This is the maximum size of one read from the terminal. */
 #define PIECE 4096
 
 #define CHANNEL_RESIZE 4
@@ -112,7 +112,7 @@ static void on_end(void *context, const struct err *cause)
 
 /* ------------------------------------------------------------------------------------------------ running */
 
-/* The command gets each key, and echoes it. */
+/* Switches the terminal to raw mode, so that the remote command receives and echoes each keystroke. */
 static int make_raw(int fd, struct termios *ret_before, struct err *err)
 {
 	struct termios raw;

@@ -1,4 +1,4 @@
-/* tunnel_connection.h has an overview. */
+/* See tunnel_connection.h for an overview of the tunnel code. */
 #include "kube/stream/tunnel.h"
 
 #include <assert.h>
@@ -10,13 +10,13 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of the kubelet's text in an error. */
+/* This is the maximum number of bytes of the kubelet's text in an error. */
 #define SHOWN_MAX 500
 
-/* Connections for plain requests, unless all_at_once or in_turn. */
+/* This is the number of connections for plain HTTP requests, unless all_at_once or in_turn is set. */
 #define PLAIN_LANES 3
 
-/* Adds "pod consul-0 port 8500: " unless the message names the pod. */
+/* Adds a prefix such as "pod consul-0 port 8500: " to the error, unless the message already contains the pod name. */
 static void wrap(const struct tunnel_request *request, struct err *err)
 {
 	const struct kube_tunnel_options *options = &request->tunnel->options;
@@ -49,7 +49,7 @@ static void act_soon(struct kube_tunnel *tunnel)
 	loop_timer_set(tunnel->soon, clock_monotonic_ms());
 }
 
-/* done is called from on_soon, where it may free the tunnel. */
+/* The `done` callback is deferred to on_soon, where it can safely free the tunnel. */
 void tunnel_end_request(struct tunnel_request *request, struct err *err)
 {
 	struct kube_tunnel *tunnel = request->tunnel;
@@ -58,7 +58,7 @@ void tunnel_end_request(struct tunnel_request *request, struct err *err)
 	detach(&tunnel->waiting, request);
 	loop_timer_set(request->timer, CLOCK_NEVER);
 	if (err_is_set(&request->sink_err)) {
-		/* A sink's error stays as it is. */
+		/* The pod name is not added to a sink's error. */
 		err_release(err);
 		err_move(&request->call->err, &request->sink_err);
 	} else if (err_is_set(err)) {
@@ -88,7 +88,10 @@ static void end_with_copy(struct tunnel_request *request, const struct err *err)
 	tunnel_end_request(request, &copy);
 }
 
-/* A server whose client leaves before the last message of the handshake logs an error. */
+/*
+ * The request waits until the last handshake message has been sent, because the server logs an error if the client
+ * disconnects earlier.
+ */
 void tunnel_end_handshake(struct tunnel_request *request)
 {
 	struct kube_websocket *websocket = request->tunnel->websocket;
@@ -144,7 +147,7 @@ static void close_websocket(struct kube_tunnel *tunnel)
 	tunnel->is_open = false;
 }
 
-/* The first waiting request that the lane is for; NULL: none. */
+/* Returns the first waiting request for this lane's port, or NULL. */
 static struct tunnel_request *waiting_for(const struct lane *lane)
 {
 	struct tunnel_request *request = lane->tunnel->waiting;
@@ -206,8 +209,9 @@ static void on_drained(void *context)
 }
 
 /*
- * "error forwarding port 8500 to pod …, uid : failed to … "/var/run/netns/…": failed to connect to localhost:8500 …:
- * dial tcp4 127.0.0.1:8500: connect: connection refused …": the cause is at the end.
+ * Converts the kubelet's error text to an error. Only the end of the text is kept, because it contains the cause. An
+ * example is "error forwarding port 8500 to pod …, uid : failed to … "/var/run/netns/…": failed to connect to
+ * localhost:8500 …: dial tcp4 127.0.0.1:8500: connect: connection refused …".
  */
 static void set_port_error(const struct portforward_event *event, uint16_t port, struct err *err)
 {
@@ -228,7 +232,10 @@ static void set_port_error(const struct portforward_event *event, uint16_t port,
 	err_set_cause(err, ERR_CAUSE_PORT_CLOSED, number);
 }
 
-/* The connection in the pod has failed: waiting requests to that port would fail, too. */
+/*
+ * Handles a failed connection in the pod. The waiting requests for the same port are also ended, because they would
+ * fail in the same way.
+ */
 static void on_port_error(struct kube_tunnel *tunnel, struct lane *lane, const struct portforward_event *event)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -260,7 +267,7 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 		tunnel_fail(tunnel, &err);
 }
 
-/* After a normal end, libcurl decides whether the answers are complete. */
+/* If the WebSocket closed normally, libcurl decides whether each response is complete. */
 static void on_end(void *context, const struct err *err)
 {
 	struct kube_tunnel *tunnel = context;
@@ -297,7 +304,7 @@ static int add_lane(struct kube_tunnel *tunnel, uint16_t handshake_port, struct 
 	return 0;
 }
 
-/* For the waiting requests, and for one handshake. */
+/* Creates the lanes (connections) for the waiting requests, plus at most one lane for a TLS handshake. */
 static int add_lanes(struct kube_tunnel *tunnel, struct err *err)
 {
 	const struct kube_tunnel_options *options = &tunnel->options;
@@ -337,7 +344,7 @@ static void open_websocket(struct kube_tunnel *tunnel)
 
 /* ------------------------------------------------------------------------------------------- turns */
 
-/* Calls done for ended requests. False: the tunnel was freed. */
+/* Calls the `done` callbacks of the finished requests. Returns false if a callback freed the tunnel. */
 static bool notify(struct kube_tunnel *tunnel)
 {
 	tunnel->is_telling = true;
@@ -364,8 +371,8 @@ static bool is_idle(const struct lane *lane)
 }
 
 /*
- * Whether no lane can take a waiting request, now or later. Without a WebSocket, lanes only finish their current
- * request.
+ * Returns true if no lane can serve a waiting request, now or later. After the WebSocket has closed, the lanes only
+ * finish their current requests.
  */
 static bool is_used_up(const struct kube_tunnel *tunnel)
 {
@@ -398,7 +405,7 @@ static void on_soon(void *context)
 {
 	struct kube_tunnel *tunnel = context;
 
-	/* Start the next requests before done is called. */
+	/* Start the next requests before calling the `done` callbacks. */
 	dispatch(tunnel);
 	if (notify(tunnel))
 		dispatch(tunnel);

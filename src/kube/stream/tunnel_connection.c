@@ -1,4 +1,4 @@
-/* One connection through a tunnel's WebSocket: copies data from and to a local socket. */
+/* This file implements a lane, which relays one connection between the tunnel's WebSocket and a local socket. */
 #include <assert.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -10,16 +10,20 @@
 #include "util/mem.h"
 #include "util/system.h"
 
-/* Most bytes that libcurl has not read: data that arrived before reading stopped (kube_websocket_pause). */
+/*
+ * This is the maximum number of bytes that are buffered for libcurl. The buffer holds data that arrived before
+ * kube_websocket_pause took effect.
+ */
 #define PENDING_MAX (2 * KUBE_WEBSOCKET_MESSAGE_MAX)
-/* With this many unsent bytes, no more are read from libcurl. */
+/* Reading from libcurl pauses while this many bytes are waiting to be sent. */
 #define QUEUED_ENOUGH ((size_t)128 * 1024)
 
 /* --------------------------------------------------------------------------------------- new, free */
 
 /*
- * libcurl keeps the connections of all tunnels in one cache, by their address. So each lane has another address, which
- * lane_open_socket replaces.
+ * Returns a CURLOPT_CONNECT_TO list with a unique placeholder address for a lane. libcurl keeps the connections of all
+ * tunnels in one cache that is keyed by address, so each lane needs a different address. lane_open_socket substitutes
+ * the real address.
  */
 static struct curl_slist *own_address(struct kube_tunnel *tunnel)
 {
@@ -40,7 +44,7 @@ static int fail_by_errno(const char *what, struct err *err)
 	return number == EMFILE ? err_hint(err, "raise the limit of open files (ulimit -n)") : -1;
 }
 
-/* A TCP socket on a free port of 127.0.0.1, and its address. */
+/* Creates a TCP socket on a free port of 127.0.0.1, and returns the socket and its address. */
 static int bind_to_loopback(int *ret_fd, struct sockaddr_in *ret_address, struct err *err)
 {
 	struct sockaddr_in address = { .sin_family = AF_INET };
@@ -75,7 +79,7 @@ static void stop_listening(struct lane *lane)
 	close_descriptor(&lane->listener);
 }
 
-/* Other programs on this machine could connect, too: accept only libcurl's socket. */
+/* Accepts only the connection from libcurl's socket, because other programs on this machine could also connect. */
 static void on_connection(void *context, int listener, int events)
 {
 	struct lane *lane = context;
@@ -141,7 +145,10 @@ void lane_free(struct lane *lane)
 	free(lane);
 }
 
-/* Avoids TIME_WAIT, which would keep the port for a minute, unless written data must still arrive. */
+/*
+ * Makes close() reset the connection to avoid TIME_WAIT, which would occupy the port for a minute. Does nothing if
+ * libcurl still has to receive data that was already written.
+ */
 static void forget_quickly(const struct lane *lane)
 {
 	struct linger linger = { .l_onoff = 1, .l_linger = 0 };
@@ -166,8 +173,9 @@ void lane_spend(struct lane *lane)
 }
 
 /*
- * A socket pair and CURL_SOCKOPT_ALREADY_CONNECTED would be simpler, but libcurl 7.88 connects anyway, and does not
- * reuse connections to unnamed or abstract Unix sockets. Changing the address is documented.
+ * A socket pair with CURL_SOCKOPT_ALREADY_CONNECTED would be simpler. However, libcurl 7.88 tries to connect such a
+ * socket anyway, and does not reuse connections to unnamed or abstract Unix sockets. Changing the address in this
+ * callback is a documented feature.
  */
 curl_socket_t lane_open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
@@ -185,7 +193,7 @@ curl_socket_t lane_open_socket(void *context, curlsocktype purpose, struct curl_
 
 /* --------------------------------------------------------------------------------- pod to libcurl */
 
-/* Writes as much as the socket takes; -1: libcurl has closed it. */
+/* Writes as many bytes as the socket accepts. Returns -1 if libcurl has closed the socket. */
 static int write_some(struct lane *lane, const char *bytes, size_t count, size_t *ret_written)
 {
 	ssize_t written = system_send(lane->fd, bytes, count);

@@ -1,13 +1,13 @@
 /*
- * tunnel_connection.h - what tunnel*.c share.
+ * tunnel_connection.h - declares the internals that the tunnel*.c files share.
  *
- *     tunnel.c          the WebSocket, and the queue of requests
- *     tunnel_connection.c     one connection through the WebSocket: copies data from and to a local socket
- *     tunnel_request.c  one request: libcurl at the other end of that socket
+ *     tunnel.c             manages the WebSocket and the queue of requests.
+ *     tunnel_connection.c  relays one connection between the WebSocket and a local socket.
+ *     tunnel_request.c     runs one request with libcurl, at the other end of that socket.
  *
- * A WebSocket has up to TUNNEL_LANES_MAX lanes, for requests at the same time. A lane whose connection has ended is
- * spent: it cannot be opened again. If no lane is left for the waiting requests, the tunnel opens another WebSocket.
- * A handshake is a request with its own lane.
+ * A lane is one connection to the pod through the WebSocket. A WebSocket has up to TUNNEL_LANES_MAX lanes for
+ * concurrent requests. A lane whose connection has ended is called "spent", and cannot be reopened. If no lane is left
+ * for the waiting requests, the tunnel opens another WebSocket. A TLS handshake call is a request with its own lane.
  */
 #ifndef KUBE_STREAM_TUNNEL_CONNECTION_H
 #define KUBE_STREAM_TUNNEL_CONNECTION_H
@@ -25,7 +25,7 @@
 
 #define TUNNEL_LANES_MAX PORTFORWARD_LANES_MAX
 
-/* Most bytes of an answer's headers; libcurl limits only each line. */
+/* This is the maximum total size of a response's headers. libcurl limits only the length of each line. */
 #define TUNNEL_HEADER_MAX ((size_t)64 * 1024)
 
 struct tunnel_request {
@@ -35,15 +35,15 @@ struct tunnel_request {
 	void *context;
 	struct loop_timer *timer;
 	int64_t deadline_ms;
-	struct tunnel_request *next; /* in a list of the tunnel */
-	struct lane *lane;           /* NULL: waiting, or ended */
-	CURL *easy;                  /* with a lane */
+	struct tunnel_request *next; /* The next request in the tunnel's `waiting` or `ended` list. */
+	struct lane *lane;           /* NULL if the request is waiting or has finished. */
+	CURL *easy;                  /* Set only while the request has a lane. */
 	struct curl_slist *headers;
-	bool has_length;          /* the answer has a length */
-	bool is_whole_when_quiet; /* it has none, and is an error: ends after a silence */
-	bool was_put_back;        /* its lane was spent before it was sent */
-	bool is_draining;         /* a handshake that is complete, but not all of it is sent */
-	uint64_t uploaded;        /* of call->file */
+	bool has_length;          /* True if the response specifies its length. */
+	bool is_whole_when_quiet; /* True for an error response without a length, which ends after a period of silence. */
+	bool was_put_back;        /* True if the request was requeued because its lane closed before it was sent. */
+	bool is_draining;         /* True if the TLS handshake is complete but its last bytes are not yet sent. */
+	uint64_t uploaded;        /* The number of bytes of call->file that were uploaded. */
 	size_t header_bytes;
 	bool is_too_large;
 	struct err sink_err;
@@ -53,19 +53,19 @@ struct tunnel_request {
 struct lane {
 	struct kube_tunnel *tunnel;
 	size_t index;
-	uint16_t handshake_port; /* 0: for HTTP requests, to the tunnel's port */
-	int listener; /* libcurl connects to it; -1: it has */
-	int curl_fd;  /* libcurl connects with it; -1: libcurl owns it */
+	uint16_t handshake_port; /* 0 if the lane carries HTTP requests to the tunnel's port. */
+	int listener; /* The socket that libcurl connects to, or -1 after libcurl has connected. */
+	int curl_fd;  /* The socket that libcurl connects from, or -1 after libcurl has taken ownership. */
 	struct sockaddr_in listens_at;
-	struct sockaddr_in comes_from; /* the address of curl_fd: others are refused */
-	int fd;                        /* our end; -1: not connected yet, or spent */
+	struct sockaddr_in comes_from; /* The address of curl_fd. Connections from other addresses are refused. */
+	int fd;                        /* The tunnel's end of the connection, or -1 if it is not open. */
 	bool is_spent;
-	int watched;                   /* of fd: LOOP_… */
-	bool ends;                     /* no more data comes: close fd when pending is written */
-	struct buf pending;            /* not yet written to libcurl */
-	size_t written;                /* of pending */
-	size_t taken;                  /* bytes from libcurl since the request began */
-	struct curl_slist *connect_to; /* makes libcurl keep the lanes' connections apart */
+	int watched;                   /* The LOOP_ events that are being watched on fd. */
+	bool ends;                     /* True if no more data will arrive. Close fd after writing `pending`. */
+	struct buf pending;            /* Data that is waiting to be written to libcurl. */
+	size_t written;                /* The number of bytes of `pending` that were already written. */
+	size_t taken;                  /* The number of bytes read from libcurl for the current request. */
+	struct curl_slist *connect_to; /* A unique address, so that libcurl does not mix up the lanes' connections. */
 	struct tunnel_request *request;
 };
 
@@ -73,45 +73,51 @@ struct kube_tunnel {
 	struct kube_websocket_pool *pool;
 	struct kube_client *client;
 	struct kube_tunnel_options options;
-	struct kube_websocket *websocket; /* NULL: not open */
+	struct kube_websocket *websocket; /* NULL if no WebSocket is open or being opened. */
 	bool is_open;
 	bool is_held;
 	struct portforward forward;
 	struct lane *lanes[TUNNEL_LANES_MAX];
 	size_t lane_count;
-	struct tunnel_request *waiting; /* in order */
-	struct tunnel_request *ended;   /* done must be called */
+	struct tunnel_request *waiting; /* The queue of requests that have not started. */
+	struct tunnel_request *ended;   /* Finished requests whose `done` callback is still to be called. */
 	struct loop_timer *soon;
-	bool is_telling; /* calls done, which may free the tunnel */
-	bool doomed;     /* freed meanwhile */
+	bool is_telling; /* True while `done` callbacks are running. They may free the tunnel. */
+	bool doomed;     /* True if kube_tunnel_free was called during a callback. */
 };
 
 /* ------------------------------------------------------------------------------------------- lane */
 
-/* ERR_FAILED: there is no free descriptor. */
+/* Creates a lane with its local sockets. Fails with ERR_FAILED if no file descriptor is available. */
 int lane_new(struct kube_tunnel *tunnel, size_t index, struct lane **ret_lane, struct err *err)
     __attribute__((warn_unused_result));
-void lane_free(struct lane *lane); /* must have no request. NULL is fine */
+void lane_free(struct lane *lane); /* The lane must not have a request. Accepts NULL. */
 
 /*
- * libcurl's CURLOPT_OPENSOCKETFUNCTION; context is the lane. Works once, since the pod's side cannot be connected
- * again.
+ * Implements libcurl's CURLOPT_OPENSOCKETFUNCTION, with the lane as the context. It succeeds only once, because the
+ * connection in the pod cannot be reopened.
  */
 curl_socket_t lane_open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address);
 
-/* Writes bytes from the pod to libcurl. ERR_TOO_LARGE: too many unread bytes. */
+/* Writes bytes from the pod to libcurl. Fails with ERR_TOO_LARGE if libcurl has too many unread bytes. */
 int lane_write(struct lane *lane, const void *bytes, size_t count, struct err *err) __attribute__((warn_unused_result));
 
-/* No more data comes: libcurl reads the end of the stream after the last byte. */
+/*
+ * Signals that no more data will arrive from the pod. libcurl sees the end of the stream after it has read the
+ * remaining bytes.
+ */
 void lane_end(struct lane *lane);
 
-/* Queues what libcurl has written by now for the WebSocket. */
+/* Reads the bytes that libcurl has written so far, and queues them on the WebSocket. */
 int lane_read(struct lane *lane, struct err *err) __attribute__((warn_unused_result));
 
-/* Closes the connection: the lane takes no more requests. */
+/* Closes the lane's connection. The lane accepts no further requests. */
 void lane_spend(struct lane *lane);
 
-/* Reads from libcurl unless the WebSocket's queue is long. Call it when the queue may have changed. */
+/*
+ * Updates the events that are watched on the lane's socket. Reading from libcurl pauses while the WebSocket's send
+ * queue is long. Call this function whenever the queue may have changed.
+ */
 void lane_watch(struct lane *lane);
 
 /* ---------------------------------------------------------------------------------------- request */
@@ -119,26 +125,26 @@ void lane_watch(struct lane *lane);
 /* Starts the request on an idle lane. */
 void tunnel_request_begin(struct tunnel_request *request, struct lane *lane);
 
-/* Stops the request, and frees its lane. */
+/* Stops the request, and detaches it from its lane. */
 void tunnel_request_stop(struct tunnel_request *request);
 
 void tunnel_request_free(struct tunnel_request *request);
 
 /* ----------------------------------------------------------------------------------- back to tunnel.c */
 
-/* Ends the request. Takes err over; an empty one means that there is an answer. */
+/* Finishes the request, and takes ownership of err. An empty error means that a response was received. */
 void tunnel_end_request(struct tunnel_request *request, struct err *err);
 
-/* Ends a complete handshake, as soon as its last bytes are sent. */
+/* Finishes a completed TLS handshake call as soon as its last bytes have been sent. */
 void tunnel_end_handshake(struct tunnel_request *request);
 
-/* Puts a request that was not sent back to the front of the queue. */
+/* Returns a request that was not sent to the front of the queue. */
 void tunnel_put_back(struct tunnel_request *request);
 
-/* Ends all requests with err. */
+/* Fails all requests with err. */
 void tunnel_fail(struct kube_tunnel *tunnel, const struct err *err);
 
-/* Stops reading while a lane has pending bytes. */
+/* Pauses the WebSocket while any lane has data that libcurl has not read, and resumes it otherwise. */
 void tunnel_update_pause(struct kube_tunnel *tunnel);
 
 #endif

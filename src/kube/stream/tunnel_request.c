@@ -1,4 +1,4 @@
-/* One HTTP request in a tunnel, by libcurl. */
+/* This file uses libcurl to run one HTTP request through a tunnel. */
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -8,14 +8,15 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Most bytes of libcurl's message that are shown. */
+/* This is the maximum number of bytes of libcurl's message that are shown. */
 #define DETAIL_MAX 300
-/* libcurl's buffers for one request. */
+/* These are the sizes of libcurl's buffers for one request. */
 #define BUFFER_SIZE        65536L
 #define UPLOAD_BUFFER_SIZE 16384L
 /*
- * Some errors (Go's "Client sent an HTTP request to an HTTPS server.") have no length and end with the connection. The
- * tunnel does not show that end, so this silence ends them.
+ * Some error responses, such as Go's "Client sent an HTTP request to an HTTPS server.", have no length and end when the
+ * connection closes. The tunnel cannot detect the close, so such a response is considered complete after this period of
+ * silence.
  */
 #define QUIET_MS 300
 
@@ -94,7 +95,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *context)
 	return length;
 }
 
-/* Of call->file. A file that has become shorter ends the request. */
+/* Supplies libcurl with the next bytes of call->file. Aborts the request if the file has become shorter. */
 static size_t on_upload(char *bytes, size_t size, size_t count, void *context)
 {
 	struct tunnel_request *request = context;
@@ -133,14 +134,20 @@ static int curl_error(struct tunnel_request *request, CURLcode code, struct err 
 	return err_set(err, ERR_FAILED, "%s", shown);
 }
 
-/* Whether nothing was sent: libcurl tried to connect again, which a lane cannot, or found its socket closed. */
+/*
+ * Returns true if the request failed before any of it was sent, and can be retried. This happens if libcurl tried to
+ * reconnect, which a lane does not support, or found its socket closed.
+ */
 static bool was_not_sent(const struct tunnel_request *request, CURLcode code)
 {
 	return (code == CURLE_COULDNT_CONNECT || code == CURLE_SEND_ERROR) && request->lane->taken == 0 &&
 	       !request->was_put_back && !request->lane->ends;
 }
 
-/* Each certificate is one list, beginning with the leaf. The entry "Cert:PEM" of a list has the certificate. */
+/*
+ * Returns the server's certificate, or its whole chain, as a new PEM string, or NULL. libcurl provides one list for
+ * each certificate, starting with the leaf. The entry with the prefix "Cert:" contains the PEM text.
+ */
 static char *presented_certificate(CURL *easy, bool wants_chain)
 {
 	static const char name[] = "Cert:";
@@ -187,7 +194,7 @@ static void set_headers(struct tunnel_request *request)
 {
 	const char *token = request->tunnel->options.token;
 
-	/* No "100-continue", which takes a round trip. */
+	/* Disable "Expect: 100-continue", which would cost a round trip. */
 	libcurl_append(&request->headers, "Expect:");
 	if (request->call->body)
 		libcurl_append(&request->headers, "Content-Type: application/json");
@@ -218,7 +225,7 @@ static void set_method(struct tunnel_request *request)
 		return;
 	if (call->body_length > 0)
 		curl->easy_setopt(request->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body_length);
-	/* Also for an empty body, so that a PUT has the length 0. */
+	/* Set the body even if it is empty, so that a PUT is sent with Content-Length: 0. */
 	if (call->method != KUBE_DELETE || call->body)
 		curl->easy_setopt(request->easy, CURLOPT_POSTFIELDS, call->body ? call->body : "");
 	curl->easy_setopt(request->easy, CURLOPT_CUSTOMREQUEST, kube_method_name(call->method));
@@ -249,7 +256,7 @@ static void set_url(struct tunnel_request *request)
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);
 	curl->easy_setopt(request->easy, CURLOPT_CONNECT_TO, request->lane->connect_to);
-	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* each lane has another address */
+	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* No address is ever reused. */
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETFUNCTION, lane_open_socket);
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETDATA, request->lane);
 	curl->easy_setopt(request->easy, CURLOPT_PROXY, "");

@@ -12,12 +12,12 @@
 #include "util/mem.h"
 #include "websocket_pool.h"
 
-/* Most bytes that are read from one connection before the others get their turn. */
+/* This is the maximum number of bytes that are read from one connection before the other connections are served. */
 #define TURN_MAX ((size_t)1024 * 1024)
 
 enum state {
 	IS_CONNECTING,
-	IS_UPGRADING, /* the request was sent, or is being sent */
+	IS_UPGRADING, /* The upgrade request is being sent or has been sent. */
 	IS_OPEN,
 	IS_ENDED,
 };
@@ -27,24 +27,24 @@ struct kube_websocket {
 	struct kube_websocket_events events;
 	void *context;
 	char *path;
-	const char *const *protocol; /* the current one of the list */
+	const char *const *protocol; /* The subprotocol that is being tried, as a pointer into the list. */
 	enum state state;
 	struct connection *connection;
-	struct loop_timer *soon; /* calls on_soon from loop_run, at once */
+	struct loop_timer *soon; /* Schedules on_soon for the next iteration of the event loop. */
 	struct loop_timer *ping;
-	int watched;         /* LOOP_… */
-	unsigned generation; /* of the credentials in the request */
-	bool was_renewed;    /* repeated with new credentials, once */
-	bool was_replaced;   /* the connection broke before anything was sent, once */
+	int watched;         /* The LOOP_ events that are being watched. */
+	unsigned generation; /* The generation of the credentials in the upgrade request. */
+	bool was_renewed;    /* True after the single retry with new credentials. */
+	bool was_replaced;   /* True after the single retry for a connection that broke before sending. */
 	bool has_sent;
 	bool paused;
-	int depth;   /* running functions that call callbacks */
-	bool doomed; /* freed in a callback: leave frees the memory */
+	int depth;   /* The number of active functions that may invoke callbacks. */
+	bool doomed; /* True if freed during a callback. leave() then frees the memory. */
 	struct handshake_key key;
 	struct handshake_answer answer;
-	struct frames *frames; /* its output is sent after the upgrade */
-	struct buf sending;    /* must not move until TLS has sent it */
-	size_t sent;           /* of sending */
+	struct frames *frames; /* The framing state. Its output is sent after the upgrade. */
+	struct buf sending;    /* The data being sent. TLS requires that it does not move in memory. */
+	size_t sent;           /* The number of bytes of `sending` that were already sent. */
 };
 
 /* ------------------------------------------------------------------------------- memory, call-backs */
@@ -94,7 +94,7 @@ void kube_websocket_free(struct kube_websocket *websocket)
 		loop_timer_set(websocket->soon, CLOCK_NEVER);
 }
 
-/* Ends it; err NULL: the server closed it normally. */
+/* Closes the WebSocket and calls on_end. err is NULL if the server closed the WebSocket normally. */
 static void end(struct kube_websocket *websocket, struct err *err)
 {
 	if (websocket->state != IS_ENDED) {
@@ -145,7 +145,7 @@ static void watch(struct kube_websocket *websocket)
 
 static void connect_anew(struct kube_websocket *websocket);
 
-/* If nothing was sent yet, another connection can be used without doing anything twice. */
+/* Retries on a new connection if nothing has been sent yet, because the request cannot run twice in that case. */
 static void on_broken_write(struct kube_websocket *websocket)
 {
 	if (websocket->has_sent || websocket->was_replaced) {
@@ -163,7 +163,7 @@ static bool next_output(struct kube_websocket *websocket)
 	return websocket->sending.len > 0;
 }
 
-/* Sends as much as possible. True: there was output, and all of it is sent. */
+/* Sends as much output as possible. Returns true if there was output and all of it was sent. */
 static bool flush(struct kube_websocket *websocket)
 {
 	bool has_finished = false;
@@ -279,8 +279,8 @@ static void connect_anew(struct kube_websocket *websocket)
 }
 
 /*
- * Whether the server refused the subprotocol: Kubernetes then answers 400 or 403 without a Status. After a 101, or a
- * gateway's 5xx, the command may run: these are never repeated.
+ * Returns true if the server rejected the subprotocol, which Kubernetes signals with 400 or 403 without a Status. A
+ * request is never retried after a 101 or a gateway's 5xx, because the command may be running.
  */
 static bool is_about_protocol(const struct handshake_answer *answer)
 {
@@ -289,7 +289,9 @@ static bool is_about_protocol(const struct handshake_answer *answer)
 	return answer->phase == HANDSHAKE_REFUSED && (answer->status == 400 || answer->status == 403) && !status;
 }
 
-/* False: the subprotocol is not the problem, or there is no other. */
+/*
+ * Retries with the next subprotocol. Returns false if the subprotocol was not the problem, or if none is left to try.
+ */
 static bool try_next_protocol(struct kube_websocket *websocket)
 {
 	if (!websocket->protocol[1] || !is_about_protocol(&websocket->answer))
@@ -299,7 +301,10 @@ static bool try_next_protocol(struct kube_websocket *websocket)
 	return true;
 }
 
-/* The server does not accept the credentials: a plugin may have new ones. */
+/*
+ * Retries once after a 401, if a credential plugin may be able to provide new credentials. Returns false if there is no
+ * retry.
+ */
 static bool try_new_credentials(struct kube_websocket *websocket)
 {
 	if (websocket->answer.status != 401 || websocket->was_renewed ||
@@ -342,8 +347,8 @@ static void end_as_frames_tell(struct kube_websocket *websocket)
 }
 
 /*
- * The server has closed: answer its Close if that is possible at once. Kubernetes has mostly closed the connection
- * already.
+ * Handles the server's Close frame, and replies to it if that is possible without waiting. Kubernetes has usually
+ * closed the connection already.
  */
 static void on_closed(struct kube_websocket *websocket)
 {
@@ -449,7 +454,10 @@ static void on_io(void *context, int fd, int events)
 	turn(context);
 }
 
-/* The connection was ready from the start, or has more data than the descriptor shows. */
+/*
+ * Handles a connection that was already established when the WebSocket was opened, or that has buffered data that
+ * polling the descriptor would not report.
+ */
 static void on_soon(void *context)
 {
 	struct kube_websocket *websocket = context;
@@ -501,7 +509,7 @@ int kube_websocket_send(struct kube_websocket *websocket, unsigned char channel,
 		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes wait to be sent", KUBE_WEBSOCKET_QUEUE_MAX);
 	if (frames_send(websocket->frames, channel, bytes, length, err) < 0)
 		return -1;
-	/* In a callback, the calling turn sends it. */
+	/* Inside a callback, the function that invoked the callback sends the message afterwards. */
 	if (websocket->depth == 0)
 		watch(websocket);
 	return 0;

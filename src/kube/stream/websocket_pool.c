@@ -1,4 +1,4 @@
-/* The connections of WebSockets: opened early, and kept until they are needed. */
+/* This file opens connections for WebSockets in advance, and keeps them until they are needed. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,16 +8,23 @@
 #include "util/mem.h"
 #include "websocket_pool.h"
 
-/* libcurl would close the oldest idle connections above a limit; ours are never idle. */
+/*
+ * libcurl closes the oldest idle connections when this limit is exceeded. The limit is high because these connections
+ * are still needed even if libcurl considers them idle.
+ */
 #define CONNECTIONS_MAX 100000L
 
 /*
- * Most handshakes at the same time. Of many connections the first ones are used while others are made: otherwise all
- * would compute, and then all wait for answers.
+ * This is the maximum number of concurrent TLS handshakes. With a limit, the first connections can be used while the
+ * others are still being established. Without it, all connections would use the CPU at the same time, and then all
+ * would wait for responses.
  */
 #define CONNECTING_MAX 16
 
-/* A connection with TLS takes two round trips. If the first one takes longer, more round trips cost more than CPU. */
+/*
+ * A TLS connection takes two round trips. If the first connection takes longer than this, the latency is considered
+ * high, which means that extra round trips cost more than the CPU time for extra connections.
+ */
 #define FAR_MS ((int64_t)25)
 
 enum connection_state { IS_UNIDENTIFIED, IS_QUEUED, IS_CONNECTING, IS_READY, IS_FAILED };
@@ -27,14 +34,14 @@ struct connection {
 	CURL *easy;
 	enum connection_state state;
 	int fd;
-	connection_ready_fn *on_ready; /* NULL while it is warm */
+	connection_ready_fn *on_ready; /* NULL while the connection is unused. */
 	void *context;
-	struct kube_transport_wait credentials; /* IS_UNIDENTIFIED */
-	unsigned generation;                    /* of its credentials */
+	struct kube_transport_wait credentials; /* Used in the state IS_UNIDENTIFIED, while waiting for credentials. */
+	unsigned generation;                    /* The generation of the connection's credentials. */
 	bool was_tried_again;
 	struct err err;
 	char detail[CURL_ERROR_SIZE];
-	struct connection *next; /* in pool->warm */
+	struct connection *next; /* The next connection in pool->warm. */
 	struct connection *next_queued;
 };
 
@@ -49,8 +56,9 @@ static void fail(struct connection *connection, CURLcode code)
 }
 
 /*
- * Until its first use libcurl treats a connection as idle, and closes it if it has unread bytes, such as TLS 1.3
- * session tickets. So use it at once, by a receive that must find nothing. False: it failed.
+ * Marks the connection as in use by attempting a read, which must find no data. Until the first use, libcurl treats a
+ * connection as idle, and closes it if it has unread bytes such as TLS 1.3 session tickets. Returns false if the
+ * connection is unusable.
  */
 static bool claim(struct connection *connection, CURLcode *ret_code)
 {
@@ -117,7 +125,7 @@ static void enter_queue(struct connection *connection)
 	begin_queued(connection->pool);
 }
 
-/* Cancels the connection, or its place in the queue. */
+/* Aborts the connection, or removes it from the queue if it has not started. */
 static void undo(struct connection *connection)
 {
 	struct kube_websocket_pool *pool = connection->pool;
@@ -319,7 +327,7 @@ struct kube_multi *websocket_pool_tunnel_multi(struct kube_websocket_pool *pool)
 {
 	if (!pool->tunnel_multi) {
 		pool->tunnel_multi = kube_multi_new(pool->loop);
-		/* A lane's connection cannot be opened again. */
+		/* libcurl must not evict these connections, because a tunnel connection cannot be reopened. */
 		curl->multi_setopt(kube_multi_handle(pool->tunnel_multi), CURLMOPT_MAXCONNECTS, CONNECTIONS_MAX);
 		curl->multi_setopt(kube_multi_handle(pool->tunnel_multi), CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING);
 	}
@@ -346,8 +354,8 @@ void kube_websocket_cool(struct kube_client *client)
 }
 
 /*
- * Whether the connection can still be used: the server closes idle ones, and after another run of the credential plugin
- * the client certificate may be old.
+ * Returns true if a warm connection is still usable. The server closes idle connections, and the connection's client
+ * certificate may be outdated if the credential plugin has run again.
  */
 static bool is_alive(struct connection *connection)
 {

@@ -1,8 +1,9 @@
 /*
- * websocket_pool.h - what websocket*.c and tunnel*.c share: the connections of a client.
+ * websocket_pool.h - declares a client's connection pool, which the websocket*.c and tunnel*.c files share.
  *
- * A connection is a CURLOPT_CONNECT_ONLY handle: TCP and TLS by libcurl, after that curl_easy_send and curl_easy_recv.
- * It stays in its multi handle for its life, since taking it out closes it.
+ * A connection is a CURLOPT_CONNECT_ONLY handle. libcurl sets up TCP and TLS, and data is then transferred with
+ * curl_easy_send and curl_easy_recv. The handle stays in its multi handle for its whole lifetime, because removing it
+ * closes the connection. A "warm" connection is one that was opened in advance and is not yet in use.
  */
 #ifndef KUBE_WEBSOCKET_POOL_H
 #define KUBE_WEBSOCKET_POOL_H
@@ -20,64 +21,71 @@
 struct connection;
 
 struct kube_websocket_pool {
-	const struct connection_flags *connection; /* of the client, for hints */
+	const struct connection_flags *connection; /* The client's connection options, for hints. */
 	struct loop *loop;
 	struct kube_transport *transport;
-	struct kube_multi *multi;        /* the connections to the API server */
-	struct kube_multi *tunnel_multi; /* the requests inside tunnels; NULL until the first */
-	uint32_t lane_count;             /* all lanes so far: numbers their connections */
-	struct connection *warm;         /* unused connections */
-	struct connection *queue;        /* not started yet, in order */
-	size_t connecting_count;         /* started, but not ready yet */
-	size_t opened_count;             /* WebSockets since the last warming */
-	size_t far_count;                /* warm connections to add if the API server is far */
-	struct loop_timer *far_timer;    /* runs from the start of a warm connection until one is ready */
+	struct kube_multi *multi;        /* Runs the connections to the API server. */
+	struct kube_multi *tunnel_multi; /* Runs the requests inside tunnels. NULL until it is first needed. */
+	uint32_t lane_count;             /* Counts all lanes ever created, to give each a unique address. */
+	struct connection *warm;         /* The connections that were opened in advance and are unused. */
+	struct connection *queue;        /* The queue of connections that have not been started. */
+	size_t connecting_count;         /* The number of connections that are started but not ready. */
+	size_t opened_count;             /* The number of WebSockets opened since the last kube_tunnel_warm. */
+	size_t far_count;                /* The number of additional connections to open if latency is high. */
+	struct loop_timer *far_timer;    /* Fires if the first warm connection takes too long. */
 	bool is_far;
-	char scratch[16 * 1024];         /* for reading; one TLS record */
+	char scratch[16 * 1024];         /* A read buffer with the size of one TLS record. */
 };
 
-/* The client's pool, created at the first call. */
+/* Returns the client's pool, and creates it on the first call. */
 struct kube_websocket_pool *websocket_pool(struct kube_client *client);
 
-/* The path of the server's URL, "" or "/prefix". */
+/* Returns the path of the server's URL, which is "" or "/prefix". */
 const char *websocket_pool_prefix(const struct kube_websocket_pool *pool);
 
-/* The multi handle of the requests inside tunnels. */
+/* Returns the multi handle for the requests inside tunnels. */
 struct kube_multi *websocket_pool_tunnel_multi(struct kube_websocket_pool *pool);
 
-/* Called from loop_run when the connection is ready or has failed (connection_error). */
+/* loop_run calls this function when the connection is ready or has failed. connection_error returns the failure. */
 typedef void connection_ready_fn(void *context, struct connection *connection);
 
 struct connection *connection_new(struct kube_websocket_pool *pool, connection_ready_fn *on_ready, void *context);
-void connection_free(struct connection *connection); /* closes; NULL is fine; safe in on_ready */
+void connection_free(struct connection *connection); /* Closes the connection. Accepts NULL. Safe in on_ready. */
 
 /*
- * A warm connection, or NULL. Closes those that the server has closed, or that have old credentials. If
- * connection_is_ready, on_ready is not called.
+ * Removes a warm connection from the pool and returns it, or returns NULL if there is none. Connections that the server
+ * has closed or that use outdated credentials are discarded. If the returned connection is already ready, on_ready is
+ * not called.
  */
 struct connection *connection_take_warm(struct kube_websocket_pool *pool, connection_ready_fn *on_ready, void *context);
 
 bool connection_is_ready(const struct connection *connection);
 int connection_fd(const struct connection *connection);
 
-/* The generation (kube_transport_generation) of its credentials. */
+/* Returns the generation (kube_transport_generation) of the credentials that the connection uses. */
 unsigned connection_generation(const struct connection *connection);
 
-/* NULL: no error. Borrowed. */
+/* Returns a borrowed pointer to the connection's error, or NULL if there is no error. */
 const struct err *connection_error(const struct connection *connection);
 
 enum connection_io {
-	IO_DONE,  /* *ret_count bytes, at least one */
-	IO_AGAIN, /* wait for the descriptor */
-	IO_END,   /* the server has closed it */
-	IO_FAILED /* connection_error */
+	IO_DONE,  /* *ret_count bytes (at least one) were transferred. */
+	IO_AGAIN, /* Wait until the descriptor is ready, and try again. */
+	IO_END,   /* The server has closed the connection. */
+	IO_FAILED /* connection_error returns the cause. */
 };
 
-/* After IO_AGAIN, call it again with the same bytes at the same address: TLS may have sent a part of them. */
+/*
+ * Sends bytes. After IO_AGAIN, call this function again with the same bytes at the same address, because TLS may
+ * already have sent some of them.
+ */
 enum connection_io connection_send(struct connection *connection, const void *bytes, size_t count, size_t *ret_count)
     __attribute__((warn_unused_result));
 
-/* Call it until IO_AGAIN before waiting for the descriptor: TLS may have more data than the descriptor shows. */
+/*
+ * Receives bytes. Call this function until it returns IO_AGAIN before waiting for the descriptor, because TLS may have
+ * buffered data that polling would not report.
+ */
 enum connection_io connection_receive(struct connection *connection, void *buffer, size_t size, size_t *ret_count)
     __attribute__((warn_unused_result));
 
