@@ -147,7 +147,7 @@ int cluster_check_lease(const struct consul_cluster *cluster, struct err *err) _
 void cluster_unlock(struct consul_cluster *cluster);
 
 /*
- * Reads who holds the Lease, for display. *ret_holder is NULL if nobody holds the Lease, or if it cannot be read within
+ * Reads who holds the Lease, for display. *ret_holder is NULL if the Lease is not held, or if it cannot be read within
  * 3 s. Fails only when interrupted.
  */
 int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
