@@ -50,7 +50,7 @@ static void count_pod(struct candidates *candidates, const char *name, bool is_s
                       struct pdb_state *pdb)
 {
 	struct candidate *first = NULL;
-	bool at_connection_limit = false;
+	bool has_several_budgets = false;
 
 	ARRAY_FOR_EACH (candidate, candidates->items, candidates->count) {
 		if (!kube_selector_matches(candidate->budget.selector, labels))
@@ -58,10 +58,10 @@ static void count_pod(struct candidates *candidates, const char *name, bool is_s
 		candidate->servers += is_server;
 		candidate->others += !is_server;
 		if (is_server && first)
-			at_connection_limit = first->crowds = candidate->crowds = true;
+			has_several_budgets = first->crowds = candidate->crowds = true;
 		first = first ? first : candidate;
 	}
-	if (at_connection_limit && name)
+	if (has_several_budgets && name)
 		strv_add(&pdb->at_limit, name);
 }
 
