@@ -114,7 +114,7 @@ Test(locks, keys_that_acls_hide_are_reported)
 	struct run_result result;
 
 	plan_restart(&(struct store){ .headers = "X-Consul-Results-Filtered-By-ACLs: true\r\n" }, &result);
-	cli_assert_says(&result, "not all keys were checked for locks: the ACL token may not read all keys");
+	cli_assert_says(&result, "not all keys were checked for locks: the ACL token is not allowed to read all keys");
 	run_result_release(&result);
 }
 

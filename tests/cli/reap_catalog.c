@@ -359,7 +359,7 @@ Test(reap_catalog, keeps_a_bare_address_if_the_list_should_have_been_forbidden)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_RANGE), 0, "although you may not list them");
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "although you are not allowed to list them");
 	cr_expect_eq(count_writes(), 0);
 }
 

@@ -111,7 +111,7 @@ Test(ui, a_snapshot_without_a_token_is_refused)
 	struct run_result result;
 
 	cli_run_with(&options, RUN_ARGV("snapshot", "save", "-"), &result);
-	cli_assert_error(&result, 1, "error: no Consul server of consul in namespace consul responds: Consul refuses");
+	cli_assert_error(&result, 1, "error: no Consul server of consul in namespace consul responds: Consul denied");
 	run_result_release(&result);
 }
 

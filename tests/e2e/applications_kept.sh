@@ -119,7 +119,7 @@ check 'no agent has restarted' diff <(echo "$agents") <(agent_ids)
 consul_in consul-0 acl policy create -name blind -rules 'operator = "write" agent_prefix "" { policy = "write" } node_prefix "" { policy = "read" }' >/dev/null
 consul_in consul-0 acl token create -policy-name blind -format json | jq -r .SecretID >"$scratch/blind"
 ours restart --dry-run --token-file "$scratch/blind"
-expect 'a token that cannot see them' 0 'not checked which services and sessions .* may not read all services and sessions'
+expect 'a token that cannot see them' 0 'not checked which services and sessions .* is not allowed to read all services and sessions'
 
 # ------------------------------------------------------------------------------------------------ the agents
 

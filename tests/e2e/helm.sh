@@ -62,7 +62,7 @@ lose_two() {
 	check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without data" health
 	expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
 	kc_until 0 recover
-	expect 'recover knows that they are empty' 0 "these servers have no data, and join by themselves: $servers-1 and $servers-2"
+	expect 'recover knows that they are empty' 0 "these servers have no data, and will join automatically: $servers-1 and $servers-2"
 	delete_pods "$servers-0" --grace-period=1
 }
 

@@ -175,7 +175,7 @@ test_read_only() {
 	local announced=(
 		'not fully checked whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
-		'not checked: room on volumes and in memory \(you may not exec into the pods\)( and|,) certificate authorities \(you may not get secret/consul-tls\)'
+		'not checked: room on volumes and in memory \(you may not exec into the pods\)( and|,) certificate authorities \(you are not allowed to get secret/consul-tls\)'
 		'needed to redact its values in logs\): secrets "[^"]+" is forbidden'
 		"could not check whether the server certificate is due for renewal: no permission to get its Secret"
 		'Not checked: server-side defaults, admission'

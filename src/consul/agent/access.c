@@ -37,7 +37,7 @@ static void take_secret(struct access *access, const char *name, const char *key
 
 static void take_failure(struct access *access, struct err *failure)
 {
-	static const char other_via[] = "or give a token: --token-file FILE, or CONSUL_HTTP_TOKEN";
+	static const char other_via[] = "or provide a token with --token-file FILE or CONSUL_HTTP_TOKEN";
 	struct err *err = &access->err;
 
 	/* Other failures may be temporary, so the next call reads the Secret again. */

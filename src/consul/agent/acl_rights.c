@@ -22,13 +22,14 @@ int acl_rights_ask(struct kube_client *client, const struct server *server, cons
 	_cleanup_json_ cJSON *answers = NULL;
 
 	if (agent_call(client, server, access, &call, deadline_ms, err) < 0 ||
-	    agent_json(&call, "tell the rights of the token", "to be valid", &answers, err) < 0)
+	    agent_json(&call, "report the token's permissions", "to be valid", &answers, err) < 0)
 		return -1;
 	for (size_t i = 0; i < count; i++) {
 		const cJSON *allow = json_get(cJSON_GetArrayItem(answers, (int)i), "Allow");
 
 		if (!cJSON_IsBool(allow))
-			return err_set(err, ERR_PROTOCOL, "%s has not told all rights of the token", server->name);
+			return err_set(err, ERR_PROTOCOL, "%s did not report all of the token's permissions",
+			               server->name);
 		rights[i].is_granted = cJSON_IsTrue(allow);
 	}
 	return 0;

@@ -142,7 +142,7 @@ int operation_check_changed(const char *text, size_t length, struct err *err)
 		return 0;
 	if (cJSON_IsFalse(json))
 		return err_set(err, ERR_CONFLICT, "another user changed the settings at the same time");
-	return err_set(err, ERR_PROTOCOL, "the answer to a change is neither true nor false");
+	return err_set(err, ERR_PROTOCOL, "Consul's response to the change is neither true nor false");
 }
 
 int operation_check_transferred(const char *text, size_t length, struct err *err)
@@ -152,6 +152,6 @@ int operation_check_transferred(const char *text, size_t length, struct err *err
 	if (parse_answer(text, length, &json, err) < 0)
 		return -1;
 	if (!json_bool_at(json, "Success", false))
-		return err_set(err, ERR_FAILED, "the leader did not confirm it");
+		return err_set(err, ERR_FAILED, "the leader did not confirm the transfer");
 	return 0;
 }

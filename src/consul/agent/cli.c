@@ -34,7 +34,7 @@ static struct pod_command command_with_input(const struct server *server, const 
 	buf_addf(&command.input, "%s\n", token ? token : "");
 	if (input && buf_add(&command.input, buf_text(input), input->len) < 0)
 		abort();
-	command.purpose = "an ACL token or an input";
+	command.purpose = "passing an ACL token or input";
 	return command;
 }
 

@@ -78,7 +78,7 @@ static int fail_to_write(const struct crash_order *order, const char *words, str
 	err_set(err, ERR_FAILED, "pod %s: cannot write %s/raft/peers.json: %s", order->pod, order->data_dir, words);
 	return err_hint(err,
 	                "this server was not changed; check that %s is its data directory, and that the container's "
-	                "user may write there",
+	                "user can write to it",
 	                order->data_dir);
 }
 
@@ -90,9 +90,9 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 
 	switch (command->exit_code) {
 	case EXIT_NO_PROCESS:
-		err_set(err, ERR_NOT_FOUND, "pod %s: container %s runs no \"consul agent\" process", pod,
+		err_set(err, ERR_NOT_FOUND, "pod %s: no \"consul agent\" process is running in container %s", pod,
 		        server->container->name);
-		return printed_hint(err, target, "see what it runs: kubectl logs {namespace} %s -c %s", pod,
+		return printed_hint(err, target, "to see what is running: kubectl logs {namespace} %s -c %s", pod,
 		                    server->container->name);
 	case EXIT_NOT_WRITTEN:
 		return fail_to_write(order, words, err);
@@ -101,16 +101,16 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 		        "pod %s: %s has a raft/peers.json, which would replace the raft peers at the next start", pod,
 		        order->data_dir);
 		return printed_hint(err, target,
-		                    "if there is a leader, this deletes the file: kubectl consul recover {set}");
+		                    "if the cluster has a leader, delete the file with: kubectl consul recover {set}");
 	case EXIT_NOT_PERMITTED:
 		err_set(err, ERR_FORBIDDEN,
-		        "pod %s: exec runs as another user than Consul's process, and may not signal it: %s", pod,
-		        words);
+		        "pod %s: cannot send a signal to Consul's process, because exec runs as a different user: %s",
+		        pod, words);
 		return err_hint(
 		    err, "this server was not changed; set securityContext.runAsUser to the user of Consul's process");
 	case EXIT_STILL_LIVES:
-		return err_set(err, ERR_FAILED, "pod %s: Consul's process still runs 5 s after the signal: %s", pod,
-		               words);
+		return err_set(err, ERR_FAILED, "pod %s: Consul's process is still running 5 s after the signal: %s",
+		               pod, words);
 	default:
 		return err_set(err, ERR_FAILED, "pod %s: the script that kills Consul's process exited with %d: %s",
 		               pod, command->exit_code, words);
@@ -140,7 +140,7 @@ static const struct server *find_server(const struct cluster_state *seen, const 
 	if (server && server->has_pod && server->container)
 		return server;
 	if (server && server->has_pod)
-		err_set(err, ERR_NOT_FOUND, "pod %s: cannot tell which container runs Consul", pod);
+		err_set(err, ERR_NOT_FOUND, "pod %s: cannot determine which container runs Consul", pod);
 	else
 		err_set(err, ERR_NOT_FOUND, "there is no pod %s", pod);
 	return NULL;
@@ -157,7 +157,7 @@ int crash(struct kube_client *client, const struct cluster_state *seen, struct c
 
 		commands[i] = pod_script(find_server(seen, order->pod, &order->err), crash_script,
 		                         or_empty(order->data_dir), or_empty(order->peers_json), NULL);
-		commands[i].purpose = "killing its process";
+		commands[i].purpose = "killing Consul's process";
 	}
 	status = pod_run_all(client, commands, count, deadline_ms, err);
 	for (size_t i = 0; i < count; i++) {

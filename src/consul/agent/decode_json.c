@@ -79,7 +79,7 @@ static int count_items(const cJSON *list, size_t max, const char *what, size_t *
 {
 	*ret_count = (size_t)cJSON_GetArraySize(list);
 	if (!cJSON_IsArray(list))
-		return err_set(err, ERR_INVALID, "the answer is not a list of %s", what);
+		return err_set(err, ERR_INVALID, "the response is not a list of %s", what);
 	if (*ret_count > max)
 		return err_set(err, ERR_TOO_LARGE, "more than %zu %s", max, what);
 	return 0;
@@ -156,7 +156,7 @@ static int read_peers(const cJSON *json, struct agent_view *view, struct err *er
 	if (count_items(list, DECODE_PEERS_MAX, "raft peers", &count, err) < 0)
 		return -1;
 	if (count == 0)
-		return err_set(err, ERR_INVALID, "the raft configuration lists no server");
+		return err_set(err, ERR_INVALID, "the raft configuration lists no servers");
 	view->peers = xcalloc(count, sizeof(*view->peers));
 	JSON_FOR_EACH (item, list) {
 		size_t index = view->peer_count++;
@@ -353,7 +353,7 @@ int decode_self_json(const char *text, size_t length, struct agent_view *view, s
 	if (json_parse(text, length, &json, err) < 0)
 		return -1;
 	if (!cJSON_IsObject(json_get(json, "Config")) || !cJSON_IsObject(json_get(json, "Stats")))
-		return err_set(err, ERR_INVALID, "not the answer of a Consul agent: it has no Config and Stats");
+		return err_set(err, ERR_INVALID, "the response is not from a Consul agent: Config or Stats is missing");
 	fill_self(json, &view->self);
 	view->self_known = true;
 	configuration = json_string_at(json, "Stats.raft.latest_configuration");
@@ -375,7 +375,7 @@ int decode_autopilot_json(const char *text, size_t length, struct agent_view *vi
 		return -1;
 	servers = json_get(json, "Servers");
 	if (!cJSON_IsObject(servers) || !servers->child)
-		return err_set(err, ERR_INVALID, "not the state of autopilot: it has no Servers");
+		return err_set(err, ERR_INVALID, "the response is not an autopilot state: it has no Servers");
 	autopilot->servers = xcalloc((size_t)cJSON_GetArraySize(servers), sizeof(*autopilot->servers));
 	JSON_FOR_EACH (item, servers) {
 		struct autopilot_server *server = &autopilot->servers[autopilot->server_count++];

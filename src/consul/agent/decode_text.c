@@ -141,7 +141,7 @@ static int columns_next(struct columns *columns, struct err *err)
 		strv_release(&columns->cells);
 		if (!cut_cells(columns, row)) {
 			strv_release(&columns->cells);
-			return err_set(err, ERR_INVALID, "the table has a row that cannot be read: \"%s\"", row);
+			return err_set(err, ERR_INVALID, "cannot parse a row of the table: \"%s\"", row);
 		}
 		return 1;
 	}
@@ -277,7 +277,7 @@ static int read_peer(const struct columns *table, struct peer *ret, struct err *
 	if (str_is_empty(address))
 		return err_set(err, ERR_INVALID, "a raft peer without an address");
 	if (!str_equal(voter, "true") && !str_equal(voter, "false"))
-		return err_set(err, ERR_INVALID, "a raft peer whose Voter is \"%s\"", voter);
+		return err_set(err, ERR_INVALID, "a raft peer has the invalid Voter value \"%s\"", voter);
 	ret->name = parse_text_or_null(columns_cell(table, "Node"));
 	ret->id = parse_text_or_null(columns_cell(table, "ID"));
 	ret->address = parse_text(address);
@@ -322,7 +322,7 @@ int decode_raft_text(const char *text, size_t length, struct agent_view *view, s
 	if (columns_begin(&table, text, length, names, "raft peers", err) < 0 || read_peers(&table, &read, err) < 0)
 		return -1;
 	if (read.peer_count == 0)
-		return err_set(err, ERR_INVALID, "the table of raft peers has no row");
+		return err_set(err, ERR_INVALID, "the table of raft peers is empty");
 	agent_view_move_peers(view, &read, PEERS_RAFT);
 	return 0;
 }
@@ -371,7 +371,7 @@ static int read_configuration(const char *at, struct agent_view *view, struct er
 		struct peer peer = { 0 };
 
 		if (read_configured_peer(&at, &view->self, &peer) < 0)
-			return err_set(err, ERR_INVALID, "latest_configuration: server %zu is unreadable",
+			return err_set(err, ERR_INVALID, "latest_configuration: cannot parse server %zu",
 			               view->peer_count + 1);
 		if (add_peer(view, &peer, err) < 0)
 			return -1;
@@ -513,7 +513,7 @@ int decode_info_text(const char *text, size_t length, struct agent_view *view, s
 	if (!info.has_consul) {
 		self_release(&view->self);
 		return err_set(err, ERR_INVALID,
-		               "not the output of `consul info`: no \"server\" in a section \"consul\"");
+		               "unexpected output from `consul info`: the section \"consul\" has no \"server\"");
 	}
 	self_take_last(&view->self, info.log_index, info.log_term);
 	self_take_last(&view->self, info.snapshot_index, info.snapshot_term);
@@ -525,6 +525,6 @@ int decode_info_text(const char *text, size_t length, struct agent_view *view, s
 
 int decode_fail_no_members(struct err *err)
 {
-	err_set(err, ERR_FORBIDDEN, "no member is listed: the ACL token lacks node:read");
+	err_set(err, ERR_FORBIDDEN, "the member list is empty: the ACL token does not have node:read");
 	return err_set_cause(err, ERR_CAUSE_ACL, NULL);
 }

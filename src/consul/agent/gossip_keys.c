@@ -60,7 +60,7 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
 	_cleanup_json_ cJSON *json = json_parse_or_null(text, length);
 
 	if (!cJSON_IsArray(json))
-		return err_set(err, ERR_PROTOCOL, "the list of gossip keys cannot be read");
+		return err_set(err, ERR_PROTOCOL, "cannot parse the list of gossip keys");
 	JSON_FOR_EACH (pool, json)
 		add_pool(&ring, pool);
 	wipe_names(json);
@@ -78,7 +78,7 @@ int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
 	const char *key = json_string_at(json, "encrypt");
 
 	if (str_is_empty(key))
-		return err_set(err, ERR_INVALID, "its key \"gossip.json\" has no gossip key");
+		return err_set(err, ERR_INVALID, "its entry \"gossip.json\" contains no gossip key");
 	*ret_key = xstrdup(key);
 	return 0;
 }

@@ -27,7 +27,8 @@ int agent_check_server(const struct server *server, struct err *err)
 	if (!server->has_pod)
 		return err_set(err, ERR_UNREACHABLE, "%s has no pod", server->name);
 	if (!server->container)
-		return err_set(err, ERR_UNREACHABLE, "pod %s: cannot tell which container runs Consul", server->name);
+		return err_set(err, ERR_UNREACHABLE, "pod %s: cannot determine which container runs Consul",
+		               server->name);
 	return 0;
 }
 
@@ -129,12 +130,12 @@ int agent_refused(const struct agent_call *call, const struct server *server, co
 	_cleanup_free_ char *words = agent_message(call);
 
 	if (call->http_status != 403 && !str_has_any(words, denials)) {
-		err_set(err, ERR_FAILED, "Consul on %s did not %s: it answered %ld: %s", server->name, what,
+		err_set(err, ERR_FAILED, "Consul on %s did not %s: it returned HTTP %ld: %s", server->name, what,
 		        call->http_status, words);
 		return err_set_cause(err, ERR_CAUSE_AGENT_FAILED, NULL);
 	}
 	err_set(err, ERR_FORBIDDEN, "Consul on %s refuses to %s: %s", server->name, what, words);
-	return err_hint(err, "the ACL token needs %s; give another one with --token-file", right);
+	return err_hint(err, "the ACL token needs %s; provide another token with --token-file", right);
 }
 
 int agent_json(const struct agent_call *call, const char *what, const char *right, cJSON **ret_json, struct err *err)
@@ -146,9 +147,9 @@ int agent_json(const struct agent_call *call, const char *what, const char *righ
 	if (call->http_status != 200)
 		return agent_refused(call, call->server, what, right, err);
 	*ret_json = json_parse_or_null(buf_text(&call->answer), call->answer.len);
-	return *ret_json
-	           ? 0
-	           : err_set(err, ERR_PROTOCOL, "the answer of %s to %s is not JSON", call->server->name, call->path);
+	return *ret_json ? 0
+	                 : err_set(err, ERR_PROTOCOL, "the response from %s for %s is not JSON", call->server->name,
+	                           call->path);
 }
 
 int agent_certificate(struct kube_client *client, const struct server *server, int64_t deadline_ms, char **ret_pem,

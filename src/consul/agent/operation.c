@@ -100,7 +100,7 @@ static const struct operation_row rows[] = {
 	    .flag = "",
 	},
 	[OPERATION_REMOVE_PEER_ID] = {
-	    .what = "remove the raft peer with the id",
+	    .what = "remove the raft peer with the ID",
 	    .right = "operator:write",
 	    .method = KUBE_DELETE,
 	    .path = PEER_PATH,
@@ -189,7 +189,8 @@ static int fail_as_unsupported(const struct attempt *attempt, struct err *err)
 {
 	_cleanup_free_ char *order = describe(attempt);
 
-	return err_set(err, ERR_NOT_FOUND, "Consul on %s cannot %s: its version does not support that",
+	return err_set(err, ERR_NOT_FOUND,
+	               "Consul on %s cannot %s: this version of Consul does not support the operation",
 	               attempt->server->name, order);
 }
 
@@ -237,10 +238,11 @@ static int fail_as_refused(struct attempt *attempt, long http_status, const char
 		return fail_as_unsupported(attempt, err);
 	if (kind == ERR_FORBIDDEN) {
 		attempt->untouched = true;
-		return err_set(err, kind, "Consul on %s refuses to %s: %s (it needs %s)", name, order,
+		return err_set(err, kind, "Consul on %s refuses to %s: %s (the ACL token needs %s)", name, order,
 		               *shown ? shown : "permission denied", attempt->row->right);
 	}
-	return err_set(err, kind, "Consul on %s refuses to %s: %s", name, order, *shown ? shown : "it gives no reason");
+	return err_set(err, kind, "Consul on %s refuses to %s: %s", name, order,
+	               *shown ? shown : "no reason was given");
 }
 
 /* ----------------------------------------------------------------------------------------- by tunnel */
@@ -290,11 +292,12 @@ static int check_tunnel(struct attempt *attempt, struct err *err)
 	if (attempt->http_status != 200 || *buf_text(&attempt->answer) != '"') {
 		_cleanup_free_ char *words = answer_words(attempt), *shown = str_visible(words, AGENT_SHOWN_BYTES);
 
-		return err_set(err, ERR_UNREACHABLE, "Consul on %s answers %s with %ld: %s", name, AGENT_ANY_PATH,
-		               attempt->http_status, shown);
+		return err_set(err, ERR_UNREACHABLE, "Consul on %s responded to %s with HTTP %ld: %s", name,
+		               AGENT_ANY_PATH, attempt->http_status, shown);
 	}
 	if (clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < OPERATION_SEND_MS)
-		return err_set(err, ERR_TIMEOUT, "pod %s: no time was left after reaching Consul", name);
+		return err_set(err, ERR_TIMEOUT,
+		               "pod %s: reached Consul, but too little time was left to send the request", name);
 	return 0;
 }
 
@@ -348,7 +351,7 @@ static int send_requests(struct attempt *attempt, struct err *err)
 	if (row->check && row->check(buf_text(&attempt->answer), attempt->answer.len, err) < 0) {
 		_cleanup_free_ char *order = describe(attempt);
 
-		return err_wrap(err, "Consul on %s, asked to %s", attempt->server->name, order);
+		return err_wrap(err, "Consul on %s, request to %s", attempt->server->name, order);
 	}
 	return 0;
 }
@@ -579,7 +582,8 @@ static int check_argument(const struct operation_row *row, const char *argument,
 	if (str_equal(row->before, "/") && !is_plain_path(argument)) {
 		_cleanup_free_ char *shown = str_visible(argument, AGENT_SHOWN_BYTES);
 
-		return err_set(err, ERR_INVALID, "cannot %s \"%s\": that would be another path of Consul's API",
+		return err_set(err, ERR_INVALID,
+		               "cannot %s \"%s\": this name would change the path of the request to Consul's API",
 		               row->what, shown);
 	}
 	return 0;

@@ -127,9 +127,10 @@ void query_take_http(const struct query_question *question, long http_status, co
 	text[strcspn(text, "\r\n")] = '\0';
 	shown = str_visible(text, SHOWN_BYTES);
 	if (http_status == 403)
-		err_set(err, ERR_FORBIDDEN, "Consul refuses %s: %s", question->path, *shown ? shown : "403");
+		err_set(err, ERR_FORBIDDEN, "Consul denied access to %s: %s", question->path, *shown ? shown : "403");
 	else
-		err_set(err, ERR_UNAVAILABLE, "Consul answers %s with %ld: %s", question->path, http_status, shown);
+		err_set(err, ERR_UNAVAILABLE, "Consul responded to %s with HTTP %ld: %s", question->path, http_status,
+		        shown);
 	err->cause = agent_status_cause(http_status);
 }
 
@@ -251,7 +252,7 @@ static void drop_client(const struct query_target *target)
 
 	if (!view->self_known || view->self.is_server || target->agent->kind == AGENT_CLIENT)
 		return;
-	err_set(&reason, ERR_UNREACHABLE, "a client agent%s%s answered in pod %s, not the server",
+	err_set(&reason, ERR_UNREACHABLE, "a client agent%s%s responded in pod %s instead of the server",
 	        view->self.name ? " named " : "", view->self.name ? view->self.name : "", target->pod->name);
 	agent_view_release(view);
 	view->via = via;

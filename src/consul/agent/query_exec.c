@@ -122,7 +122,7 @@ static void take_text(const struct query_question *question, const char *text, s
 		return;
 	}
 	err_set(err, permission_error_is_in_output(words) ? ERR_FORBIDDEN : ERR_UNAVAILABLE,
-	        "consul %s exits with %" PRId64 ": %s", question->command[1], status, words);
+	        "consul %s exited with %" PRId64 ": %s", question->command[1], status, words);
 }
 
 static const struct query_question *question_named(const char *name)
@@ -174,7 +174,7 @@ void query_exec_take(const char *output, size_t length, const char *boundary, st
 		struct err *err = query_question_err(&query_questions[i], view);
 
 		if (!query_question_is_known(&query_questions[i], view) && !err_is_set(err))
-			err_set(err, ERR_PROTOCOL, "the answer to \"consul %s\" is incomplete",
+			err_set(err, ERR_PROTOCOL, "the output of \"consul %s\" is incomplete",
 			        query_questions[i].command[1]);
 	}
 }

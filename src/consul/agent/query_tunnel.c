@@ -173,7 +173,7 @@ static void give_up_the_rest(struct query_tunnel *query, const char *why)
 	ARRAY_FOR_EACH (asked, query->calls, QUERY_QUESTIONS) {
 		if (!asked->answered)
 			err_set(query_question_err(asked->question, query->target->view), ERR_UNAVAILABLE,
-			        "Consul does not answer %s %s", asked->question->path, why);
+			        "Consul did not respond to %s %s", asked->question->path, why);
 		asked->answered = true;
 	}
 }
@@ -204,9 +204,9 @@ static void proceed(struct query_tunnel *query)
 	if (!is_answered(query, false))
 		return;
 	if (query_knows_no_leader(view))
-		give_up_the_rest(query, "without a leader");
+		give_up_the_rest(query, "because it has no leader");
 	else if (query_token_is_unknown(view))
-		give_up_the_rest(query, "for an unknown token");
+		give_up_the_rest(query, "because it does not know the token");
 	if (is_answered(query, true) && !query->is_shaking &&
 	    (!query_has_autopilot(view) || query->autopilot.answered) &&
 	    (!query->mesh.question || !query_has_mesh(view) || query->mesh.answered)) {

@@ -30,7 +30,7 @@ static const struct server *find_source(const struct cluster_state *state, struc
 			source = server;
 	if (source && source->view.via == VIA_TUNNEL)
 		return source;
-	err_set(reason, ERR_UNAVAILABLE, "no server answers by port-forward");
+	err_set(reason, ERR_UNAVAILABLE, "no server responds through port forwarding");
 	return NULL;
 }
 
@@ -53,7 +53,7 @@ int applications_check_rights(struct kube_client *client, const struct access *a
 			strv_addf(&hidden, "%ss", rights[i].resource);
 	text = strv_join(&hidden, ", ", " and ");
 	if (hidden.count > 0)
-		err_set(reason, ERR_FORBIDDEN, "the ACL token may not read all %s", text);
+		err_set(reason, ERR_FORBIDDEN, "the ACL token is not allowed to read all %s", text);
 	return 0;
 }
 
@@ -194,7 +194,7 @@ int applications_read(struct kube_client *client, const struct access *access, b
 	for (size_t i = 0; status == 0 && i < count; i++)
 		if (!take_lists(&calls[i * LISTS], owners[i]) && !err_is_set(&owners[i]->err))
 			err_set(&owners[i]->err, ERR_UNAVAILABLE,
-			        "the server does not answer, and the catalog has no node of its name");
+			        "the server does not respond, and the catalog has no node with its name");
 	agent_calls_release(calls, count * LISTS);
 	if (status < 0 || of_catalog)
 		return status;

@@ -35,14 +35,14 @@ static int read_nodes(const struct catalog_request *request, const struct server
 	const char *version = leader->view.self.version;
 
 	if (!leader->view.members_known)
-		return err_set(err, ERR_UNAVAILABLE, "%s has not listed its members", leader->name);
+		return err_set(err, ERR_UNAVAILABLE, "%s did not return its member list", leader->name);
 	if (read_list(request, &call, &stream, "read on all services and nodes", err) < 0)
 		return err_wrap(err, "cannot read the catalog");
 	if (call.is_filtered)
 		err_set(&catalog->hidden, ERR_FORBIDDEN, "ACLs hide them from the token");
 	else if (version && strstr(version, "+ent"))
 		err_set(&catalog->hidden, ERR_REFUSED,
-		        "of Consul Enterprise only the token's namespace and partition are read");
+		        "with Consul Enterprise, only the token's namespace and partition are read");
 	else if (applications_check_rights(request->client, request->access, leader, false, request->deadline_ms,
 	                                   &catalog->hidden, err) < 0)
 		return -1;
@@ -80,7 +80,7 @@ static int read_methods(const struct catalog_request *request, const struct serv
 		return -1;
 	if (!root)
 		strv_add(&catalog->unchecked,
-		         "which auth methods are this cluster's: configmap/kube-root-ca.crt cannot be read");
+		         "which auth methods belong to this cluster: cannot read configmap/kube-root-ca.crt");
 	for (size_t i = 0; root && i < names->count; i++) {
 		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET);
 		_cleanup_json_secret_ cJSON *method = NULL;
@@ -107,7 +107,7 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	_cleanup_strv_ struct strv methods = STRV_INIT;
 
 	if (leader->view.self.acls_enabled == 0) {
-		strv_add(&catalog->unchecked, "tokens: ACLs are off");
+		strv_add(&catalog->unchecked, "tokens: ACLs are disabled");
 		return 0;
 	}
 	if (read_list(request, &call, &stream, "acl = \"write\"", err) < 0)
@@ -120,7 +120,7 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	}
 	for (size_t i = 0; i < request->word->methods.count; i++)
 		if (!strv_contains(&methods, request->word->methods.items[i]))
-			strv_addf(&catalog->unchecked, "the auth method %s: no login token has it",
+			strv_addf(&catalog->unchecked, "the auth method %s: no login token uses it",
 			          request->word->methods.items[i]);
 	return methods.count > 0 ? read_methods(request, leader, &methods, catalog, err) : 0;
 }
@@ -175,7 +175,8 @@ static int go_without(struct catalog *catalog, const char *what, struct err *err
 
 	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_TOO_LARGE)
 		return -1;
-	text = xasprintf("%s: %s", what, err->kind == ERR_FORBIDDEN ? "you may not list them" : err->message);
+	text =
+	    xasprintf("%s: %s", what, err->kind == ERR_FORBIDDEN ? "you are not allowed to list them" : err->message);
 	strv_add_once(&catalog->unchecked, text);
 	err_release(err);
 	return 0;
@@ -193,7 +194,7 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 		return go_without(catalog, "pods", err);
 	err_release(err);
 	pod_index_release(index);
-	strv_add(&catalog->unchecked, "pods in all namespaces: you may not list them");
+	strv_add(&catalog->unchecked, "pods in all namespaces: you are not allowed to list them");
 	strv_add(&namespaces, request->state->namespace_name);
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		if (entry->namespace_name)
@@ -201,7 +202,7 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 	for (size_t i = 0; i < namespaces.count; i++) {
 		if (read_pages(request, KUBE_PODS, namespaces.items[i], index, err) == 0)
 			strv_add(&index->namespaces, namespaces.items[i]);
-		else if (go_without(catalog, "pods in some namespaces that entries name", err) < 0)
+		else if (go_without(catalog, "pods in some of the namespaces that entries refer to", err) < 0)
 			return -1;
 	}
 	return 0;
@@ -278,7 +279,7 @@ static void complete(const struct cluster_state *state, const struct pod_index *
 		last = entry->node;
 	}
 	if (waits_for_pod)
-		strv_addf(&catalog->unchecked, "the address of pod %s: its status has none yet", index->starting);
+		strv_addf(&catalog->unchecked, "the address of pod %s: the pod has no IP address yet", index->starting);
 }
 
 /*
@@ -311,10 +312,11 @@ int catalog_read(const struct catalog_request *request, struct catalog *ret_cata
 	_cleanup_(pod_index_release) struct pod_index index = { 0 };
 
 	if (!leader)
-		return err_set(err, ERR_UNAVAILABLE, "none of the servers that answer is the leader");
+		return err_set(err, ERR_UNAVAILABLE, "none of the servers that respond is the leader");
 	if (leader->view.via != VIA_TUNNEL)
 		return err_set(err, ERR_FORBIDDEN,
-		               "the catalog is read by port-forward, and %s has answered only by exec", leader->name);
+		               "reading the catalog requires port forwarding, but %s responded only through exec",
+		               leader->name);
 	if ((request->with_nodes && read_nodes(request, leader, ret_catalog, err) < 0) ||
 	    (request->with_tokens && read_tokens(request, leader, ret_catalog, err) < 0) ||
 	    (ret_catalog->count > 0 && read_kubernetes(request, ret_catalog, &index, err) < 0) ||

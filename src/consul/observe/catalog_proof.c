@@ -298,7 +298,7 @@ int catalog_detect_filter(const struct catalog_request *request, struct catalog 
 		return -1;
 	if (!json_bool_at(review->json, "status.allowed", true)) {
 		mark_filtered(catalog, index,
-		              xstrdup("pods were listed although you may not list them in all namespaces"));
+		              xstrdup("pods were listed although you are not allowed to list them in all namespaces"));
 		return 0;
 	}
 	find_empty_namespaces(index, namespaces->json, &empty);

@@ -259,7 +259,7 @@ static int read_key(const struct kube_call *call, const struct tls_source *sourc
 	const char *kind = source->is_secret ? "secret" : "configmap";
 
 	if (call->err.kind == ERR_FORBIDDEN)
-		return err_set(err, ERR_FORBIDDEN, "you may not get %s/%s", kind, source->name);
+		return err_set(err, ERR_FORBIDDEN, "you are not allowed to get %s/%s", kind, source->name);
 	if (err_is_set(&call->err))
 		return err_set(err, call->err.kind, "%s/%s: %s", kind, source->name, call->err.message);
 	if (!value)
@@ -287,7 +287,7 @@ static void read_file(struct kube_batch *batch, struct cluster_state *state, con
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (path && count == 0)
-		err_set(&failure, ERR_NOT_FOUND, "%s is in no Secret or ConfigMap: --deep reads it", path);
+		err_set(&failure, ERR_NOT_FOUND, "%s is not in a Secret or ConfigMap; use --deep to read it", path);
 	for (size_t i = 0; i < count && !ret_file->place; i++) {
 		err_release(&failure);
 		buf_clear(&ret_file->text);

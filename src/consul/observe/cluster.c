@@ -149,8 +149,8 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 	if (read_diagnostics(cluster, wants, state, err) < 0)
 		return -1;
 	if (was_cut_short(cluster, begun_ms, grace_ms, state)) {
-		err_set(err, ERR_TIMEOUT, "timed out before the servers had answered: their state is not known");
-		return err_hint(err, "give a longer --timeout");
+		err_set(err, ERR_TIMEOUT, "timed out before the servers responded, so their state is unknown");
+		return err_hint(err, "use a longer --timeout");
 	}
 	if ((wants & OBSERVE_HOLDERS) &&
 	    (inventory_read_holders(cluster->client, state, holders_deadline(cluster, wants), err) < 0 ||

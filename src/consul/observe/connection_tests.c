@@ -139,7 +139,7 @@ static bool take_result(int64_t code, const char *words, struct connection_test 
 		test->failure = redact_quote(reason);
 		test->timed_out = is_late || strstr(words, "timed out");
 	} else if (!test->to && (is_late || (code == EXIT_NO_SUCH_NAME && !*words) || strstr(words, "bad address"))) {
-		test->failure = xstrdup(is_late ? "no answer within 4 s" : "no address");
+		test->failure = xstrdup(is_late ? "no response within 4 s" : "no address");
 		test->is_silent = is_late;
 	}
 	return true;
@@ -186,8 +186,8 @@ static void take(struct trial *trial, struct pod_command *command, struct invest
 	if (err_is_set(&command->err) && !exec_error_is_no_shell(&command->err))
 		err_move(&investigation->tests_err, &command->err);
 	else
-		err_set(&investigation->tests_err, ERR_FAILED, "sh with bash or nc makes no connection in %s",
-		        command->server->name);
+		err_set(&investigation->tests_err, ERR_FAILED,
+		        "cannot open any connection from %s using sh with bash or nc", command->server->name);
 }
 
 int connection_tests_run(struct kube_client *client, const struct access *access, struct cluster_state *state,
@@ -201,7 +201,7 @@ int connection_tests_run(struct kube_client *client, const struct access *access
 	if (!are_apart(state))
 		return 0;
 	if (access->via == VIA_TUNNEL) {
-		err_set(&investigation->tests_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
+		err_set(&investigation->tests_err, ERR_UNAVAILABLE, "this requires exec, which --via tunnel disables");
 		return 0;
 	}
 	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)

@@ -177,7 +177,7 @@ static bool take(struct server *server, const struct wanted_files *files, struct
 		diagnostics_take_connections(parts.items[0], http_port, diagnostics);
 	diagnostics_take_connections(parts.items[0], server->view.self.https_port, diagnostics);
 	if (diagnostics->volume.size == 0)
-		err_set(&diagnostics->usage_err, ERR_FAILED, "df does not tell the size of the data directory");
+		err_set(&diagnostics->usage_err, ERR_FAILED, "df did not report the size of the data directory");
 	has_all = files->count > 0 && parts.count == 1 + 2 * files->count;
 	for (size_t i = 0; parts.count == 1 + 2 * files->count && i < files->count; i++)
 		has_all &= take_pair(server, &files->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], certs);
@@ -205,7 +205,8 @@ int diagnostics_read_usage(struct kube_client *client, const struct access *acce
 			continue;
 		}
 		if (access->via == VIA_TUNNEL) {
-			err_set(&server->diagnostics.usage_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
+			err_set(&server->diagnostics.usage_err, ERR_UNAVAILABLE,
+			        "this requires exec, which --via tunnel disables");
 			continue;
 		}
 		if (err_is_set(&missing) || certs->count == 0 || server->other)

@@ -60,7 +60,7 @@ static char *take_value(const char **text, const char *end, const char *key, str
 	size_t key_length = strlen(key), length = line_end ? (size_t)(line_end - line) : 0;
 
 	if (!line_end || length < key_length || memcmp(line, key, key_length) != 0) {
-		err_set(err, ERR_PROTOCOL, "the script in the data directory did not print \"%s\"", key);
+		err_set(err, ERR_PROTOCOL, "the script that inspects the data directory did not print \"%s\"", key);
 		return NULL;
 	}
 	*text = line_end + 1;
@@ -76,7 +76,8 @@ static int take_flag(const char **text, const char *end, const char *key, bool *
 	*ret = str_equal(value, "yes");
 	if (!*ret && !str_equal(value, "no"))
 		return err_set(err, ERR_PROTOCOL,
-		               "the script in the data directory printed neither yes nor no for \"%s\"", key);
+		               "the script that inspects the data directory printed neither yes nor no for \"%s\"",
+		               key);
 	return 0;
 }
 
@@ -110,7 +111,8 @@ int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, 
 	    take_flag(&text, end, "peers ", &peers_waiting, err) < 0 || !(rest = take_value(&text, end, "end", err)))
 		return -1;
 	if (str_to_uint64(kib, &number) < 0 || number > UINT64_MAX / 1024 || *rest || text != end)
-		return err_set(err, ERR_PROTOCOL, "the script in the data directory printed more than it should");
+		return err_set(err, ERR_PROTOCOL,
+		               "the script that inspects the data directory printed unexpected output");
 	replace_string(&ret_dirs->node_id, node_id_of(id));
 	ret_dirs->has_raft = has_raft;
 	ret_dirs->raft_bytes = number * 1024;
@@ -139,7 +141,7 @@ static const char *state_of(const struct kube_container *container)
 {
 	if (container->waiting_reason)
 		return container->waiting_reason;
-	return container->terminated_reason ? container->terminated_reason : "state not known";
+	return container->terminated_reason ? container->terminated_reason : "state unknown";
 }
 
 static int take_command(struct pod_command *command, struct data_dir *dir, struct err *err)
@@ -159,7 +161,7 @@ static int take_command(struct pod_command *command, struct data_dir *dir, struc
 	case EXIT_NOT_PERMITTED:
 		return err_set(err, ERR_FORBIDDEN, "pod %s: %s/raft cannot be read: %s", pod, data_dir, words);
 	default:
-		return err_set(err, ERR_FAILED, "pod %s: reading %s exits with %d: %s", pod, data_dir,
+		return err_set(err, ERR_FAILED, "pod %s: the script that reads %s exited with %d: %s", pod, data_dir,
 		               command->exit_code, words);
 	}
 }
@@ -235,8 +237,7 @@ static void start(struct inspection *inspection, struct pod_command *ret_command
 		return;
 	}
 	if (!server->container) {
-		err_set(&dir->err, ERR_NOT_FOUND, "pod %s: it is not known which of its containers runs Consul",
-		        server->name);
+		err_set(&dir->err, ERR_NOT_FOUND, "pod %s: cannot determine which container runs Consul", server->name);
 		return;
 	}
 	if (runs(server)) {
@@ -246,7 +247,7 @@ static void start(struct inspection *inspection, struct pod_command *ret_command
 			start_log(inspection, false);
 		return;
 	}
-	err_set(&dir->err, ERR_UNAVAILABLE, "pod %s: its container %s does not run (%s): its data cannot be read",
+	err_set(&dir->err, ERR_UNAVAILABLE, "pod %s: cannot read the data, because container %s is not running (%s)",
 	        server->name, server->container->name, state_of(server->container));
 	if (server->container->was_terminated || server->container->terminated_reason)
 		start_log(inspection, is_exit_in_previous(server));

@@ -29,7 +29,7 @@ static int check_answer(struct agent_call *call, struct err *err)
 	if (err_is_set(&call->err) || call->http_status == 200)
 		return err_move(err, &call->err);
 	words = agent_message(call);
-	err_set(err, ERR_FAILED, "Consul answers %s with %ld: %s", call->path, call->http_status, words);
+	err_set(err, ERR_FAILED, "Consul responded to %s with HTTP %ld: %s", call->path, call->http_status, words);
 	return err_set_cause(err, agent_status_cause(call->http_status), NULL);
 }
 
@@ -45,7 +45,8 @@ static int ask_one(struct kube_client *client, const struct access *access, stru
 	if (server->view.via == VIA_TUNNEL)
 		return agent_call_all(client, access, calls, count, deadline_ms, err);
 	for (size_t i = 0; i < count; i++)
-		err_set(&calls[i].err, ERR_UNAVAILABLE, "it needs a tunnel, and %s was asked by exec", server->name);
+		err_set(&calls[i].err, ERR_UNAVAILABLE, "this requires a tunnel, but %s was queried through exec",
+		        server->name);
 	return 0;
 }
 
@@ -467,5 +468,5 @@ void diagnostics_take_leaders_mesh(struct cluster_state *state)
 	else if (mesh && err_is_set(&mesh->err))
 		err_copy(&certs->mesh_err, &mesh->err);
 	else if (mesh)
-		err_set(&certs->mesh_err, ERR_TIMEOUT, "%s did not answer in time", leader->name);
+		err_set(&certs->mesh_err, ERR_TIMEOUT, "%s did not respond in time", leader->name);
 }

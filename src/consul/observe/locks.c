@@ -126,7 +126,7 @@ static void take_listing(struct search *search, struct entry folder, const struc
 	else if (!paths)
 		err_set(&failure, ERR_PROTOCOL, "the list of keys from %s is not JSON", search->source->name);
 	else if (call->is_filtered)
-		err_set(&failure, ERR_FORBIDDEN, "the ACL token may not read all keys");
+		err_set(&failure, ERR_FORBIDDEN, "the ACL token is not allowed to read all keys");
 	keep_first_failure(search, &failure);
 	JSON_FOR_EACH (item, paths) {
 		const char *path = cJSON_GetStringValue(item);
@@ -260,7 +260,7 @@ static int check_rights(struct search *search, int64_t deadline_ms, struct err *
 	if (acl_rights_ask(search->client, search->source, search->access, NULL, &right, 1, deadline_ms, reason) < 0)
 		return reason->kind == ERR_INTERRUPTED ? err_move(err, reason) : 0;
 	if (!right.is_granted)
-		err_set(reason, ERR_FORBIDDEN, "the ACL token may not read all keys");
+		err_set(reason, ERR_FORBIDDEN, "the ACL token is not allowed to read all keys");
 	return 0;
 }
 

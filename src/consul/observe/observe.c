@@ -348,7 +348,7 @@ static void take_claims(struct kube_call *call, const cJSON *pods, struct cluste
 	if (kube_list_items(call->json, &items, &state->claims_err) < 0)
 		return;
 	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
-		err_set(&state->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " claims");
+		err_set(&state->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " PVCs");
 		return;
 	}
 	cJSON_ArrayForEach (item, items) {
@@ -513,8 +513,8 @@ static int refuse_clients(const struct cluster_state *state, struct err *err)
 		                    "%s\nto correct the pod template: kubectl edit %s %s {namespace}", lost,
 		                    kube_workload_word(state->set.workload), name);
 	return printed_hint(err, cluster_state_target(state),
-	                    "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
-	                    "statefulsets -A {context} shows all");
+	                    "select the servers' StatefulSet with -n NAMESPACE and --name NAME; to list all "
+	                    "StatefulSets, run:\nkubectl get statefulsets -A {context}");
 }
 
 /* ------------------------------------------------------------------------------------------ asking the servers */
@@ -531,7 +531,7 @@ static int cannot_ask(const struct server *server, struct err *err)
 	}
 	if (!str_equal(server->pod.phase, "Running"))
 		return err_set(err, ERR_UNAVAILABLE, "pod %s is %s", server->name,
-		               server->pod.phase ? server->pod.phase : "in no phase");
+		               server->pod.phase ? server->pod.phase : "in an unknown phase");
 	if (!server->container->running)
 		return err_set(err, ERR_UNAVAILABLE, "container %s of pod %s is not running%s%s",
 		               server->container->name, server->name, server->container->waiting_reason ? ": " : "",
@@ -619,7 +619,7 @@ static int query_autopilot(struct observe_run *run, struct cluster_state *state,
 		return autopilot_read(run->client, leader, run->options->access, run->options->deadline_ms,
 		                      &state->autopilot, err);
 	err_set(&state->autopilot.err, ERR_UNAVAILABLE,
-	        "no server reports itself as leader, and only the leader has autopilot's settings");
+	        "no server reports being the leader, and only the leader has autopilot's settings");
 	return 0;
 }
 

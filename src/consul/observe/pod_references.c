@@ -58,7 +58,7 @@ static void add_missing(const struct kube_need *need, struct cluster_state *stat
 	    &state->blockers, need->for_variables ? BLOCKER_CONTAINER : BLOCKER_POD, "%s does not exist", object);
 
 	blocker->object = object;
-	blocker->hint = xstrdup("create it again first; for the ways: kubectl consul explain object-missing");
+	blocker->hint = xstrdup("recreate it first; for instructions: kubectl consul explain object-missing");
 }
 
 static void check_keys(const struct kube_need *need, const cJSON *json, struct cluster_state *state)
@@ -69,7 +69,7 @@ static void check_keys(const struct kube_need *need, const cJSON *json, struct c
 		if (!json_get(json_get(json, "data"), key) && !json_get(json_get(json, "binaryData"), key))
 			start_blockers_add(&state->blockers, BLOCKER_POD, "%s/%s has no key \"%s\"", need->kind,
 			                   need->name, key)
-			    ->hint = xstrdup("add the key again first");
+			    ->hint = xstrdup("restore the key first");
 	}
 }
 

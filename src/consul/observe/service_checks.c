@@ -79,7 +79,8 @@ static int ask_services(struct kube_client *client, const struct access *access,
 		if (failing_service(check) && names.count <= SERVICES_MAX)
 			strv_add_once(&names, failing_service(check));
 	if (names.count > SERVICES_MAX)
-		err_set(&clients->unhealthy_err, ERR_TOO_LARGE, "more than %zu have a critical check", SERVICES_MAX);
+		err_set(&clients->unhealthy_err, ERR_TOO_LARGE, "more than %zu services have a critical check",
+		        SERVICES_MAX);
 	for (size_t i = 0; i < names.count && i < SERVICES_MAX; i++) {
 		_cleanup_buf_ struct buf name = BUF_TEXT;
 
@@ -117,7 +118,8 @@ int client_access_ask_checks(struct kube_client *client, const struct access *ac
 	if (!call.server)
 		return 0;
 	if (call.server->view.via != VIA_TUNNEL) {
-		err_set(unread, ERR_UNAVAILABLE, "it needs a tunnel, and %s was asked by exec", call.server->name);
+		err_set(unread, ERR_UNAVAILABLE, "this requires a tunnel, but %s was queried through exec",
+		        call.server->name);
 		return 0;
 	}
 	if (agent_call_all(client, access, &call, 1, deadline_ms, err) < 0)

@@ -281,7 +281,7 @@ static int remove_files(const struct recovery_run *run, const struct recovery_ob
 	_cleanup_free_ struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
 	size_t count = make_orders(&seen->recovery, true, orders);
 	_cleanup_free_ char *names = list_of(orders, count);
-	_cleanup_free_ char *text = xasprintf("remove the raft/peers.json that waits on %s", names);
+	_cleanup_free_ char *text = xasprintf("remove the leftover raft/peers.json on %s", names);
 	int64_t begun_ms = poller_now(&run->poller);
 
 	if (count == 0)
@@ -330,9 +330,9 @@ static char *missing_of(const struct recovery_server *row, const struct cluster_
 		return xasprintf("%s does not have the raft peers of %s yet", row->name, leader);
 	dir += server - now->servers;
 	if (!dir->known)
-		return xasprintf("cannot tell whether a raft/peers.json waits on %s: %s", row->name,
+		return xasprintf("cannot determine whether a raft/peers.json is left on %s: %s", row->name,
 		                 dir->err.message ? dir->err.message : "unknown reason");
-	return dir->peers_waiting ? xasprintf("a raft/peers.json waits on %s", row->name) : NULL;
+	return dir->peers_waiting ? xasprintf("a raft/peers.json is still present on %s", row->name) : NULL;
 }
 
 /*

@@ -97,7 +97,7 @@ static bool has_votes_inline(const struct bolt_piece *root)
 
 static int fail_format(struct err *err)
 {
-	return err_set(err, ERR_INVALID, "it is not a BoltDB file as raft writes it");
+	return err_set(err, ERR_INVALID, "the file is not a BoltDB file in raft's format");
 }
 
 int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, struct err *err)
@@ -119,7 +119,7 @@ int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, st
 	head.metas = (struct bolt_piece){ 0, bytes, 2 * size };
 	rest = (struct bolt_piece){ 0, bytes + 2 * size, printed->len - 4 * size };
 	if (memcmp(bytes, rest.bytes + rest.length, 2 * size) != 0)
-		return err_set(err, ERR_CONFLICT, "it was written to meanwhile");
+		return err_set(err, ERR_CONFLICT, "the file changed while it was being read");
 	meta = number_at(bytes + META_TRANSACTION, 8) > number_at(bytes + size + META_TRANSACTION, 8) ? bytes
 	                                                                                              : bytes + size;
 	freelist = number_at(meta + META_FREELIST, 8);

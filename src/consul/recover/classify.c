@@ -141,16 +141,16 @@ static bool claim_may_have_data(const struct recovery_planner *planner, const st
 	_cleanup_free_ char *age = clock_format_age(claim->created_at - planner->heard_at);
 
 	if (claim->deleting && !(server && server->has_pod))
-		buf_addf(why, "its claim %s is being deleted", claim->name);
+		buf_addf(why, "its PVC %s is being deleted", claim->name);
 	else if (str_equal(claim->phase, "Lost"))
-		buf_addf(why, "its claim %s is Lost: the volume is gone", claim->name);
+		buf_addf(why, "its PVC %s is Lost: the volume no longer exists", claim->name);
 	else if (claim->phase && !str_equal(claim->phase, "Bound"))
-		buf_addf(why, "its claim %s is %s: it has no volume yet", claim->name, claim->phase);
+		buf_addf(why, "its PVC %s is %s: it has no volume yet", claim->name, claim->phase);
 	else if (claim_age_is_newer(claim->created_at, planner->heard_at) && has_its_first_pod(claim, server))
-		buf_addf(why, "its claim %s has no data: it was created %s after the last contact with a leader",
+		buf_addf(why, "its PVC %s has no data: it was created %s after the last contact with a leader",
 		         claim->name, age);
 	else {
-		buf_addf(why, "its claim %s exists", claim->name);
+		buf_addf(why, "its PVC %s exists", claim->name);
 		return true;
 	}
 	return false;
@@ -163,18 +163,18 @@ static bool claim_may_have_data(const struct recovery_planner *planner, const st
 static bool pod_may_have_data(const struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
 	if (!server || !server->has_pod) {
-		buf_adds(why, "cannot tell where its data is: the StatefulSet has no claim templates");
+		buf_adds(why, "cannot determine where its data is: the StatefulSet has no volumeClaimTemplates");
 		return true;
 	}
 	if (server->pod.claims.count > 0) {
-		buf_addf(why, "its claim %s exists", server->pod.claims.items[0]);
+		buf_addf(why, "its PVC %s exists", server->pod.claims.items[0]);
 		return true;
 	}
 	if (claim_age_is_newer(server->pod.created_at, planner->heard_at)) {
-		buf_adds(why, "it has no claim, and its pod was created after the last contact with a leader");
+		buf_adds(why, "it has no PVC, and its pod was created after the last contact with a leader");
 		return false;
 	}
-	buf_adds(why, "it has no claim, but its data may be in its pod");
+	buf_adds(why, "it has no PVC, but its data may be in its pod");
 	return true;
 }
 
@@ -188,8 +188,8 @@ bool recovery_may_have_data(const struct recovery_planner *planner, const char *
 	if (!set || set->claim_templates.count == 0)
 		return pod_may_have_data(planner, server, why);
 	if (!state->claims_known) {
-		buf_addf(why, "cannot tell whether it has a claim: %s",
-		         state->claims_err.message ? state->claims_err.message : "claims cannot be listed");
+		buf_addf(why, "cannot determine whether it has a PVC: %s",
+		         state->claims_err.message ? state->claims_err.message : "PVCs cannot be listed");
 		return true;
 	}
 	for (size_t i = 0; i < state->claim_count; i++) {
@@ -201,7 +201,7 @@ bool recovery_may_have_data(const struct recovery_planner *planner, const char *
 			return true;
 		}
 	}
-	buf_adds(why, reason.len > 0 ? buf_text(&reason) : "it has no claim");
+	buf_adds(why, reason.len > 0 ? buf_text(&reason) : "it has no PVC");
 	return false;
 }
 
@@ -220,29 +220,31 @@ struct recovery_server *recovery_add(struct recovery_planner *planner, enum reco
 static enum recovery_role judge_speaker(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
 	if (!reports_data(&server->view)) {
-		buf_adds(why, "runs without data, and will join by itself");
+		buf_adds(why, "is running without data, and will join automatically");
 		return ROLE_EMPTY;
 	}
 	if (!recovery_id(planner, server)) {
 		planner->is_transient = true;
-		buf_adds(why, "runs with data, but its node id is unknown");
+		buf_adds(why, "is running with data, but its node ID is unknown");
 		return ROLE_RETURNS;
 	}
 	if (!is_on_disk(planner, server)) {
 		buf_adds(why, data_dir_of(planner, server)->has_raft
-		                  ? "its file node-id is missing or has another id"
+		                  ? "its node-id file is missing or contains a different ID"
 		                  : "its data directory was emptied: it will restart without data");
 		return ROLE_EMPTY;
 	}
 	if (!planner->peers) {
-		buf_adds(why, "runs with data, but does not report its cluster");
+		buf_adds(why, "is running with data, but does not report which cluster it belongs to");
 		return ROLE_RETURNS;
 	}
 	if (recovery_peer(planner->peers, recovery_id(planner, server))) {
 		if (server->view.status.known)
-			buf_adds(why, "runs with data; without a token it does not tell how new that is");
+			buf_adds(why,
+			         "is running with data, but does not report how recent the data is without a token");
 		else
-			buf_adds(why, server == planner->best ? "runs with the newest data" : "runs with data");
+			buf_adds(why,
+			         server == planner->best ? "is running with the newest data" : "is running with data");
 		return ROLE_REMAINS;
 	}
 	buf_addf(why, "has data, but is not a raft peer of %s", planner->best->name);
@@ -285,13 +287,14 @@ static enum recovery_role judge_silent(struct recovery_planner *planner, const s
 		return ROLE_BROKEN;
 	if (!dir->known || (dir->has_raft && !planner->peers)) {
 		planner->is_transient = true;
-		buf_adds(why, dir->known ? "runs with data, but does not answer" : "runs, but does not answer");
+		buf_adds(why, dir->known ? "is running with data, but does not respond"
+		                         : "is running, but does not respond");
 		role = ROLE_RETURNS;
 	} else if (!dir->has_raft) {
-		buf_adds(why, "runs without data, and will join by itself");
+		buf_adds(why, "is running without data, and will join automatically");
 		return ROLE_EMPTY;
 	} else if (recovery_peer(planner->peers, dir->node_id)) {
-		buf_adds(why, "runs with data, but cannot tell how new it is");
+		buf_adds(why, "is running with data, but it is unknown how recent the data is");
 		role = ROLE_REMAINS;
 	} else if (!recovery_may_have_data(planner, server->name, server, why)) {
 		return ROLE_EMPTY;
@@ -468,10 +471,10 @@ static void add_placeless(struct recovery_planner *planner, const struct peer *p
 	bool returns = true;
 
 	if (cluster_state_set_of_name(planner->state, node)) {
-		buf_adds(&why, "was scaled away; ");
+		buf_adds(&why, "was removed by a scale-down; ");
 		returns = recovery_may_have_data(planner, node, NULL, &why);
 	} else {
-		buf_addf(&why, "no pod has its name%s: cannot tell where its data is",
+		buf_addf(&why, "no pod has its name%s: cannot determine where its data is",
 		         member && member->status == MEMBER_LEFT ? " and it has left" : "");
 	}
 	row = recovery_add(planner, returns ? ROLE_RETURNS : ROLE_GONE, node);
@@ -526,14 +529,14 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 
 		if (!name || cluster_state_wants_name(state, name) || has_row(planner, name))
 			continue;
-		buf_adds(&why, "was scaled away, and may be one of the voters; ");
+		buf_adds(&why, "was removed by a scale-down, and may be one of the voters; ");
 		if (!recovery_may_have_data(planner, name, NULL, &why))
 			continue;
 		if (!must_be && !may_still_vote(planner, name)) {
-			strv_addf(
-			    &planner->doubts,
-			    "%s was scaled away, but its claim %s exists: if it has a voter's data, that data is lost",
-			    name, state->claims[i].name);
+			strv_addf(&planner->doubts,
+			          "%s was removed by a scale-down, but its PVC %s exists: if the PVC holds a voter's "
+			          "data, that data will be lost",
+			          name, state->claims[i].name);
 			strv_add_once(&planner->scaled_away, name);
 			continue;
 		}
@@ -556,9 +559,9 @@ static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 
 	if (state->claims_known && (!must_be || state->set.claim_templates.count > 0))
 		return add_leftover_claims(planner, must_be);
-	row = recovery_add(planner, ROLE_RETURNS, "a server that was scaled away");
-	row->why = xstrdup(state->claims_known ? "cannot tell where its data is"
-	                                       : "cannot tell whether it has a claim: claims cannot be listed");
+	row = recovery_add(planner, ROLE_RETURNS, "a scaled-down server");
+	row->why = xstrdup(state->claims_known ? "cannot determine where its data is"
+	                                       : "cannot determine whether it has a PVC: PVCs cannot be listed");
 	row->peer = row->voter = true;
 	return 1;
 }
@@ -625,7 +628,7 @@ static void place_named(struct recovery_planner *planner, const struct peer *pee
 		take_peer(row, peer);
 	} else if (row) {
 		is_predecessor_known[row - planner->recovery->servers] = true;
-		why = row->role == ROLE_EMPTY ? "its data is gone: a server without data has replaced it"
+		why = row->role == ROLE_EMPTY ? "its data is lost: a server without data has replaced it"
 		                              : "another server has replaced it";
 		add_gone(planner, peer, node, why);
 	} else {

@@ -23,10 +23,10 @@ void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters)
 	bool usual = replicas >= 3 && replicas % 2 == 1;
 
 	if (live_voters < replicas)
-		planner->recovery->hint =
-		    printed_text(cluster_state_target(planner->state),
-		                 "complete the cluster to %" PRId64 " voters: kubectl consul scale %" PRId64 "%s {set}",
-		                 replicas, replicas, usual ? "" : " --force");
+		planner->recovery->hint = printed_text(cluster_state_target(planner->state),
+		                                       "to restore the cluster to %" PRId64
+		                                       " voters: kubectl consul scale %" PRId64 "%s {set}",
+		                                       replicas, replicas, usual ? "" : " --force");
 }
 
 void recovery_hint_none(struct recovery_planner *planner)
@@ -39,12 +39,13 @@ void recovery_hint_none(struct recovery_planner *planner)
 	cluster_state_asleep(state, &pods);
 	command = remedy_scale_back(state, &pods);
 	if (pods.count > 0)
-		planner->recovery->hint = xasprintf("start the servers that still have claims: %s", command);
+		planner->recovery->hint = xasprintf("start the servers that still have PVCs: %s", command);
 	else
-		planner->recovery->hint = printed_text(cluster_state_target(planner->state),
-		                                       "start all servers again: kubectl scale statefulset/%s "
-		                                       "{namespace} --replicas=N, with the N it had before",
-		                                       set);
+		planner->recovery->hint =
+		    printed_text(cluster_state_target(planner->state),
+		                 "start all servers again: kubectl scale statefulset/%s {namespace} --replicas=N, "
+		                 "where N is the previous number of replicas",
+		                 set);
 }
 
 void recovery_hint_scale_back(struct recovery_planner *planner)
@@ -59,7 +60,7 @@ void recovery_hint_scale_back(struct recovery_planner *planner)
 		    (row->role == ROLE_REMAINS && !cluster_state_wants(planner->state, row->server)))
 			strv_add(&pods, row->name);
 	command = remedy_scale_back(planner->state, &pods);
-	add_hint(planner, "start the servers that were scaled away: %s", command);
+	add_hint(planner, "start the servers that were removed by a scale-down: %s", command);
 }
 
 void recovery_hint_wait(struct recovery_planner *planner)
@@ -69,7 +70,7 @@ void recovery_hint_wait(struct recovery_planner *planner)
 
 void recovery_hint_health(struct recovery_planner *planner)
 {
-	add_hint(planner, "that needs no recovery; to see the way: kubectl consul health {set}");
+	add_hint(planner, "this does not need a recovery; to see how to fix it: kubectl consul health {set}");
 }
 
 void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row)
@@ -110,7 +111,7 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 		add_hint(planner, "details: kubectl describe pod %s {namespace}", name);
 	/* Waiting may not be enough, because too few servers may return, or the token may be refused. */
 	else if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
-		add_hint(planner, "find out what the ACL token lacks: kubectl consul health {set}");
+		add_hint(planner, "find out which permission the ACL token is missing: kubectl consul health {set}");
 	else
 		add_hint(planner, "watch whether the servers return: kubectl consul health --watch {set}; "
 		                  "then try again: kubectl consul recover {set}");
@@ -136,12 +137,12 @@ static void note_behind(struct recovery *recovery, const struct recovery_server 
 		return;
 	if (row->last_term == best->last_term)
 		strv_addf(&recovery->notes,
-		          "%s is %" PRIu64 " log entries behind %s, and gets its vote when it has copied them",
+		          "%s is %" PRIu64 " log entries behind %s, and becomes a voter when it has copied them",
 		          row->name, row->behind, best->name);
 	else
 		strv_addf(&recovery->notes,
-		          "the data of %s is older than that of %s: it gets its vote when it has copied the newer "
-		          "data, and loses what only it has",
+		          "%s has older data than %s: it becomes a voter when it has copied the newer data, and any "
+		          "writes that only it has are lost",
 		          row->name, best->name);
 }
 
@@ -153,7 +154,7 @@ static void note_left_out(struct recovery_planner *planner, const struct recover
 {
 	if (row->role == ROLE_RETURNS || row->role == ROLE_BROKEN)
 		strv_addf(&planner->recovery->notes,
-		          "%s must not return with its old data: delete its claim, if it has one, before it starts",
+		          "%s must not return with its old data: delete its PVC, if it has one, before it starts",
 		          row->name);
 }
 
@@ -165,8 +166,8 @@ static void note_second_leader(struct recovery *recovery)
 		voters += recovery->servers[i].role == ROLE_RETURNS && recovery->servers[i].voter;
 	if (voters >= recovery->quorum.quorum)
 		strv_add(&recovery->notes,
-		         "the servers that may return are a quorum: if they start with their old data, "
-		         "they elect a second leader, and later writes can be lost");
+		         "the servers that may return are enough for a quorum: if they start with their old data, they "
+		         "will elect a second leader, and later writes can be lost");
 }
 
 static char *whose_data(const struct recovery *recovery)
@@ -206,5 +207,5 @@ void recovery_note(struct recovery_planner *planner)
 	if (warning)
 		strv_add(&recovery->notes, warning);
 	if (empty)
-		strv_addf(&recovery->notes, "these servers have no data, and join by themselves: %s", empty);
+		strv_addf(&recovery->notes, "these servers have no data, and will join automatically: %s", empty);
 }

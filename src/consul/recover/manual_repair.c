@@ -203,12 +203,13 @@ static void add_commands(struct recovery_planner *planner, const struct recovery
 		                       "# %s: find the volume with its data: kubectl describe pod %s {namespace}",
 		                       row->name, target.pod));
 	else if (row->dir->startup_error == STARTUP_TOO_OLD)
-		remove_file(commands, &target, "was away for too long: remove the file that says so",
+		remove_file(commands, &target,
+		            "was offline for too long: remove the file that records its last activity",
 		            "server_metadata.json");
 	else if (row->dir->startup_error == STARTUP_BAD_PEERS)
-		remove_file(commands, &target, "starts without this file", "raft/peers.json");
+		remove_file(commands, &target, "can start after this file is removed", "raft/peers.json");
 	else if (row->dir->startup_error == STARTUP_BAD_METADATA)
-		remove_file(commands, &target, "starts without this file", "server_metadata.json");
+		remove_file(commands, &target, "can start after this file is removed", "server_metadata.json");
 	else
 		start_empty(commands, &target);
 }
@@ -231,7 +232,7 @@ static bool add_replace(struct recovery_planner *planner)
 	if (pods.count == 0 || size < 3 || planner->led_voters + (int64_t)pods.count < size)
 		return false;
 	words = shell_quote_all(&pods);
-	strv_add(&planner->recovery->commands, "# a new volume, and the data from the leader");
+	strv_add(&planner->recovery->commands, "# create a new volume, and copy the data from the leader");
 	strv_take(&planner->recovery->commands,
 	          printed_text(cluster_state_target(planner->state), "kubectl consul replace%s {set}", words));
 	return true;

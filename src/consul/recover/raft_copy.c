@@ -66,7 +66,7 @@ struct copy_run {
 
 static int run_script(const struct copy_run *run, struct pod_command *command, struct err *err)
 {
-	command->purpose = "a copy of its data";
+	command->purpose = "copying its data";
 	return pod_run(run->client, command, run->deadline_ms, err);
 }
 
@@ -80,9 +80,9 @@ static int fail_by_exit(const struct copy_run *run, const struct pod_command *co
 	if (command->exit_code != EXIT_NO_PROGRAM)
 		return err_set(err, ERR_FAILED, "pod %s: %s of %s/raft failed with exit code %d: %s", pod, what,
 		               data_dir, command->exit_code, command->last_error);
-	err_set(err, ERR_FAILED, "pod %s: a copy needs tar, dd and od in the container", pod);
-	return err_hint(err,
-	                "omit --save, and copy the data in another way: kubectl debug or a snapshot of the volume");
+	err_set(err, ERR_FAILED, "pod %s: copying the data requires tar, dd and od in the container", pod);
+	return err_hint(
+	    err, "omit --save, and copy the data another way, for example with kubectl debug or a volume snapshot");
 }
 
 /* -------------------------------------------------------------------------------------------- heads */
@@ -98,7 +98,8 @@ static int read_head_once(const struct copy_run *run, size_t store, struct heads
 			return -1;
 		/* Oversized output means that the script followed a page that had been overwritten. */
 		err_release(err);
-		return err_set(err, ERR_CONFLICT, "pod %s: %s: it was written to meanwhile", server->name, path);
+		return err_set(err, ERR_CONFLICT, "pod %s: %s: the file changed while it was being read", server->name,
+		               path);
 	}
 	if (command.exit_code != 0)
 		return fail_by_exit(run, &command, "a read", err);
@@ -192,7 +193,8 @@ static int run_tar(struct copy_run *run, bool *ret_whole, struct err *err)
 	if (tar.exit_code != 0 && !(tar.exit_code == 1 && (!*ret_whole || strstr(said, "changed as we read it"))))
 		return fail_by_exit(run, &tar, "tar", err);
 	if (run->tar.state != TAR_END)
-		return err_set(err, ERR_INVALID, "the copy of pod %s is incomplete: its tar has no end", server->name);
+		return err_set(err, ERR_INVALID, "the copy of pod %s is incomplete: the tar archive is truncated",
+		               server->name);
 	return 0;
 }
 
@@ -231,9 +233,9 @@ static int copy(struct copy_run *run, struct err *err)
 		if (err_is_set(err))
 			return -1;
 	}
-	err_set(err, ERR_CONFLICT, "pod %s: the log in %s/raft changed during each of %d copies",
+	err_set(err, ERR_CONFLICT, "pod %s: the log in %s/raft changed during each of %d attempts to copy it",
 	        run->what->server->name, run->what->data_dir, COPY_TRIES);
-	return err_hint(err, "a log grows only if there is a leader: check the plan again, without --yes");
+	return err_hint(err, "the log grows only if there is a leader: check the plan again, without --yes");
 }
 
 /* ---------------------------------------------------------------------------------------- directory */

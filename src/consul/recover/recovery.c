@@ -128,13 +128,13 @@ static bool refuse_two_clusters(struct recovery_planner *planner)
 			planner->recovery->hint = xstrdup("how to choose one: kubectl consul explain CON403");
 			if (!a->view.self_known || !b->view.self_known)
 				return refuse(planner, false, ERR_REFUSED,
-				              "there may be two clusters: the raft peers of %s and those of %s have "
-				              "no address in common, and without a token their ids are unknown",
+				              "there may be two clusters: the raft peers of %s and the raft peers of "
+				              "%s have no address in common, and their IDs are unknown without a token",
 				              one, other);
-			return refuse(
-			    planner, false, ERR_REFUSED,
-			    "there are two clusters: the raft peers of %s and those of %s have nothing in common", one,
-			    other);
+			return refuse(planner, false, ERR_REFUSED,
+			              "there are two clusters: the raft peers of %s have nothing in common with the "
+			              "raft peers of %s",
+			              one, other);
 		}
 	}
 	return false;
@@ -153,7 +153,7 @@ static bool refuse_without_data(struct recovery_planner *planner)
 		return false;
 	if (recovery->count == 0) {
 		recovery_hint_none(planner);
-		return refuse(planner, false, ERR_REFUSED, "the StatefulSet is scaled to 0: no server runs");
+		return refuse(planner, false, ERR_REFUSED, "the StatefulSet is scaled to 0: no server is running");
 	}
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		strv_addf(&places, "%s: %s", row->name, row->why);
@@ -196,9 +196,10 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 	struct recovery *recovery = planner->recovery;
 
 	if (speaks_old_raft(planner))
-		return refuse(planner, false, ERR_REFUSED,
-		              "%s uses a raft protocol before 3, which needs another form of peers.json",
-		              planner->best->name);
+		return refuse(
+		    planner, false, ERR_REFUSED,
+		    "%s uses a raft protocol older than version 3, which needs a different format of peers.json",
+		    planner->best->name);
 	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		if (row->role != ROLE_REMAINS)
 			continue;
@@ -210,7 +211,7 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 		if (!row->dir->writable) {
 			replace_string(&recovery->hint,
 			               xstrdup("the container must run as the same user as Consul's process"));
-			return refuse(planner, false, ERR_FAILED, "cannot write raft/peers.json on %s by exec",
+			return refuse(planner, false, ERR_FAILED, "cannot write raft/peers.json on %s using exec",
 			              row->name);
 		}
 		replace_string(&recovery->hint, NULL);
@@ -275,11 +276,14 @@ static bool refuse_second_leader(struct recovery_planner *planner)
 		return false;
 	names = list_names(&pods);
 	command = printed_command(cluster_state_target(planner->state), "health --watch");
-	replace_string(&recovery->hint, xasprintf("see what the restart waits for: %s\n"
-	                                          "to recover without a server's data, delete its claim first",
-	                                          command));
+	replace_string(
+	    &recovery->hint,
+	    xasprintf(
+	        "to see what is delaying the restart: %s\nto recover without a server's data, delete its PVC first",
+	        command));
 	return refuse(planner, true, ERR_REFUSED,
-	              "Kubernetes is restarting a quorum (%s): a recovery would lead to two leaders", names);
+	              "Kubernetes is restarting enough voters for a quorum (%s): a recovery would lead to two leaders",
+	              names);
 }
 
 /* -------------------------------------------------------------------------------------- objections */
@@ -323,12 +327,13 @@ static void object_to_haste(struct recovery_planner *planner)
 
 	if (recovery->quorum.live_voters >= recovery->quorum.quorum && sealed) {
 		object(planner,
-		       "enough voters are alive, but %s stores nothing until it restarts with room on its volume",
+		       "enough voters are alive, but %s cannot store writes until it restarts with free space on its "
+		       "volume",
 		       sealed->name);
 		recovery_hint_health(planner);
 	} else if (recovery->quorum.live_voters >= recovery->quorum.quorum) {
 		object(planner,
-		       "%" PRId64 " of %" PRId64 " voters are alive: they need some seconds to find each other",
+		       "%" PRId64 " of %" PRId64 " voters are alive: they need a few seconds to find each other",
 		       recovery->quorum.live_voters, recovery->quorum.voters);
 		recovery_hint_wait(planner);
 		planner->is_transient = true;
@@ -356,11 +361,10 @@ static void object_to_scaled_away(struct recovery_planner *planner)
 	if (servers->count == 0 || !recovery_may_have_restarted(planner))
 		return;
 	names = list_names(servers);
-	object(planner, "cannot tell whether the %s of %s (scaled away) %s newer data, because %s %s",
-	       servers->count == 1 ? "claim" : "claims", names, servers->count == 1 ? "has" : "have",
-	       planner->best->name,
-	       planner->peers->self_known ? "has restarted since it had a leader"
-	                                  : "does not tell without a token what was committed");
+	object(planner, "cannot determine whether the %s of %s (removed by a scale-down) %s newer data, because %s %s",
+	       servers->count == 1 ? "PVC" : "PVCs", names, servers->count == 1 ? "has" : "have", planner->best->name,
+	       planner->peers->self_known ? "has restarted since it last had a leader"
+	                                  : "does not report what was committed without a token");
 	recovery_hint_scale_back(planner);
 }
 
@@ -409,7 +413,7 @@ static void object_to_peers(struct recovery_planner *planner, const struct recov
 	    same_peers(&row->server->view, planner->peers))
 		return;
 	if (is_earlier_set(planner, row))
-		strv_addf(&planner->doubts, "%s lacks the last change of the raft peers of %s", row->name, best);
+		strv_addf(&planner->doubts, "%s is missing the last change to the raft peers of %s", row->name, best);
 	else
 		object(planner, "%s and %s do not have the same raft peers", row->name, best);
 }
@@ -430,7 +434,8 @@ static void object_to_row(struct recovery_planner *planner, const struct recover
 	if (row->role == ROLE_STRANGER && !row->log_known)
 		object(planner, "%s may have newer data than %s (%s)", row->name, best->name, row->why);
 	if (row->role == ROLE_REMAINS && row != best && !row->log_known)
-		object(planner, "cannot tell how new the data of %s is: %s may have older data", row->name, best->name);
+		object(planner, "cannot determine how recent the data of %s is: %s may have older data", row->name,
+		       best->name);
 }
 
 /* ---------------------------------------------------------------------------------------- peers.json */
@@ -611,7 +616,7 @@ static void tidy(struct recovery_planner *planner, const struct server *leader, 
 	recovery->peers_json = peers_of(&leader->view);
 	strv_addf(&recovery->notes, "%s did not get the raft peers of the leader %s", differing, leader->name);
 	if (!stands_without(planner, leader))
-		strv_addf(&recovery->notes, "while %s restarts, there is no leader for some seconds", differing);
+		strv_addf(&recovery->notes, "while %s restarts, there will be no leader for a few seconds", differing);
 }
 
 /*
@@ -636,7 +641,8 @@ static void refuse_for_broken(struct recovery_planner *planner, const struct ass
 	if (assessment->quorum.live_voters >= assessment->quorum.quorum)
 		planner->led_voters = assessment->quorum.live_voters;
 	judge_servers(planner, assessment->leader);
-	planner->recovery->hint = xasprintf("repair %s with the commands above; follow it with: %s", broken, watch);
+	planner->recovery->hint =
+	    xasprintf("repair %s with the commands above; to watch the progress: %s", broken, watch);
 	refuse(planner, false, ERR_REFUSED,
 	       "the cluster has a leader, %s, and needs no recovery: only %s cannot use its data",
 	       assessment->leader_name, broken);
@@ -658,10 +664,11 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 	_cleanup_free_ char *broken = names_that_are_broken(planner);
 
 	if (differing && !force && !stands_without(planner, assessment->leader)) {
-		recovery->hint = xasprintf("--force restarts %s: there is no leader for some seconds", differing);
+		recovery->hint =
+		    xasprintf("use --force to restart %s; there will be no leader for a few seconds", differing);
 		refuse(planner, true, ERR_REFUSED,
-		       "%s did not get the raft peers of the leader %s and must restart with them, but then "
-		       "there is no quorum for a moment",
+		       "%s did not get the raft peers of the leader %s and must restart with them, but the restart "
+		       "would briefly cause a loss of quorum",
 		       differing, assessment->leader_name);
 		recovery->forceable = true;
 	} else if (differing || has_waiting_peers(planner)) {
@@ -691,7 +698,7 @@ static bool ends_with_leader(struct recovery_planner *planner, bool force)
 	else if (led && led->view.self.role == RAFT_LEADER)
 		refuse(planner, true, ERR_REFUSED, "%s is the leader, but not all servers follow it", led->name);
 	else if (led)
-		refuse(planner, true, ERR_REFUSED, "%s still hears a leader: %s", led->name,
+		refuse(planner, true, ERR_REFUSED, "%s is still in contact with a leader: %s", led->name,
 		       led->view.self_known ? led->view.self.leader_address : led->view.status.leader_address);
 	assessment_release(&assessment);
 	return recovery->kind == RECOVERY_TIDY || recovery->text;
@@ -731,7 +738,7 @@ static void decide(struct recovery_planner *planner, bool force)
 		if (planner->hints.count == 0)
 			strv_take(&planner->hints, printed_command(cluster_state_target(planner->state), "health"));
 		strv_add(&planner->hints,
-		         "--force recovers the cluster all the same, without the data that only these servers have");
+		         "use --force to recover anyway; data that only these servers have will be lost");
 		recovery->kind = RECOVERY_REFUSED;
 		recovery->forceable = true;
 		recovery->is_transient = planner->is_transient;

@@ -16,7 +16,7 @@ enum { SERVICE_NAMES_MAX = 8 };
 int app_check_tunnels(const struct app_observer *observer, struct err *reason)
 {
 	if (access_via(&observer->cluster->access) == VIA_EXEC)
-		return err_set(reason, ERR_REFUSED, "this step needs port forwarding, which --via exec rules out");
+		return err_set(reason, ERR_REFUSED, "this step needs port forwarding, which --via exec disables");
 	return 0;
 }
 
@@ -162,7 +162,7 @@ static int ask_server(const struct app_observer *observer, const char *path, con
 	                   cluster_deadline(observer->cluster, APP_ROUND_MS), err) < 0)
 		return -1;
 	if (call.is_filtered && !token)
-		err_set(&call.err, ERR_FORBIDDEN, "your ACL token may not read all services and nodes");
+		err_set(&call.err, ERR_FORBIDDEN, "your ACL token is not allowed to read all services and nodes");
 	return take_response(call.http_status, &call.answer, &call.err, response, err);
 }
 

@@ -93,10 +93,10 @@ static int fail_missing(const struct consul_cluster *cluster, struct search *sea
 	if (search->failure.kind == ERR_FORBIDDEN && !reference->namespace_name) {
 		err_set(err, ERR_FORBIDDEN, "cannot search for %s \"%s\": %s", kind, reference->name,
 		        search->failure.message);
-		return printed_hint(err, target,
-		                    "name the application's namespace:\n"
-		                    "kubectl consul health --from NAMESPACE/%s/%s {set}",
-		                    reference->kind ? kind : "deployment", reference->name);
+		return printed_hint(
+		    err, target,
+		    "specify the application's namespace:\nkubectl consul health --from NAMESPACE/%s/%s {set}",
+		    reference->kind ? kind : "deployment", reference->name);
 	}
 	if (err_is_set(&search->failure))
 		return err_move(err, &search->failure);

@@ -131,7 +131,8 @@ Test(crash, without_a_server_process_nothing_is_killed)
 	shell_scene_process(&scene, "19", "consul", "consul|agent|", "side");
 	order.data_dir = scene.data_dir;
 	order.peers_json = PEERS;
-	expect_failure(crash_within(SCENE_LONG_MS), ERR_NOT_FOUND, "container consul runs no \"consul agent\" process",
+	expect_failure(crash_within(SCENE_LONG_MS), ERR_NOT_FOUND,
+	               "no \"consul agent\" process is running in container consul",
 	               "kubectl logs -n ns consul-0 -c consul");
 	expect_killed("");
 	cr_expect_not(shell_scene_has(&scene, "data/raft/peers.json"));
@@ -158,7 +159,7 @@ Test(crash, a_surviving_process_does_not_keep_the_peers_file)
 	replace_string(&scene.prologue, xstrdup("kill() { ls \"$D/data/raft\" >\"$D/killed\"; }\n"));
 	order.data_dir = scene.data_dir;
 	order.peers_json = PEERS;
-	expect_failure(crash_within(SCENE_LONG_MS), ERR_FAILED, "still runs", NULL);
+	expect_failure(crash_within(SCENE_LONG_MS), ERR_FAILED, "is still running", NULL);
 	expect_killed("peers.json\n");
 	cr_expect_not(shell_scene_has(&scene, "data/raft/peers.json"));
 }

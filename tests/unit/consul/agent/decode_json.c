@@ -320,8 +320,8 @@ Test(decode_json, invalid_answers)
 	expect_error(decode_raft_json, "{\"Servers\":[{\"Address\":\"\",\"Voter\":true}]}", ERR_INVALID,
 	             "Address is empty");
 	expect_error(decode_raft_json, "{\"Servers\":[{\"Address\":\"a\"}]}", ERR_INVALID, "Voter is missing");
-	expect_error(decode_self_json, "{}", ERR_INVALID, "not the answer of a Consul agent");
-	expect_error(decode_self_json, "[]", ERR_INVALID, "not the answer of a Consul agent");
+	expect_error(decode_self_json, "{}", ERR_INVALID, "the response is not from a Consul agent");
+	expect_error(decode_self_json, "[]", ERR_INVALID, "the response is not from a Consul agent");
 }
 
 /* A failure after a success leaves nothing half-way. */

@@ -199,15 +199,16 @@ Test(decode_text, invalid_answers)
 	             "begins with \"sh: consul: not found\"");
 	expect_error(decode_members_text, "\033[31mred\n", ERR_INVALID, "^[[31mred");
 	expect_error(decode_members_text, "Node  Address   Status\nxxxxxxxxxxxxxxxxxxxxxxx  y\n", ERR_INVALID,
-	             "a row that cannot be read");
+	             "cannot parse a row");
 	expect_error(decode_members_text, "Node  Address   Status\n      a:1       alive\n", ERR_INVALID,
 	             "without a name");
 	expect_error(decode_raft_text, "", ERR_INVALID, "no table of raft peers: the output is empty");
-	expect_error(decode_raft_text, "Node  ID  Address  State  Voter\n", ERR_INVALID, "no row");
+	expect_error(decode_raft_text, "Node  ID  Address  State  Voter\n", ERR_INVALID, "raft peers is empty");
 	expect_error(decode_raft_text, "Node  ID  Address  State   Voter\na     b   c:1      leader  maybe\n",
-	             ERR_INVALID, "Voter is \"maybe\"");
+	             ERR_INVALID, "invalid Voter value \"maybe\"");
 	expect_error(decode_info_text, "", ERR_INVALID, "printed nothing");
-	expect_error(decode_info_text, "Error querying agent: connection refused\n", ERR_INVALID, "not the output");
+	expect_error(decode_info_text, "Error querying agent: connection refused\n", ERR_INVALID,
+	             "unexpected output from");
 }
 
 Test(decode_text, an_incomplete_latest_configuration_is_an_error)

@@ -192,7 +192,7 @@ Test(data_dir_read, a_waiting_container_has_a_previous_log)
 	cr_expect_eq(seen[1].startup_error, STARTUP_CORRUPT);
 	cr_expect_str_eq(seen[1].exit_message, "Failed to start Raft: invalid database");
 	cr_expect_str_eq(seen[1].path, "/consul/data");
-	cr_expect(strstr(seen[1].err.message, "its container consul does not run (CrashLoopBackOff)"), "%s",
+	cr_expect(strstr(seen[1].err.message, "container consul is not running (CrashLoopBackOff)"), "%s",
 	          seen[1].err.message);
 	cr_expect_null(seen[1].err.hint);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*/log"), 1);
@@ -266,7 +266,7 @@ Test(data_dir_read, a_container_that_never_ran_has_no_log)
 	container->was_terminated = false;
 	replace_string(&container->waiting_reason, xstrdup("ContainerCreating"));
 	look();
-	cr_expect(strstr(seen[1].err.message, "does not run (ContainerCreating)"), "%s", seen[1].err.message);
+	cr_expect(strstr(seen[1].err.message, "is not running (ContainerCreating)"), "%s", seen[1].err.message);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*/log"), 0);
 }
 

@@ -293,8 +293,8 @@ Test(recovery_apply, a_file_that_waits_is_removed)
 
 	cr_assert_eq(run(&fake, WAITING, &begun, &err), 0, "%s", err.message);
 	cr_expect(begun);
-	expect(&fake, "0 step: remove the raft/peers.json that waits on consul-2\n0 remove consul-2 /consul/data\n0 "
-	              "done: remove the raft/peers.json that waits on consul-2\n");
+	expect(&fake, "0 step: remove the leftover raft/peers.json on consul-2\n0 remove consul-2 /consul/data\n0 "
+	              "done: remove the leftover raft/peers.json on consul-2\n");
 }
 
 /* One observation, then the same for 20 s, then the end. */
@@ -317,9 +317,9 @@ Test(recovery_apply, a_file_that_a_lost_exec_has_left_behind_is_removed)
 	script(&fake, looks, LOST, LEFT_OPEN, LED);
 	cr_assert_eq(run(&fake, LOST, &begun, &err), 0, "%s", err.message);
 	expect(&fake, "0 " STEP "0 " CRASH
-	              "0 wait: a raft/peers.json waits on consul-0\n20000 step: remove the raft/peers.json that waits "
-	              "on consul-0\n20000 remove consul-0 /consul/data\n20000 done: remove the raft/peers.json that "
-	              "waits on consul-0\n21000 done: the cluster has a leader\n");
+	              "0 wait: a raft/peers.json is still present on consul-0\n20000 step: remove the leftover "
+	              "raft/peers.json on consul-0\n20000 remove consul-0 /consul/data\n20000 done: remove the "
+	              "leftover raft/peers.json on consul-0\n21000 done: the cluster has a leader\n");
 }
 
 #define CRASH_2                                                                                                        \

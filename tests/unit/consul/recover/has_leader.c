@@ -100,7 +100,7 @@ Test(recovery_led, a_server_with_damaged_data_gets_its_commands)
 	cr_expect(strstr(commands, "\nkubectl consul replace consul-2 -n ns"), "%s", commands);
 	cr_expect_str_eq(
 	    scene.recovery.hint,
-	    "repair consul-2 with the commands above; follow it with: kubectl consul health --watch -n ns");
+	    "repair consul-2 with the commands above; to watch the progress: kubectl consul health --watch -n ns");
 	recovery_scene_end(&scene);
 }
 
@@ -113,10 +113,12 @@ Test(recovery_led, the_others_must_be_a_quorum_meanwhile)
 	recovery_scene_expect(&scene, "FORCE");
 	recovery_scene_text(&scene, "consul-2 did not get the raft peers of the leader consul-0 and must restart*");
 	cr_expect(scene.recovery.is_transient);
-	cr_expect_str_eq(scene.recovery.hint, "--force restarts consul-2: there is no leader for some seconds");
+	cr_expect_str_eq(scene.recovery.hint,
+	                 "use --force to restart consul-2; there will be no leader for a few seconds");
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_TIDY);
-	cr_expect(recovery_scene_is_noted(&scene, "while consul-2 restarts, there is no leader for some seconds"));
+	cr_expect(
+	    recovery_scene_is_noted(&scene, "while consul-2 restarts, there will be no leader for a few seconds"));
 	recovery_scene_end(&scene);
 }

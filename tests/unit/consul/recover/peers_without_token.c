@@ -65,7 +65,8 @@ Test(recovery_status, two_logs_cannot_be_compared)
 	recovery_take_status(&scene.snapshot, scene.remains);
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "cannot tell how new the data of consul-1 is: consul-0 may have older data");
+	recovery_scene_text(&scene,
+	                    "cannot determine how recent the data of consul-1 is: consul-0 may have older data");
 	recovery_scene_end(&scene);
 }
 
@@ -83,9 +84,8 @@ Test(recovery_status, other_addresses_do_not_prove_two_clusters)
 	recovery_take_status(&scene.snapshot, scene.remains);
 	free(recovery_scene_judge(&scene));
 	cr_expect_not(scene.recovery.forceable);
-	recovery_scene_text(&scene,
-	                    "there may be two clusters: the raft peers of consul-0 and those of consul-1 have no "
-	                    "address in common, and without a token their ids are unknown");
+	recovery_scene_text(&scene, "there may be two clusters: the raft peers of consul-0 and the raft peers of "
+	                            "consul-1 have no address in common, and their IDs are unknown without a token");
 	recovery_scene_end(&scene);
 }
 
@@ -120,7 +120,7 @@ Test(recovery_status, an_interrupted_recovery_has_made_no_second_cluster)
 	recovery_take_status(&scene.snapshot, scene.remains);
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "2 of 2 voters are alive*cannot tell how new the data of*");
+	recovery_scene_text(&scene, "2 of 2 voters are alive*cannot determine how recent the data of*");
 	recovery_scene_end(&scene);
 }
 

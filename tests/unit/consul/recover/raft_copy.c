@@ -237,14 +237,14 @@ Test(raft_copy, an_archive_without_its_end_is_not_kept)
 {
 	shell_scene_run_scripts(&scene);
 	put_tar("/bin/tar \"$@\" | head -c 5120\n");
-	expect_failure(save_within(SCENE_LONG_MS), ERR_INVALID, "its tar has no end");
+	expect_failure(save_within(SCENE_LONG_MS), ERR_INVALID, "the tar archive is truncated");
 }
 
 Test(raft_copy, says_what_is_missing)
 {
 	shell_scene_run_scripts(&scene);
 	replace_string(&scene.prologue, xstrdup("command() { [ \"$2\" != od ]; }\n"));
-	expect_failure(save_within(SCENE_LONG_MS), ERR_FAILED, "needs tar, dd and od");
+	expect_failure(save_within(SCENE_LONG_MS), ERR_FAILED, "requires tar, dd and od");
 	replace_string(&scene.prologue, xstrdup(""));
 	put_tar("echo 'tar: raft/raft.db: Permission denied' >&2\nexit 2\n");
 	expect_failure(save_within(SCENE_LONG_MS), ERR_FAILED,

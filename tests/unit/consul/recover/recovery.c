@@ -29,8 +29,8 @@ Test(recovery, one_of_three_remains)
 	cr_expect_eq(scene.recovery.quorum.quorum, 2);
 	cr_expect_eq(scene.recovery.remaining, 1);
 	cr_expect(recovery_scene_is_noted(&scene, "data that only the lost voters had (2 of 3) is lost"));
-	cr_expect(recovery_scene_is_noted(&scene,
-	                                  "these servers have no data, and join by themselves: consul-1 and consul-2"));
+	cr_expect(recovery_scene_is_noted(
+	    &scene, "these servers have no data, and will join automatically: consul-1 and consul-2"));
 	recovery_scene_end(&scene);
 }
 
@@ -44,7 +44,7 @@ Test(recovery, the_lost_have_names)
 	recovery_scene_lose(&scene, 2, 0);
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
 	cr_expect_str_eq(scene.recovery.servers[2].id, "id-2");
-	cr_expect_str_eq(scene.recovery.servers[2].why, "no pod; it has no claim");
+	cr_expect_str_eq(scene.recovery.servers[2].why, "no pod; it has no PVC");
 	cr_expect_str_eq(scene.recovery.servers[3].id, "id-1");
 	recovery_scene_end(&scene);
 }
@@ -74,7 +74,7 @@ Test(recovery, the_newest_log_is_best)
 	                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":true},"
 	                 "{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":true}]");
 	cr_expect(recovery_scene_is_noted(&scene, "consul-1 is 5 log entries behind consul-2"));
-	cr_expect(recovery_scene_is_noted(&scene, "the data of consul-0 is older than that of consul-2"));
+	cr_expect(recovery_scene_is_noted(&scene, "consul-0 has older data than consul-2"));
 	recovery_scene_end(&scene);
 }
 
@@ -150,14 +150,16 @@ Test(recovery, a_data_directory_tells_what_an_agent_does_not)
 	recovery_scene_silence(&scene, 1);
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "cannot tell how new the data of consul-1 is: consul-0 may have older data");
+	recovery_scene_text(&scene,
+	                    "cannot determine how recent the data of consul-1 is: consul-0 may have older data");
 	cr_expect_eq(scene.recovery.servers[1].role, ROLE_REMAINS);
 	cr_expect_eq(scene.recovery.servers[2].role, ROLE_EMPTY);
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
 	cr_expect_eq(scene.recovery.remaining, 2);
-	cr_expect(recovery_scene_is_noted(&scene, "--force ignores this: cannot tell how new the data of consul-1"));
+	cr_expect(
+	    recovery_scene_is_noted(&scene, "--force ignores this: cannot determine how recent the data of consul-1"));
 	cr_expect(strstr(scene.recovery.peers_json, "\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":false"));
 	recovery_scene_end(&scene);
 }
@@ -208,8 +210,8 @@ Test(recovery, two_clusters)
 	recovery_scene_peers(&scene, 2, "12");
 	scene.options.force = true;
 	recovery_scene_expect(&scene, "NO");
-	recovery_scene_text(&scene, "there are two clusters: the raft peers of consul-0 and those of consul-1 and "
-	                            "consul-2 have nothing in common");
+	recovery_scene_text(&scene, "there are two clusters: the raft peers of consul-0 have nothing in common with "
+	                            "the raft peers of consul-1 and consul-2");
 	cr_expect_str_eq(scene.recovery.hint, "how to choose one: kubectl consul explain CON403");
 	recovery_scene_end(&scene);
 }
@@ -266,10 +268,10 @@ Test(recovery, scaled_to_nothing)
 	recovery_scene_begin(&scene, 3);
 	sample_scale(&scene.snapshot, 0, MEMBER_FAILED);
 	recovery_scene_expect(&scene, "NO");
-	recovery_scene_text(&scene, "the StatefulSet is scaled to 0: no server runs");
+	recovery_scene_text(&scene, "the StatefulSet is scaled to 0: no server is running");
 	cr_expect(str_starts_with(
 	    scene.recovery.hint,
-	    "start the servers that still have claims: kubectl scale statefulset/consul --replicas=3 -n ns"));
+	    "start the servers that still have PVCs: kubectl scale statefulset/consul --replicas=3 -n ns"));
 	recovery_scene_end(&scene);
 }
 
@@ -305,7 +307,7 @@ Test(recovery, old_raft_protocols_have_another_file)
 	recovery_scene_empty(&scene, 2);
 	scene.snapshot.servers[0].view.peers[0].protocol = 2;
 	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "*raft protocol before 3*");
+	recovery_scene_text(&scene, "*raft protocol older than version 3*");
 	cr_expect_not(scene.recovery.forceable);
 	recovery_scene_end(&scene);
 }
@@ -337,11 +339,11 @@ Test(recovery, enough_voters_live)
 
 	recovery_scene_begin(&scene, 3);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:remains consul-2:remains");
-	recovery_scene_text(&scene, "3 of 3 voters are alive: they need some seconds to find each other");
+	recovery_scene_text(&scene, "3 of 3 voters are alive: they need a few seconds to find each other");
 	cr_expect(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint,
-	                 "wait until the cluster is healthy: kubectl consul health --wait -n ns\n--force recovers the "
-	                 "cluster all the same, without the data that only these servers have");
+	                 "wait until the cluster is healthy: kubectl consul health --wait -n ns\nuse --force to "
+	                 "recover anyway; data that only these servers have will be lost");
 	recovery_scene_end(&scene);
 }
 
@@ -355,8 +357,8 @@ Test(recovery, merely_restarting)
 	sample_stop(&scene.snapshot, 1, "ContainerCreating");
 	recovery_scene_lose(&scene, 2, 86400);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:may return consul-2:may return");
-	recovery_scene_text(&scene, "consul-1 may return with its data (*claim data-consul-1 exists); consul-2 may "
-	                            "return with its data (no pod; its claim data-consul-2 exists)");
+	recovery_scene_text(&scene, "consul-1 may return with its data (*PVC data-consul-1 exists); consul-2 may "
+	                            "return with its data (no pod; its PVC data-consul-2 exists)");
 	cr_expect(scene.recovery.is_transient);
 	recovery_scene_end(&scene);
 }
@@ -395,12 +397,12 @@ Test(recovery, force_does_not_replace_a_quorum_that_restarts)
 		scene.snapshot.servers[i].pod.deleting = true;
 	}
 	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return consul-2:may return");
-	recovery_scene_text(&scene, "Kubernetes is restarting a quorum (consul-1 and consul-2): *");
+	recovery_scene_text(&scene, "Kubernetes is restarting enough voters for a quorum (consul-1 and consul-2): *");
 	cr_expect(scene.recovery.is_transient);
 
 	scene.snapshot.servers[2].pod.node_lost = true; /* its pod stays until the user acts */
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:may return consul-2:may return");
-	cr_expect(recovery_scene_is_noted(&scene, "they elect a second leader"));
+	cr_expect(recovery_scene_is_noted(&scene, "they will elect a second leader"));
 	recovery_scene_end(&scene);
 }
 
@@ -414,7 +416,7 @@ Test(recovery, force_does_not_replace_the_only_voter_while_its_claim_exists)
 	scene.snapshot.servers[0].view.peers[0].voter = false;
 	recovery_scene_lose(&scene, 1, 86400);
 	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return");
-	cr_expect(strstr(scene.recovery.hint, "delete its claim first"));
+	cr_expect(strstr(scene.recovery.hint, "delete its PVC first"));
 	recovery_scene_lose(&scene, 1, 0);
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:gone");
 	recovery_scene_end(&scene);
@@ -429,7 +431,8 @@ Test(recovery, an_unreachable_node)
 	recovery_scene_silence(&scene, 1);
 	scene.remains[1].known = false;
 	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-1 may return with its data (runs, but does not answer: ACL not found)");
+	recovery_scene_text(&scene,
+	                    "consul-1 may return with its data (is running, but does not respond: ACL not found)");
 	recovery_scene_end(&scene);
 }
 
@@ -525,7 +528,7 @@ Test(recovery, peer_sets_that_differ)
 		free(recovery_scene_judge(&scene));
 		cr_expect_eq(scene.recovery.kind == RECOVERY_GO, cases[i].goes, "%zu: %s", i, scene.recovery.text);
 		if (cases[i].goes)
-			cr_expect(recovery_scene_is_noted(&scene, "lacks the last change of the raft peers"));
+			cr_expect(recovery_scene_is_noted(&scene, "is missing the last change to the raft peers"));
 		else
 			recovery_scene_text(&scene, "consul-? and consul-? do not have the same raft peers");
 		recovery_scene_end(&scene);
@@ -568,7 +571,7 @@ Test(recovery, a_data_directory_that_was_emptied)
 	scene.remains[1].has_raft = true;
 	replace_string(&scene.remains[1].node_id, NULL);
 	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "*(its file node-id is missing or has another id)");
+	recovery_scene_text(&scene, "*(its node-id file is missing or contains a different ID)");
 	recovery_scene_end(&scene);
 }
 

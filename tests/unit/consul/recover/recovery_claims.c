@@ -18,9 +18,8 @@ Test(recovery_claims, scaled_away)
 				sample_forget_member(&scene.snapshot, -1, scene.snapshot.servers[i].name);
 		sample_scale(&scene.snapshot, 1, MEMBER_FAILED);
 		recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:may return consul-2:may return");
-		cr_expect(strstr(
-		    scene.recovery.hint,
-		    "start the servers that were scaled away: kubectl scale statefulset/consul --replicas=3 -n ns"));
+		cr_expect(strstr(scene.recovery.hint, "start the servers that were removed by a scale-down: kubectl "
+		                                      "scale statefulset/consul --replicas=3 -n ns"));
 		recovery_scene_end(&scene);
 	}
 }
@@ -61,7 +60,8 @@ Test(recovery_claims, old_claims_do_not_count)
 	sample_add_claim(&scene.snapshot, "data-consul-4", 8640000);
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	cr_expect(recovery_scene_is_noted(&scene, "consul-4 was scaled away, but its claim data-consul-4 exists"));
+	cr_expect(
+	    recovery_scene_is_noted(&scene, "consul-4 was removed by a scale-down, but its PVC data-consul-4 exists"));
 	recovery_scene_end(&scene);
 }
 
@@ -86,10 +86,12 @@ Test(recovery_claims, after_a_restart_old_claims_need_force)
 		free(recovery_scene_judge(&scene));
 		if (is_forced) {
 			cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-			cr_expect(recovery_scene_is_noted(&scene, "--force ignores this: cannot tell whether the"));
+			cr_expect(
+			    recovery_scene_is_noted(&scene, "--force ignores this: cannot determine whether the"));
 		} else {
-			recovery_scene_text(&scene, "cannot tell whether the claims of consul-3 and consul-4 (scaled "
-			                            "away) have newer data, because consul-0 has restarted since*");
+			recovery_scene_text(&scene,
+			                    "cannot determine whether the PVCs of consul-3 and consul-4 (removed by a "
+			                    "scale-down) have newer data, because consul-0 has restarted since*");
 			cr_expect(scene.recovery.forceable);
 			cr_expect(strstr(scene.recovery.hint, "--replicas=5"), "%s", scene.recovery.hint);
 		}
@@ -128,9 +130,9 @@ Test(recovery_claims, a_removal_that_may_not_be_committed)
 		free(recovery_scene_judge(&scene));
 		if (is_committed) {
 			cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-			cr_expect(recovery_scene_is_noted(&scene, "consul-2 was scaled away, but its claim"));
+			cr_expect(recovery_scene_is_noted(&scene, "consul-2 was removed by a scale-down, but its PVC"));
 		} else {
-			recovery_scene_text(&scene, "consul-2 may return with its data (was scaled away*");
+			recovery_scene_text(&scene, "consul-2 may return with its data (was removed by a scale-down*");
 			cr_expect(scene.recovery.forceable);
 			cr_expect(strstr(scene.recovery.hint, "--replicas=3"), "%s", scene.recovery.hint);
 		}
@@ -150,7 +152,7 @@ Test(recovery_claims, a_recent_removal_that_may_not_be_committed)
 	sample_add_member(&scene.snapshot, "consul-3", "10.0.0.77", MEMBER_LEFT, true);
 	scene.snapshot.servers[2].view.self.commit_index = 990;
 	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-3 may return with its data (was scaled away*");
+	recovery_scene_text(&scene, "consul-3 may return with its data (was removed by a scale-down*");
 	recovery_scene_end(&scene);
 }
 
@@ -183,7 +185,7 @@ Test(recovery_claims, a_recent_claim_may_have_been_used)
 		if (i == POD_GONE)
 			recovery_scene_lose(&scene, 2, 600);
 		free(recovery_scene_judge(&scene));
-		recovery_scene_text(&scene, "consul-2 may return with its data (*claim data-consul-2 exists)");
+		recovery_scene_text(&scene, "consul-2 may return with its data (*PVC data-consul-2 exists)");
 		cr_expect(scene.recovery.forceable);
 		recovery_scene_end(&scene);
 	}
@@ -232,7 +234,8 @@ Test(recovery_claims, claims_that_have_nothing)
 {
 	static const struct {
 		const char *phase, *why;
-	} cases[] = { { "Pending", "is Pending: it has no volume yet" }, { "Lost", "is Lost: the volume is gone" } };
+	} cases[] = { { "Pending", "is Pending: it has no volume yet" },
+		      { "Lost", "is Lost: the volume no longer exists" } };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		struct recovery_scene scene;
@@ -256,7 +259,7 @@ Test(recovery_claims, claims_that_cannot_be_listed)
 	recovery_scene_lose(&scene, 2, 0);
 	scene.snapshot.claims_known = false;
 	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-2 may return*cannot tell whether it has a claim*");
+	recovery_scene_text(&scene, "consul-2 may return*cannot determine whether it has a PVC*");
 	recovery_scene_end(&scene);
 }
 
@@ -275,7 +278,7 @@ Test(recovery_claims, pods_that_hold_their_data)
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
 	recovery_scene_lose(&scene, 2, 0);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:empty consul-2:may return consul-1:gone");
-	recovery_scene_text(&scene, "consul-2 may return*cannot tell where its data is*");
+	recovery_scene_text(&scene, "consul-2 may return*cannot determine where its data is*");
 	recovery_scene_end(&scene);
 }
 
@@ -296,7 +299,7 @@ Test(recovery_claims, a_server_may_be_a_peer_of_others_than_the_best)
 		cr_expect(scene.recovery.forceable);
 		recovery_scene_text(
 		    &scene, broken ? "Consul does not start on consul-2, which may have newer data than consul-0*"
-		                   : "consul-2 may return with its data (no pod; its claim*");
+		                   : "consul-2 may return with its data (no pod; its PVC*");
 		recovery_scene_end(&scene);
 	}
 }
@@ -315,8 +318,7 @@ Test(recovery_claims, nameless_voters_while_claims_cannot_be_listed)
 	err_hint(&scene.snapshot.claims_err, "a Role with list on claims");
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene,
-	                    "a server that was scaled away may return with its data (*claims cannot be listed*");
+	recovery_scene_text(&scene, "a scaled-down server may return with its data (*PVCs cannot be listed*");
 	cr_expect(strstr(scene.recovery.hint, "a Role with list on claims\n"), "%s", scene.recovery.hint);
 	recovery_scene_end(&scene);
 }
@@ -331,7 +333,8 @@ Test(recovery_claims, a_server_whose_id_is_not_known)
 	scene.remains[1].known = false;
 	recovery_scene_empty(&scene, 2);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-2:empty consul-1:may return consul-2:gone");
-	recovery_scene_text(&scene, "consul-1 may return with its data (runs with data, but its node id is unknown)");
+	recovery_scene_text(&scene,
+	                    "consul-1 may return with its data (is running with data, but its node ID is unknown)");
 	cr_expect(scene.recovery.is_transient);
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
