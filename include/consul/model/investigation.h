@@ -1,8 +1,9 @@
 /*
- * consul/model/investigation.h - what is read and tried only when something is wrong: events, changes, connections. Plain
- * data, part of the state; consul/observe/investigation.h fills it.
+ * consul/model/investigation.h - the extra data that is collected only when something is wrong: events, recent changes
+ * and connection tests. Plain data, and part of the cluster state. consul/observe/investigation.h fills it in.
  *
- * All zeros is "not investigated". Texts of others are fit to be shown (redact_quote). Servers are given by their pods' names.
+ * A struct that is all zeros means that nothing was investigated. Text from other programs has been made safe to print
+ * (redact_quote). Servers are identified by their pod names.
  */
 #ifndef CONSUL_MODEL_INVESTIGATION_H
 #define CONSUL_MODEL_INVESTIGATION_H
@@ -16,16 +17,16 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* A warning of Kubernetes about a server's pod or claim, or about the pod that the StatefulSet cannot create. */
+/* This is a Kubernetes warning event about a server's pod or PVC, or about a pod that the StatefulSet cannot create. */
 struct server_event {
 	char *server;
 	char *reason; /* "FailedMount" */
 	char *message;
 	int64_t last_at;
-	bool is_of_consul; /* it is about Consul's container */
+	bool is_of_consul; /* The event is about the Consul container. */
 };
 
-/* A warning about a pod that a server had before its current pod. */
+/* This is a warning event about one of the server's previous pods. */
 struct former_event {
 	char *server;
 	char *reason;
@@ -33,65 +34,74 @@ struct former_event {
 	int64_t first_at, last_at;
 };
 
-/* When and by whom an object was changed. */
+/* This struct records when an object was changed, and by whom. */
 struct object_change {
 	char *object;  /* "configmap/consul-server" */
-	int64_t at;    /* 0: not known */
-	char *manager; /* the field manager: "helm", "kubectl-edit"; NULL: not known */
+	int64_t at;    /* 0 if unknown. */
+	char *manager; /* The field manager, such as "helm" or "kubectl-edit", or NULL if unknown. */
 };
 
-/* What a change can break. */
+/* These flags describe what a change to the pod template can break. */
 enum change_effect {
-	AFFECTS_PLACE   = 1 << 0, /* which nodes accept the pod */
-	AFFECTS_IMAGE   = 1 << 1, /* whether its images can be pulled */
-	AFFECTS_START   = 1 << 2, /* whether the pod is admitted, and Consul's container is started */
-	AFFECTS_NETWORK = 1 << 3, /* which packets reach the pod, and leave it */
-	AFFECTS_PROGRAM = 1 << 4, /* what Consul does */
+	AFFECTS_PLACE   = 1 << 0, /* Which nodes the pod can be scheduled on. */
+	AFFECTS_IMAGE   = 1 << 1, /* Whether the pod's images can be pulled. */
+	AFFECTS_START   = 1 << 2, /* Whether the pod is admitted and the Consul container starts. */
+	AFFECTS_NETWORK = 1 << 3, /* The network traffic to and from the pod. */
+	AFFECTS_PROGRAM = 1 << 4, /* The behavior of Consul itself. */
 	AFFECTS_ALL     = (1 << 5) - 1,
 };
 
-/* From the revision that old pods have, or else the one before, to the StatefulSet's newest. */
+/*
+ * This struct describes how the StatefulSet's newest pod template differs from the revision of the outdated pods. If no
+ * pod is outdated, the template is compared with the previous revision.
+ */
 struct template_change {
-	int64_t from_number; /* of the ControllerRevision; 0: there is none, or it could not be read */
+	int64_t from_number; /* The older ControllerRevision's number, or 0 if it is missing or unreadable. */
 	struct object_change made;
 	int64_t first_at;        /* when the first of these changes was made, if there were several; 0 if unknown */
 	struct strv differences; /* "securityContext.runAsUser 0 -> 100" */
-	unsigned int effects;    /* of enum change_effect */
-	bool is_of_spec;         /* more than labels and annotations differ */
+	unsigned int effects;    /* A mask of enum change_effect. */
+	bool is_of_spec;         /* The pod spec differs, not just labels and annotations. */
 	bool drops_anti_affinity; /* the old template has a required pod anti-affinity that the new one does not have */
 };
 
-/* From inside a server's container: a TCP connection to another server, or the lookup of a name in retry_join. */
+/*
+ * This is a test that ran inside a server's container. It is either a TCP connection to another server, or a DNS lookup
+ * of a name in retry_join.
+ */
 struct connection_test {
 	char *from;
-	char *to; /* the server; NULL: a lookup */
+	char *to; /* The target server, or NULL for a DNS lookup. */
 	char *host;
 	int64_t port;
-	char *failure;  /* "nc: timed out"; NULL: it has succeeded */
-	bool is_silent; /* a lookup got no answer at all */
-	bool timed_out; /* a connection got no response at all */
+	char *failure;  /* An error such as "nc: timed out", or NULL if the test succeeded. */
+	bool is_silent; /* The DNS lookup received no response at all. */
+	bool timed_out; /* The connection attempt received no response at all. */
 };
 
 struct investigation {
-	struct server_event *events; /* the newest first */
+	struct server_event *events; /* Newest first. */
 	size_t event_count;
 	struct former_event *former_events;
 	size_t former_event_count;
 	struct err events_err;
 
 	struct template_change template_change;
-	struct object_change *changes; /* of the ConfigMaps and Secrets that the pod template uses */
+	struct object_change *changes; /* The changes to the ConfigMaps and Secrets that the pod template uses. */
 	size_t change_count;
 	struct err changes_err;
 
-	struct connection_test *tests; /* only those with a result */
+	struct connection_test *tests; /* Only the tests that produced a result. */
 	size_t test_count;
-	struct err tests_err; /* why a server could not try */
+	struct err tests_err; /* Why a server could not run its tests. */
 
 	bool is_done;
 };
 
-/* Adds what differs between two pod templates. Values that may be secrets are hidden, as in a report. */
+/*
+ * Adds the differences between two pod templates to change. Values that may be secrets are redacted in the same way as
+ * in the output of `report`.
+ */
 void template_differences(const cJSON *before, const cJSON *after, struct template_change *change);
 
 void connection_test_release(struct connection_test *test);

@@ -11,26 +11,30 @@
 #include <cjson/cJSON.h>
 
 /*
- * The value of our managed-by label, and the field manager of the objects' definition. Flux takes over the fields of every
- * manager whose name begins with "kubectl". That is intended here: a value that is removed from git must leave the cluster.
+ * This is both the value of the plugin's managed-by label and the field manager that applies the objects. Flux takes
+ * over the fields of every manager whose name begins with "kubectl". That is intended here, because a value that is
+ * removed from Git must also be removed from the cluster.
  */
 #define MANIFEST_MANAGED_BY "kubectl-consul"
 
-/* The field manager of state that no render contains, and that Flux must leave alone (consul/run/state_annotations.h). */
+/*
+ * This field manager writes runtime state, which is not in any rendered manifest and which Flux must not remove
+ * (consul/run/state_annotations.h).
+ */
 #define MANIFEST_STATE_MANAGER "consul-plugin-state"
 
-/* The keys of the Secrets and the ConfigMap, and files in the servers' configuration directory. */
+/* These names are keys in the Secrets and the ConfigMap, and file names in the servers' configuration directory. */
 #define MANIFEST_GOSSIP_FILE   "gossip.json"
 #define MANIFEST_SERVER_FILE   "server.json"
-#define MANIFEST_EXPECT_FILE   "expect.json" /* the ConfigMap's server.json, as the servers see it */
+#define MANIFEST_EXPECT_FILE   "expect.json" /* The file name under which the servers mount the ConfigMap's server.json. */
 #define MANIFEST_SETTINGS_FILE "settings.json"
 #define MANIFEST_AGENT_FILE    "agent.json"
-/* Instead of MANIFEST_SETTINGS_FILE, if the user wrote HCL. */
+/* This file replaces MANIFEST_SETTINGS_FILE if the user's configuration is written in HCL. */
 #define MANIFEST_SETTINGS_HCL_FILE "settings.hcl"
-/* Another key for the same file, with the setting names of Consul 1.11 and later. */
+/* This key contains a variant of MANIFEST_AGENT_FILE that uses the setting names of Consul 1.11 and later. */
 #define MANIFEST_AGENT_FILE_1_11 "agent-1.11.json"
 
-/* Keys of the other Secrets. */
+/* These are the keys in the other Secrets. */
 #define MANIFEST_KEY_AUTHORITY   "ca.crt"
 #define MANIFEST_KEY_CERTIFICATE "tls.crt"
 #define MANIFEST_KEY_KEY         "tls.key"
@@ -39,64 +43,102 @@
 #define MANIFEST_KEY_RECOVERY    "recovery"
 #define MANIFEST_KEY_LICENSE     "license"
 
-/* Annotations of the pod template with the configuration: what deploy sets, and what the user adds. */
+/*
+ * These annotations on the pod template contain the Consul configuration. The first has the settings that deploy
+ * generates, and the second has the user's additional settings.
+ */
 #define MANIFEST_ANNOTATION_SERVER   "kubectl-consul/server"
 #define MANIFEST_ANNOTATION_SETTINGS "kubectl-consul/settings"
 
-/* All annotations and labels of our own that are not app.kubernetes.io's begin with it. */
+/*
+ * All of the plugin's annotations and labels begin with this prefix, except for the standard app.kubernetes.io labels.
+ */
 #define MANIFEST_ANNOTATION_PREFIX "kubectl-consul/"
 
-/* Annotation of the StatefulSet: the values of `deploy --values` (consul/manifest/values.h). */
+/* This annotation on the StatefulSet stores the values from `deploy --values` (consul/manifest/values.h). */
 #define MANIFEST_ANNOTATION_VALUES "kubectl-consul/values"
 
-/* Annotations of the StatefulSet: the wanted TLS mode; and, during a rollback, the revision that it goes back to. */
+/* These annotations on the StatefulSet store the desired TLS mode and, during a rollback, the target revision. */
 #define MANIFEST_ANNOTATION_TLS  "kubectl-consul/tls"
 #define MANIFEST_ANNOTATION_BACK "kubectl-consul/going-back-to"
 
-/* While its servers are replaced: autopilot's upgrade migration was on before, and must be turned on again. */
+/*
+ * This annotation exists while the servers are being replaced. It records that autopilot's upgrade migration was
+ * enabled before, and must be enabled again afterwards.
+ */
 #define MANIFEST_ANNOTATION_MIGRATION "kubectl-consul/upgrade-migration"
 
-/* On the StatefulSet while `rotate` has not finished: `health` sees them there without a right on Secrets. */
+/*
+ * These annotations are on the StatefulSet while `rotate` is unfinished, so that `health` can see them without
+ * permission to read Secrets.
+ */
 #define MANIFEST_ANNOTATION_ROTATES_CERTS      "kubectl-consul/rotating-certs"
-#define MANIFEST_ROTATION_PAUSED               "paused" /* a value of that annotation */
+#define MANIFEST_ROTATION_PAUSED               "paused" /* A possible value of the annotation above. */
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
 
-/* On a pod: a change of it makes the kubelet update the files from Secrets at once, not up to 90 s later. */
+/*
+ * Changing this annotation on a pod makes the kubelet update the files from Secrets immediately, instead of up to 90 s
+ * later.
+ */
 #define MANIFEST_ANNOTATION_HURRY "kubectl-consul/certificate"
-/* On the claim of a server that was scaled away: the gossip key has changed since. */
+/*
+ * This annotation on the PVC of a scaled-down server records that the gossip key has changed since the server was
+ * removed.
+ */
 #define MANIFEST_ANNOTATION_OLD_KEY "kubectl-consul/old-gossip-key"
 
-/* True when object carries our managed-by label. */
+/* Returns true if object has the plugin's managed-by label. */
 bool manifest_is_ours(const cJSON *object);
 
-/* metadata of the object NAME+SUFFIX of the cluster NAME: namespace, name and labels. Owned by the caller. */
+/*
+ * Returns the metadata (namespace, name and labels) for the object NAME+SUFFIX of the cluster NAME. The caller owns the
+ * result.
+ */
 cJSON *manifest_metadata_of(const char *namespace_name, const char *name, const char *suffix)
 	__attribute__((warn_unused_result));
 
-/* The labels of every object of the cluster NAME. Owned by the caller. */
+/* Returns the labels that every object of the named cluster has. The caller owns the result. */
 cJSON *manifest_labels_of(const char *name) __attribute__((warn_unused_result));
 
-/* The labels that select the servers' pods of the cluster NAME. Owned by the caller. */
+/* Returns the labels that select the server pods of the named cluster. The caller owns the result. */
 cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result));
 
-/* In a CronJob: the template of its pods. Of those for snapshots: the container that has rclone. */
+/*
+ * SCHEDULE_TEMPLATE is the path of the pod template in a CronJob. SCHEDULE_UPLOAD is the name of the container that
+ * runs rclone in a snapshot job.
+ */
 #define SCHEDULE_TEMPLATE "spec.jobTemplate.spec.template"
 #define SCHEDULE_UPLOAD   "upload"
 
-/* On that template: which held snapshots a user has released. See schedule_release_until in consul/backup/schedule.h. */
+/*
+ * This annotation on the CronJob's pod template records which held snapshots a user has released. See
+ * schedule_release_until in consul/backup/schedule.h.
+ */
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 
-/* For printed_text, with the cluster's name. */
+/*
+ * This format string for printed_text takes the cluster's name, and produces the command that resumes the snapshot
+ * CronJob.
+ */
 #define SCHEDULE_RESUME_COMMAND "kubectl patch cronjob %s-snapshot {namespace} -p '{\"spec\":{\"suspend\":false}}'"
 
-/* The remote to which such a pod copies; NULL: none. Borrowed. */
+/*
+ * Returns the remote storage to which the snapshot jobs with this pod template copy their files, or NULL. The result is
+ * borrowed.
+ */
 const char *manifest_remote_of(const cJSON *template);
 
-/* The variable that limits the number of losses for which the jobs hold snapshots. */
+/*
+ * Snapshot jobs hold older snapshots back from deletion when they detect a data loss. This environment variable limits
+ * the number of losses for which they do so.
+ */
 #define SCHEDULE_MAX_HOLDS_VARIABLE "MAX_HOLDS"
 #define SCHEDULE_HOLDS_UNLIMITED    (-1)
 
-/* Returns that limit, or SCHEDULE_HOLDS_UNLIMITED if the pod has none, which identifies the scripts of earlier releases. */
+/*
+ * Returns the value of SCHEDULE_MAX_HOLDS_VARIABLE in a pod template. Returns SCHEDULE_HOLDS_UNLIMITED if the variable
+ * is missing, which means that the scripts are from an earlier release.
+ */
 int64_t manifest_max_holds_of(const cJSON *template);
 
 #endif

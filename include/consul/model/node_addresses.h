@@ -1,11 +1,11 @@
 /*
- * consul/model/node_addresses.h - whether servers advertise their node's address, and on which ports. Pure.
+ * consul/model/node_addresses.h - determines whether servers advertise their node's address, and on which ports. Pure.
  *
- * Such a server is reachable through host ports, also from networks that cannot route to pod IPs. Consul advertises the
- * port that it listens on, so a host port always has the number of its container port.
+ * Such a server is reachable through host ports, even from networks that cannot route to pod IPs. Consul advertises the
+ * port that it listens on, so a host port always has the same number as its container port.
  *
- * The functions read the pod specification, so they also work for a server that does not respond. They recognize the
- * values key nodeAddresses of deploy, and server.exposeGossipAndRPCPorts of HashiCorp's chart.
+ * The functions read the pod spec, so they also work for a server that does not respond. They recognize the setting
+ * nodeAddresses in the values file of deploy, and server.exposeGossipAndRPCPorts in HashiCorp's chart.
  */
 #ifndef CONSUL_MODEL_NODE_ADDRESSES_H
 #define CONSUL_MODEL_NODE_ADDRESSES_H
@@ -23,10 +23,13 @@ struct server_ports {
 enum server_addresses {
 	SERVERS_AT_POD_ADDRESSES,
 	SERVERS_AT_NODE_ADDRESSES,
-	SERVERS_CHANGING_ADDRESSES, /* some pods differ from the pod template in their kind of address or in a port */
+	SERVERS_CHANGING_ADDRESSES, /* Some pods differ from the pod template in their kind of address or in a port. */
 };
 
-/* Returns how the servers are reachable, and the ports of the StatefulSet's pod template. */
+/*
+ * Returns which kind of address the servers advertise, and stores the ports of the StatefulSet's pod template in
+ * ret_ports.
+ */
 enum server_addresses node_addresses_of_cluster(const struct cluster_state *state, struct server_ports *ret_ports);
 
 /* Returns whether the agent in this container, which may be NULL, advertises the address of its node. */
@@ -45,7 +48,10 @@ const char *node_addresses_expected(const struct kube_pod *pod, const struct kub
 char *node_addresses_join_argument(const struct server *joining, const char *ip, int port)
     __attribute__((warn_unused_result));
 
-/* The same for the pod of another server, which must have an IP. */
+/*
+ * Returns the argument of `consul join` for the pod of the server target, as a new string. That pod must have an IP
+ * address.
+ */
 char *node_addresses_join_server(const struct server *joining, const struct server *target)
     __attribute__((warn_unused_result));
 

@@ -1,6 +1,4 @@
-/*
- * consul/model/ports.h - the ports that Consul uses unless its configuration changes them, and that deploy sets.
- */
+/* consul/model/ports.h - Consul's default ports, which are also the ports that deploy configures. */
 #ifndef CONSUL_PORTS_H
 #define CONSUL_PORTS_H
 

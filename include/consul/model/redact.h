@@ -1,9 +1,16 @@
 /*
- * consul/model/redact.h - takes secrets out of objects, answers and logs. Pure.
+ * consul/model/redact.h - removes secrets from Kubernetes objects, Consul responses and logs. Pure.
  *
- * Step one, for all objects and answers: where users may write anything (variables, commands, annotations, Consul's
- * configuration), a value stays only if it is known to be harmless, by its form or its name. The redactor remembers the
- * others. Step two, for all that is written: secrets that it knows are hidden everywhere, and all that has the form of one.
+ * Redaction has two steps:
+ *
+ * 1. The first step applies to all objects and responses. In fields where users can write anything (variables,
+ *    commands,
+ *    annotations and Consul's configuration), a value is kept only if its form or its name shows that it is harmless.
+ *    The
+ *    redactor hides the other values and remembers them.
+ * 2. The second step applies to all output. It hides the remembered secrets wherever they occur, and any text that
+ *    looks
+ *    like a secret.
  */
 #ifndef CONSUL_REPORT_REDACT_H
 #define CONSUL_REPORT_REDACT_H
@@ -14,36 +21,47 @@
 
 #define HIDDEN "<hidden>"
 
-/* Empty when zeroed. */
+/* A redactor remembers the secrets and the harmless names that it has seen. A zeroed struct is an empty redactor. */
 struct redactor {
 	struct strv secrets;
-	struct strv names;   /* of objects and nodes: neither they nor parts of them are secrets */
+	struct strv names;   /* The names of objects and nodes. These names and their parts are never secrets. */
 	struct strv ids;     /* UUIDs of objects and nodes */
-	struct strv unknown; /* other UUIDs, which may be tokens; their places here number them */
+	struct strv unknown; /* Other UUIDs, which may be tokens. The position in this list determines N in "<id-N>". */
 };
 
-/* Wipes the secrets. */
+/* Wipes the remembered secrets and frees the redactor's lists. */
 void redactor_release(struct redactor *redactor);
 
-/* Each may be NULL. A secret of a few characters is found only by its place. */
+/*
+ * These functions register a secret, a harmless name and a harmless UUID. The string may be NULL. A secret of only a
+ * few characters is not searched for in other text, and is hidden only in the field where it was found.
+ */
 void redactor_add_secret(struct redactor *redactor, const char *secret);
 void redactor_add_name(struct redactor *redactor, const char *name);
 void redactor_add_id(struct redactor *redactor, const char *id);
 
-/* Remembers the values of a Kubernetes Secret. */
+/* Remembers the values of a Kubernetes Secret, so that they are hidden wherever they occur. */
 void redactor_read_secret(struct redactor *redactor, const cJSON *secret);
 
-/* Step one for a Kubernetes object, and for an answer of Consul's HTTP API. */
+/*
+ * These functions perform the first step of redaction, on a Kubernetes object and on a response of Consul's HTTP API.
+ */
 void redact_in_object(struct redactor *redactor, cJSON *object);
 void redact_in_answer(struct redactor *redactor, cJSON *answer);
 
-/* Step two. The result is a new string of at most three times the length. An unknown UUID becomes "<id-N>". */
+/*
+ * Performs the second step of redaction on text. The result is a new string that is at most three times as long. An
+ * unknown UUID is replaced by "<id-N>".
+ */
 char *redact_in_text(struct redactor *redactor, const char *text) __attribute__((warn_unused_result));
 
-/* Another's text as it may be quoted: step two, on one line, without control characters, and cut. A new string. */
+/*
+ * Makes text from another program safe to print, and returns it as a new string. The result is redacted by
+ * redact_in_text, joined into one line, free of control characters, and shortened if it is long.
+ */
 char *redact_quote(const char *text) __attribute__((warn_unused_result));
 
-/* redact_in_text for all keys and strings. */
+/* Applies redact_in_text to all keys and strings in json. */
 void redact_in_strings(struct redactor *redactor, cJSON *json);
 
 #endif

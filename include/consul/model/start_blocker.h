@@ -1,7 +1,9 @@
 /*
- * consul/model/start_blocker.h - what would keep a server from starting again, or a new one from starting. Plain data.
+ * consul/model/start_blocker.h - the problems that would prevent a server from restarting, or a new server from
+ * starting. Plain data.
  *
- * consul/startcheck/startcheck.h finds them; the planner refuses by them (rule 8), and `health` reports missing objects.
+ * consul/startcheck/startcheck.h finds these blockers. The planner refuses to stop or add a server whose pod would not
+ * start (safety rule 8), and `health` reports the missing objects.
  */
 #ifndef CONSUL_MODEL_START_BLOCKER_H
 #define CONSUL_MODEL_START_BLOCKER_H
@@ -13,41 +15,50 @@
 #include "util/str.h"
 
 enum start_blocker_kind {
-	BLOCKER_CONTAINER,  /* no container starts, not even in a pod that exists */
-	BLOCKER_POD,        /* no new pod starts */
-	BLOCKER_SERVER,     /* the next pod of one server does not start */
-	BLOCKER_GROWTH,     /* there is no room for more than some servers */
-	BLOCKER_EMPTY,      /* a server that starts without data cannot join */
-	BLOCKER_VOLUME,     /* a server whose claim is deleted gets no new volume that fits */
-	BLOCKER_NETWORK,    /* NetworkPolicies deny the connections of a server that starts */
+	BLOCKER_CONTAINER,  /* No container can start, not even in an existing pod. */
+	BLOCKER_POD,        /* No new pod can start. */
+	BLOCKER_SERVER,     /* The next pod of one particular server cannot start. */
+	BLOCKER_GROWTH,     /* There is capacity for only a limited number of servers. */
+	BLOCKER_EMPTY,      /* A server that starts without data cannot join. */
+	BLOCKER_VOLUME,     /* A server whose PVC is deleted would not get a suitable new volume. */
+	BLOCKER_NETWORK,    /* NetworkPolicies deny the connections of a starting server. */
 };
 
-/* Owns its strings. */
+/* This struct describes one problem that prevents a start. It owns its strings. */
 struct start_blocker {
 	enum start_blocker_kind kind;
-	char *server;      /* BLOCKER_SERVER: its pod */
-	int64_t room;      /* BLOCKER_GROWTH: the most replicas that fit */
-	char *object;      /* "secret/consul-gossip", if the blocker is that it does not exist; else NULL */
-	bool is_of_volume; /* BLOCKER_SERVER: with a new volume another node could run it */
-	bool is_transient; /* no reason to refuse: an autoscaler may add a node, or the policies may not matter */
+	char *server;      /* For BLOCKER_SERVER, the server's pod. */
+	int64_t room;      /* For BLOCKER_GROWTH, the highest number of replicas that fits. */
+	char *object;      /* The missing object, such as "secret/consul-gossip", or NULL for other blockers. */
+	bool is_of_volume; /* For BLOCKER_SERVER: another node could run the server if it had a new volume. */
+	bool is_transient; /* Do not refuse, because an autoscaler may add a node or the policies may not be enforced. */
 	char *text;        /* "secret/consul-gossip does not exist" */
-	char *hint;        /* what to do */
+	char *hint;        /* How to fix the problem. */
 };
 
-/* The result of a check: what it has found, and what it could not check. The user is shown both. */
+/*
+ * This is the result of a start check. It lists the blockers and the checks that could not be made, and the user sees
+ * both.
+ */
 struct start_blockers {
 	struct start_blocker *items;
 	size_t count;
-	struct strv not_allowed; /* what could not be checked for lack of a permission: "list nodes" */
-	struct strv failed;      /* the same for other reasons: the errors */
-	bool is_key_unchecked;   /* the gossip key in the Secret could not be compared with those in use */
+	struct strv not_allowed; /* The missing permissions that prevented checks, such as "list nodes". */
+	struct strv failed;      /* The other errors that prevented checks. */
+	bool is_key_unchecked;   /* The gossip key in the Secret could not be compared with the keys in use. */
 };
 
-/* Adds a blocker with this text; the caller sets the rest. Valid until the next one is added. */
+/*
+ * Adds a blocker with the formatted text and returns it, so that the caller can set the other fields. The pointer is
+ * valid until the next blocker is added.
+ */
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind, const char *format,
 					 ...) __attribute__((format(printf, 3, 4)));
 
-/* Adds what could not be checked, as lines for the user. more: another check of the same pods, or NULL. */
+/*
+ * Adds lines that tell the user which checks could not be made. more is the result of another check of the same pods,
+ * or NULL.
+ */
 void start_blockers_unchecked(const struct start_blockers *blockers, const struct start_blockers *more, struct strv *lines);
 
 void start_blockers_release(struct start_blockers *blockers);

@@ -1,4 +1,4 @@
-/* user.h - the user and the group as which the official images run Consul. */
+/* user.h - the user ID and group ID with which the official images run Consul. */
 #ifndef CONSUL_MODEL_USER_H
 #define CONSUL_MODEL_USER_H
 

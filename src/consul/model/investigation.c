@@ -8,7 +8,9 @@
 
 #define REQUIRED_ANTI_AFFINITY "spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution"
 
-/* A value of a template: as it is, to compare it, and redacted, to show it. Both NULL: the template does not have it.
+/*
+ * This is one value in a pod template. The original (real) is used for comparison, and the redacted copy (shown) for
+ * output. Both are NULL if the template does not have the value.
  */
 struct value {
 	const cJSON *real, *shown;
@@ -31,7 +33,9 @@ static const cJSON *first_of(struct value value)
 	return value.real ? value.real->child : NULL;
 }
 
-/* The members of objects, and the items of lists that go by name, such as containers. */
+/*
+ * Compares two objects member by member. With by_name, compares two lists whose items have names, such as containers.
+ */
 static void compare_parts(const char *path, struct value before, struct value after, bool by_name,
                           struct template_change *change)
 {
@@ -46,7 +50,7 @@ static void compare_parts(const char *path, struct value before, struct value af
 		const char *key = keys.items[i];
 		_cleanup_free_ char *below = xasprintf(by_name ? "%s[%s]" : *path ? "%s.%s" : "%s%s", path, key);
 
-		/* `kubectl rollout restart` changes nothing but this. */
+		/* This annotation is ignored, because it only records a `kubectl rollout restart`. */
 		if (str_equal(key, "kubectl.kubernetes.io/restartedAt"))
 			continue;
 		if (by_name)
@@ -63,7 +67,10 @@ static void add_words(struct value list, struct strv *words)
 			strv_split(words, item->valuestring, ' ');
 }
 
-/* " with -a and -b", or nothing. */
+/*
+ * Returns the words that are not in others, in a new string such as " with -a and -b". Returns an empty string if there
+ * are none.
+ */
 static char *only_in(const char *label, const struct strv *words, const struct strv *others)
 {
 	_cleanup_strv_ struct strv only = STRV_INIT;
@@ -76,7 +83,7 @@ static char *only_in(const char *label, const struct strv *words, const struct s
 	return only.count > 0 ? xasprintf(" %s %s", label, list) : xstrdup("");
 }
 
-/* A command, which may be a long script. */
+/* Compares two commands and reports only the added and removed words, because a command can be a long script. */
 static void compare_words(const char *path, struct value before, struct value after, struct strv *differences)
 {
 	_cleanup_strv_ struct strv old = STRV_INIT, new = STRV_INIT;
@@ -90,7 +97,10 @@ static void compare_words(const char *path, struct value before, struct value af
 	          removed);
 }
 
-/* The first row whose word the field's path has. A field that no row has may affect everything. */
+/*
+ * Returns the effects of changing the field at path, from the first table row whose word occurs in path. A field that
+ * matches no row may affect everything.
+ */
 static unsigned int effects_of(const char *path)
 {
 	static const struct {
@@ -99,7 +109,8 @@ static unsigned int effects_of(const char *path)
 	} fields[] = {
 		{ "annotations." MANIFEST_ANNOTATION_PREFIX, AFFECTS_PROGRAM },
 		{ "checksum", AFFECTS_PROGRAM },
-		{ "annotations.", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_NETWORK }, /* a webhook may add a proxy */
+		/* A webhook may inject a proxy. */
+		{ "annotations.", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_NETWORK },
 		{ "initContainers[", AFFECTS_ALL },
 		{ "].args", AFFECTS_PROGRAM },
 		{ "].command", AFFECTS_PROGRAM },

@@ -8,7 +8,9 @@
 
 #define NS_PER_MS 1000000.0
 
-/* Go's units, in nanoseconds; "ms" comes before "m". */
+/*
+ * This table lists Go's duration units in nanoseconds. "ms" must come before "m", because units are matched by prefix.
+ */
 static const struct {
 	const char *name;
 	double ns;
@@ -17,7 +19,10 @@ static const struct {
 	{ "ms", 1e6 }, { "s", 1e9 },  { "m", 6e10 },        { "h", 3.6e12 },
 };
 
-/* Reads "34.5" and moves *text; false: no digit. Not strtod, which also reads hex and inf, and uses the locale. */
+/*
+ * Parses a number such as "34.5" and advances *text. Returns false if the text does not start with a digit. strtod is
+ * not used, because it also accepts hexadecimal numbers and "inf", and depends on the locale.
+ */
 static bool read_number(const char **text, double *ret_number)
 {
 	double number = 0, scale = 1;
@@ -62,7 +67,10 @@ int64_t parse_duration_ms(const char *text)
 	return total_ns / NS_PER_MS >= 9e18 ? INT64_MAX : (int64_t)(total_ns / NS_PER_MS);
 }
 
-/* The length of the host; moves *host past a bracket. *port is the text after the colon, or "". */
+/*
+ * Returns the length of the host in the address *host, and advances *host past an opening bracket. Sets *port to the
+ * text after the colon, or to "".
+ */
 static size_t host_length(const char **host, const char **port)
 {
 	const char *address = *host, *colon = strchr(address, ':');

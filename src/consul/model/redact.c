@@ -16,9 +16,9 @@
 #define UPPER  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 enum {
-	NAME_BYTES = 256, /* of a longer name its end counts */
-	NUMBER_MAX = 12,  /* characters, with the unit */
-	PIN_MIN = 6,      /* so many digits without a unit may be a password; a port has five */
+	NAME_BYTES = 256, /* Only the end of a longer name is examined. */
+	NUMBER_MAX = 12,  /* The maximum length of a number, including its unit. */
+	PIN_MIN = 6,      /* This many digits without a unit may be a password. A port has at most five. */
 	RANDOM_MIN = 20,
 };
 
@@ -27,7 +27,7 @@ static const char *const secret_words[] = {
 	"credential", "credentials", "license", "authorization", "bearer",   "key",    "encrypt", NULL,
 };
 
-/* Ends of the names of settings whose values help to find a fault. */
+/* A setting whose name ends in one of these words is shown, because its value helps to diagnose faults. */
 static const char *const harmless_words[] = {
 	"datacenter", "domain",   "node",     "nodename",    "nodeid",        "servername", "policy",
 	"version",    "level",    "addr",     "addrs",       "address",       "join",       "joinlan",
@@ -59,13 +59,16 @@ static bool ends_in(const char *name, size_t length, const char *const *words)
 	return false;
 }
 
-/* "acl_token": its last word tells of a secret. Names are compared in either case, and without "_" and "-". */
+/*
+ * Returns true if the name ends in a word that indicates a secret, as in "acl_token". Names are compared without case,
+ * "_" and "-".
+ */
 static bool name_ends_in_secret(const char *name, size_t length)
 {
 	return ends_in(name, length, secret_words);
 }
 
-/* "acl_token_ttl": a word of it tells of a secret. */
+/* Returns true if any part of the name indicates a secret, as in "acl_token_ttl". */
 static bool name_has_secret(const char *name)
 {
 	char folded[NAME_BYTES];
@@ -81,7 +84,7 @@ static bool is_made_of(const char *text, const char *characters)
 	return text[strspn(text, characters)] == '\0';
 }
 
-/* "3", "-1", "1m30s", "128Mi". */
+/* Returns true for a number with an optional unit, such as "3", "-1", "1m30s" or "128Mi". */
 static bool is_number(const char *value)
 {
 	const char *digits = value + (*value == '-');
@@ -96,7 +99,9 @@ static bool is_duration(const char *value)
 	return is_number(value) && str_ends_with(value, "s");
 }
 
-/* "tcp://10.0.0.1:8500", "[::1]:8500", "::". */
+/*
+ * Returns true for an IP address with an optional scheme and port, such as "tcp://10.0.0.1:8500", "[::1]:8500" or "::".
+ */
 static bool is_address(const char *value)
 {
 	const char *scheme_end = value + strspn(value, LOWER);
@@ -125,7 +130,10 @@ static bool is_reference(const char *value)
 	return str_equal(value + 2 + strspn(value + 2, UPPER DIGITS "_"), value[1] == '(' ? ")" : "}");
 }
 
-/* Nothing but booleans, numbers, durations, IP addresses, plain paths, and references such as $(POD_IP). */
+/*
+ * Returns true if the value contains only booleans, numbers, durations, IP addresses, simple paths, and references such
+ * as $(POD_IP).
+ */
 static bool value_is_plain(const char *value)
 {
 	while (*value) {
@@ -140,7 +148,7 @@ static bool value_is_plain(const char *value)
 	return true;
 }
 
-/* Of a webhook the path is the secret. */
+/* Returns true for a URL that has a path. The path can be a secret, as in the URL of a webhook. */
 static bool is_url_with_path(const char *value)
 {
 	const char *host = strstr(value, "://"), *path = host ? strchr(host + strlen("://"), '/') : NULL;
@@ -148,7 +156,7 @@ static bool is_url_with_path(const char *value)
 	return path && path[1] && !str_starts_with(value, "unix://");
 }
 
-/* Whether the value of a setting or variable may be shown. name may be "". */
+/* Returns true if the value of a setting or variable may be shown. name may be "". */
 static bool value_is_harmless(const char *name, const char *value)
 {
 	if (name_has_secret(name))
@@ -156,7 +164,10 @@ static bool value_is_harmless(const char *name, const char *value)
 		       (is_path(value) && ends_in(name, strlen(name), path_words));
 	if (value_is_plain(value))
 		return true;
-	/* Not "provider=aws secret_access_key=…", and no URL with a user, a path or a query. */
+	/*
+	 * The character set excludes values such as "provider=aws secret_access_key=…". URLs with a user, a path or a
+	 * query are excluded too.
+	 */
 	return ends_in(name, strlen(name), harmless_words) && !is_url_with_path(value) &&
 	       is_made_of(value, LOWER UPPER DIGITS ".:/_-$(){}[]");
 }
@@ -175,10 +186,10 @@ static unsigned kind_of(char character)
 }
 
 /*
- * In base64 two of three characters are of another kind than the one before, in most names one of three. Its padding
- * shows a key of 16 or 32 bytes.
+ * Returns true if a word looks like a generated key. In base64, about two in three characters belong to a different
+ * class (lowercase, uppercase or digit) than the previous character. In most names, only one in three does. Base64
+ * padding also identifies a key of 16 or 32 bytes.
  */
-/* Whether a word has the look of a generated key. */
 static bool word_is_random(const char *word, size_t length)
 {
 	const unsigned mixed = KIND_LOWER | KIND_UPPER | KIND_DIGIT;
@@ -201,14 +212,14 @@ static bool word_is_random(const char *word, size_t length)
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SPACES  " \t\r\n"
 
-/* IDs of Consul's anonymous token and built-in policy. */
+/* The IDs of Consul's anonymous token and built-in policy start with this prefix. */
 #define WELL_KNOWN_ID "00000000-0000-0000-0000-00000000000"
 
 enum {
 	SECRET_MIN = 6,
-	BEGINNING_MIN = 12, /* of a secret in a text that was cut */
+	BEGINNING_MIN = 12, /* The shortest prefix by which a truncated secret is recognized. */
 	UUID_LENGTH = 36,
-	UNKNOWN_MAX = 1000, /* further UUIDs get no number */
+	UNKNOWN_MAX = 1000, /* Further UUIDs are hidden without a number. */
 };
 
 void redactor_release(struct redactor *redactor)
@@ -241,7 +252,7 @@ void redactor_add_id(struct redactor *redactor, const char *id)
 
 struct marking {
 	const char *text;
-	char *marks; /* one for each byte; not 0: hidden */
+	char *marks; /* One flag for each byte of text. A nonzero flag hides the byte. */
 };
 
 static void mark(const struct marking *marking, const char *at, size_t length)
@@ -257,7 +268,10 @@ static bool is_public(const struct redactor *redactor, const char *text)
 	return strv_contains(&redactor->ids, text);
 }
 
-/* Also its beginning, where a message was cut. */
+/*
+ * Marks every occurrence of secret. Also marks a prefix of the secret that is followed by "...", which occurs in
+ * truncated messages.
+ */
 static void mark_secret(const struct redactor *redactor, const struct marking *marking, const char *secret)
 {
 	_cleanup_secret_ char *beginning = xstrndup(secret, strnlen(secret, BEGINNING_MIN));
@@ -289,7 +303,7 @@ static void mark_private_keys(const struct marking *marking)
 	}
 }
 
-/* "://USER:PASSWORD@". */
+/* Marks the credentials in URLs of the form "://USER:PASSWORD@". */
 static void mark_url_users(const struct marking *marking)
 {
 	for (const char *at = marking->text; (at = strstr(at, "://"));) {
@@ -318,7 +332,9 @@ static void mark_random_words(const struct marking *marking)
 	}
 }
 
-/* The value in `=x`, `": "x y"` or `\":\"x\"` after a name; in ` x` after an option or a scheme. NULL: there is none.
+/*
+ * Returns the value that follows a name, or NULL if there is none. The accepted forms are `=x`, `": "x y"` and
+ * `\":\"x\"`. After an option or "Bearer", a space also introduces the value.
  */
 static const char *find_value(const char *name, size_t name_length, size_t *ret_length)
 {
@@ -333,7 +349,7 @@ static const char *find_value(const char *name, size_t name_length, size_t *ret_
 		return NULL;
 	at += strspn(at, " [\\");
 	if (*at == '{')
-		return NULL; /* its members have names of their own */
+		return NULL; /* The members of an object are checked by their own names. */
 	if (*at == '"' || *at == '\'') {
 		quote[0] = *at++;
 		*ret_length = strcspn(at, quote);
@@ -349,8 +365,11 @@ static bool is_no_secret(const char *value, size_t length)
 {
 	_cleanup_secret_ char *copy = xstrndup(value, length);
 
-	/* Consul logs `Invalid key: key size must be …` and `Error resolving token: error="…"`. */
-	/* Consul names a permission as 'key:write'. */
+	/*
+	 * Some values in Consul's messages are not secrets. Consul logs `Invalid key: key size must be …` and `Error
+	 * resolving token: error="…"`.
+	 */
+	/* Consul also writes a permission as 'key:write'. */
 	if (str_starts_with(value, "read'") || str_starts_with(value, "write'") || str_starts_with(value, "list'"))
 		return true;
 	return value_is_harmless("secret", copy) || str_equal(copy, "key") || str_equal(copy, "error=");
@@ -385,7 +404,10 @@ static bool is_uuid(const char *at)
 	return true;
 }
 
-/* Equal IDs get equal numbers, so that a reader can follow a server that is gone. */
+/*
+ * Appends a UUID or its placeholder to out. Equal UUIDs get the same number, so that a reader can still trace a server
+ * that no longer exists.
+ */
 static void add_uuid(struct redactor *redactor, const char *at, struct buf *out)
 {
 	_cleanup_secret_ char *id = xstrndup(at, UUID_LENGTH);
@@ -433,7 +455,10 @@ char *redact_in_text(struct redactor *redactor, const char *text)
 	return buf_detach(&out);
 }
 
-/* It is cut last, so that no half of a secret stays; a long text has its subject first, and its reason last. */
+/*
+ * The text is shortened only after redaction, so that no part of a secret remains. The middle is removed, because a
+ * long message has its subject at the start and its cause at the end.
+ */
 char *redact_quote(const char *text)
 {
 	enum { READ_BYTES = 16 * 1024, HEAD_BYTES = 110, TAIL_BYTES = 130 };
@@ -477,30 +502,33 @@ void redact_in_strings(struct redactor *redactor, cJSON *json)
 #define WORD LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "+/=_-"
 
 enum {
-	VALUE_MIN = 8,   /* shorter values of unknown meaning are too common to be hidden everywhere */
-	WORD_MIN = 12,   /* the same for words of a longer text */
-	WORDS_MAX = 200, /* of one text */
-	NESTING_MAX = 4, /* of configurations in strings */
+	VALUE_MIN = 8,   /* Shorter values of unknown meaning are too common to be hidden everywhere. */
+	WORD_MIN = 12,   /* The corresponding limit for the words of a longer text. */
+	WORDS_MAX = 200, /* The maximum number of words remembered from one text. */
+	NESTING_MAX = 4, /* The maximum depth of configurations nested inside strings. */
 };
 
-/* Words of a command that say nothing but how it is started. */
+/* These words are harmless in a command, because they only show how the program is started. */
 static const char *const command_words[] = {
 	"consul", "agent", "leave", "exec", "sh", "bash", "snapshot", "save", "docker-entrypoint.sh", NULL
 };
 
-/* Keys of Kubernetes' objects below which users write what they like. */
+/* Users can store arbitrary values below these keys of a Kubernetes object. */
 static const char *const free_keys[] = { "annotations", "data", "binaryData", "options", "volumeAttributes", NULL };
 
 /* -------------------------------------------------------------------------------------------- remembering */
 
-/* Not "bootstrap_expect" or "CONSUL_HTTP_ADDR", which are names of settings. */
+/*
+ * Returns true if the word could be a secret. Returns false for plain values and for setting names such as
+ * "bootstrap_expect" or "CONSUL_HTTP_ADDR".
+ */
 static bool is_unusual(const char *word)
 {
 	return word[strspn(word, LOWER "_/=")] && word[strspn(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_=")] &&
 	       !value_is_plain(word);
 }
 
-/* Of a text that is hidden as a whole: a log may have a part of it. */
+/* Remembers the words of a hidden text that could be secrets, because a log may quote only a part of that text. */
 static void remember_words(struct redactor *redactor, const char *text)
 {
 	for (size_t count = 0; *text && count < WORDS_MAX;) {
@@ -536,7 +564,10 @@ static void set_string(cJSON *item, char *text)
 
 static void redact_settings(struct redactor *redactor, cJSON *item, const char *name, int nesting);
 
-/* A value that is a configuration itself keeps its harmless parts. A new string. */
+/*
+ * Returns the value as it may be shown, in a new string. If the value is itself a configuration, its harmless parts are
+ * kept.
+ */
 static char *shown_value(struct redactor *redactor, const char *name, const char *value, int nesting)
 {
 	_cleanup_json_secret_ cJSON *config = NULL;
@@ -553,7 +584,7 @@ static char *shown_value(struct redactor *redactor, const char *name, const char
 	return xstrdup(HIDDEN);
 }
 
-/* name: of item, or of the list that has it. */
+/* Redacts a tree of settings in place. name is the key of item, or the key of the array that contains item. */
 static void redact_settings(struct redactor *redactor, cJSON *item, const char *name, int nesting)
 {
 	if (cJSON_IsString(item))
@@ -582,7 +613,7 @@ void redactor_read_secret(struct redactor *redactor, const cJSON *secret)
 
 /* -------------------------------------------------------------------------------------------- commands */
 
-/* "-server", "--log-level". */
+/* Returns true for an option name such as "-server" or "--log-level". */
 static bool is_option(const char *word, size_t length)
 {
 	return *word == '-' && strspn(word, LOWER "-") == length;
@@ -599,7 +630,10 @@ static char *unquoted(const char *text)
 	return xstrndup(text, length);
 }
 
-/* before: the word before it, whose value it may be. A new string. */
+/*
+ * Returns one word of a command as it may be shown, in a new string. before is the previous word, which may be the
+ * option that this word is the value of.
+ */
 static char *shown_word(struct redactor *redactor, const char *before, const char *word)
 {
 	const size_t name_length = strcspn(word, "=");
@@ -621,7 +655,7 @@ static char *shown_word(struct redactor *redactor, const char *before, const cha
 	return xstrdup(HIDDEN);
 }
 
-/* A word of a script, before the agent's options. A new string. */
+/* Returns a script word that precedes the agent's options as it may be shown, in a new string. */
 static char *shown_script_word(struct redactor *redactor, const char *before, const char *word)
 {
 	if (str_is_one_of(word, command_words) || name_ends_in_secret(before, strlen(before)) ||
@@ -631,7 +665,7 @@ static char *shown_script_word(struct redactor *redactor, const char *before, co
 	return xstrdup(HIDDEN);
 }
 
-/* Of a script only the start of Consul stays. A new string. */
+/* Returns a redacted script as a new string. Only the command that starts Consul is kept. */
 static char *shown_script(struct redactor *redactor, const char *script)
 {
 	_cleanup_secret_ char *before = xstrdup("");
@@ -672,7 +706,7 @@ static void redact_command(struct redactor *redactor, cJSON *list)
 
 /* --------------------------------------------------------------------------------- objects and answers */
 
-/* Variables and HTTP headers. */
+/* Redacts a list of name and value pairs, such as environment variables or HTTP headers. */
 static void redact_named_values(struct redactor *redactor, cJSON *list)
 {
 	for (cJSON *item = list->child; item; item = item->next) {
@@ -691,7 +725,10 @@ static void redact_secret_labels(struct redactor *redactor, cJSON *labels)
 			redact_settings(redactor, item, item->string, 0);
 }
 
-/* It has the whole object once more, as it was then. */
+/*
+ * Hides the last-applied-configuration annotation, which contains an older copy of the whole object. The secrets in
+ * that copy are remembered first.
+ */
 static void drop_last_applied(struct redactor *redactor, cJSON *annotations)
 {
 	static const char key[] = "kubectl.kubernetes.io/last-applied-configuration";
@@ -728,7 +765,10 @@ void redact_in_object(struct redactor *redactor, cJSON *object)
 	}
 }
 
-/* Consul hides its own tokens in DebugConfig, but not what users put into checks, watches, headers and metadata. */
+/*
+ * Consul hides its own tokens in DebugConfig, but not the secrets that users put into checks, watches, headers and
+ * metadata.
+ */
 void redact_in_answer(struct redactor *redactor, cJSON *answer)
 {
 	for (cJSON *item = answer->child; item; item = item->next) {

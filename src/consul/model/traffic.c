@@ -10,7 +10,7 @@
 
 #define NAME_LABEL "kubernetes.io/metadata.name"
 
-/* On OpenShift, the DNS pods listen on the second port. */
+/* On OpenShift, the DNS pods listen on port 5353 instead of 53. */
 enum { PORT_KUBE_DNS = 53, PORT_OPENSHIFT_DNS = 5353 };
 
 void denied_traffic_release(struct denied_traffic *denied)
@@ -53,7 +53,9 @@ static bool needs_namespace_labels(const cJSON *json)
 	return false;
 }
 
-/* Returns the labels of the party's namespace as far as these policies use them, as a new object, or NULL if unknown.
+/*
+ * Returns the labels of the party's namespace as a new object. If only the namespace's name is known, that is enough
+ * unless the policies select by other labels, in which case the result is NULL.
  */
 static cJSON *labels_for(const struct traffic_party *party, const cJSON *policies)
 {
@@ -64,7 +66,10 @@ static cJSON *labels_for(const struct traffic_party *party, const cJSON *policie
 	return json_object(NAME_LABEL, json_string(party->namespace_name), NULL);
 }
 
-/* Whether policies apply to pods in the node's network depends on the network plugin. */
+/*
+ * Returns true if the pods use hostNetwork. Such pods are not evaluated, because it depends on the network plugin
+ * whether policies apply to them.
+ */
 static bool has_host_network(const struct traffic_party *party)
 {
 	return json_bool_at(party->template, "spec.hostNetwork", false);

@@ -1,20 +1,26 @@
-/* consul/model/logs/container_log.h - the line to quote from the log of any container, in any format. Pure. */
+/*
+ * consul/model/logs/container_log.h - chooses the line to quote from the log of any container, in any log format. Pure.
+ */
 #ifndef CONSUL_MODEL_CONTAINER_LOG_H
 #define CONSUL_MODEL_CONTAINER_LOG_H
 
 #include <stdbool.h>
 
-/* Owns its strings. */
+/* This is an excerpt from a container's log. The struct owns its strings. */
 struct container_quote {
 	char *container;
-	char *words;       /* fit to be shown; NULL: the log is empty */
-	bool states_error; /* else they are only the last lines */
-	bool is_previous;  /* they are of the container's run before this one */
+	char *words;       /* The excerpt, safe to print, or NULL if the log is empty. */
+	bool states_error; /* True if the excerpt is an error message rather than just the last lines. */
+	bool is_previous;  /* The excerpt is from the container's previous run. */
 };
 
 /*
- * Sets words and states_error: Go's message before its traces; else the signal that Consul has caught; else the last line that
- * states an error, outside a stack trace or a usage text; else the last two lines. text has no timestamps of Kubernetes.
+ * Chooses an excerpt from the log text, and sets quote->words and quote->states_error. text must not contain Kubernetes
+ * timestamps. The excerpt is the first of the following that exists:
+ * - the message of a Go crash, which precedes the stack traces
+ * - the signal that Consul caught
+ * - the last line that reports an error, outside a stack trace or a usage text
+ * - the last two lines
  */
 void container_quote_read(const char *text, struct container_quote *quote);
 void container_quote_release(struct container_quote *quote);

@@ -1,8 +1,9 @@
 /*
- * consul/model/logs/controller_log.h - finds lines that repeat in the log of the connect injector or of catalog sync. Pure.
+ * consul/model/logs/controller_log.h - finds lines that repeat in the log of the connect injector or of catalog sync.
+ * Pure.
  *
- * The controllers use several log formats, and log errors during normal operation. Therefore a line counts only if it
- * repeats.
+ * The controllers use several log formats, and log errors even during normal operation. A line is therefore reported
+ * only if it repeats.
  */
 #ifndef CONSUL_MODEL_CONTROLLER_LOG_H
 #define CONSUL_MODEL_CONTROLLER_LOG_H
@@ -10,19 +11,22 @@
 #include "consul/model/logs/log_groups.h"
 
 struct repeated_line {
-	char *words; /* of the last occurrence, safe to print; NULL if no line repeats */
+	char *words; /* The text of the last occurrence, safe to print, or NULL if no line repeats. */
 	int64_t count;
 	int64_t last_at;
 };
 
 struct controller_log {
 	struct repeated_line rejection; /* Consul or Kubernetes denies the controller's requests, or TLS fails */
-	struct repeated_line error;     /* any other error, which must repeat more often */
-	struct repeated_line removal;   /* the same line, and therefore the same service, is removed several times */
+	struct repeated_line error;     /* Any other error. It must repeat more often to be reported. */
+	struct repeated_line removal;   /* Identical lines show that the same service is deregistered repeatedly. */
 	bool known;
 };
 
-/* Fills a controller_log of zeros. Each line of text begins with the timestamp that Kubernetes adds. */
+/*
+ * Parses a controller's log into ret_log, which must be zeroed. Each line of text must begin with the timestamp that
+ * Kubernetes adds.
+ */
 void controller_log_read(const char *text, int64_t now_s, struct controller_log *ret_log);
 void controller_log_release(struct controller_log *log);
 

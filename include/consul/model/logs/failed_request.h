@@ -1,33 +1,37 @@
 /*
- * consul/model/logs/failed_request.h - what an agent's log says of a request to its HTTP API that has failed. Pure.
+ * consul/model/logs/failed_request.h - parses the log line that an agent writes for a failed request to its HTTP API.
+ * Pure.
  *
- * Source: Consul's agent/http.go. It logs no request that ends before a handler, as with an unknown path or a failed TLS
- * handshake.
+ * Source: Consul's agent/http.go. Consul does not log requests that fail before they reach a handler, for example
+ * because of an unknown path or a failed TLS handshake.
  */
 #ifndef CONSUL_MODEL_FAILED_REQUEST_H
 #define CONSUL_MODEL_FAILED_REQUEST_H
 
 enum request_failure {
-	REQUEST_NONE,           /* the line is about no request to the API */
-	REQUEST_DENIED,         /* by ACLs */
-	REQUEST_MAY_NOT_WRITE,  /* the same, but the token is valid and not the anonymous one: its policy lacks a right */
-	REQUEST_MALFORMED,      /* a wrong method, or a missing part: also what a scanner gets */
+	REQUEST_NONE,           /* The line is not about an API request. */
+	REQUEST_DENIED,         /* ACLs denied the request. */
+	REQUEST_MAY_NOT_WRITE,  /* ACLs denied a write by a valid, non-anonymous token, whose policy lacks a permission. */
+	REQUEST_MALFORMED,      /* The method is wrong or a part is missing, as is typical of a scanner. */
 	REQUEST_NOT_REGISTERED, /* this agent does not have the service or check */
-	REQUEST_ABSENT,         /* a read of what does not exist: clients ask that on purpose */
-	REQUEST_FAILED,         /* every other error, known or not */
+	REQUEST_ABSENT,         /* The requested object does not exist. Clients often send such reads on purpose. */
+	REQUEST_FAILED,         /* Any other error. */
 };
 
-/* Owns its strings, which are not yet fit to be shown. */
+/* This struct describes one failed request. It owns its strings, which have not been made safe to print. */
 struct failed_request {
 	enum request_failure failure;
-	char *endpoint; /* "PUT /v1/kv": without the object's name and the query */
+	char *endpoint; /* For example "PUT /v1/kv", without the object's name and the query string. */
 	char *target;   /* "PUT /v1/kv/a?cas=1" */
-	char *error;    /* without what forwarding to the leader puts before it */
-	char *error_pattern; /* the same for errors with one cause that differ only in numbers and quoted names */
-	const char *cause;   /* what the error proves beyond its words; NULL: not known. Static */
+	char *error;    /* The error, without the prefix that forwarding to the leader adds. */
+	char *error_pattern; /* Equal for errors that have the same cause and differ only in numbers and quoted names. */
+	const char *cause;   /* A static explanation of the error, or NULL if none is known. */
 };
 
-/* words: of log_line_words. Fills a struct of zeros, which stays so with REQUEST_NONE. */
+/*
+ * Parses words, which is a result of log_line_words, into ret. ret must be zeroed, and remains so (REQUEST_NONE) if the
+ * line is not about a request.
+ */
 void failed_request_read(const char *words, struct failed_request *ret);
 void failed_request_release(struct failed_request *request);
 

@@ -1,8 +1,8 @@
 /*
- * consul/model/logs/log_groups.h - the warnings and errors of a log, grouped by their pattern. Pure.
+ * consul/model/logs/log_groups.h - groups the warnings and errors of a log by their pattern. Pure.
  *
- * A line need not be known to count: consul/model/logs/log_patterns.h only adds what it means. Logs are as Kubernetes gives them
- * with timestamps=true, in Consul's text or JSON format.
+ * Unrecognized lines are counted too. consul/model/logs/log_patterns.h only adds the meaning of the lines that it
+ * recognizes. The input is a log in Consul's text or JSON format, as Kubernetes returns it with timestamps=true.
  */
 #ifndef CONSUL_MODEL_LOG_GROUPS_H
 #define CONSUL_MODEL_LOG_GROUPS_H
@@ -15,33 +15,36 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* What a running server says in its log: see consul/model/logs/log_patterns.h. */
+/*
+ * These are the kinds of errors and events that are recognized in the log of a running server
+ * (consul/model/logs/log_patterns.h).
+ */
 enum log_error_kind {
 	LOG_ERROR_NONE,
-	LOG_ERROR_FULL,     /* no room on the data volume */
-	LOG_ERROR_STORAGE,  /* another failure of raft's store */
-	LOG_ERROR_SEALED,   /* after a failure the write-ahead log stores nothing until Consul restarts */
-	LOG_ERROR_CHECKSUM, /* the log verifier has found damage */
-	LOG_ERROR_FILES,    /* no file descriptors */
-	LOG_ERROR_TLS,      /* on port 8300 */
+	LOG_ERROR_FULL,     /* The data volume is full. */
+	LOG_ERROR_STORAGE,  /* Any other failure of the Raft log store. */
+	LOG_ERROR_SEALED,   /* After a failure, the write-ahead log rejects all writes until Consul restarts. */
+	LOG_ERROR_CHECKSUM, /* The Raft log verifier has found corruption. */
+	LOG_ERROR_FILES,    /* The server has run out of file descriptors. */
+	LOG_ERROR_TLS,      /* A TLS error on the RPC port, 8300. */
 	LOG_ERROR_GOSSIP,
-	LOG_ERROR_ELECTION, /* there is a new leader */
+	LOG_ERROR_ELECTION, /* A new leader was elected. */
 	LOG_ERROR_KINDS,
 };
 
-/* The lines of one kind of error. */
+/* This struct summarizes the log lines of one kind of error. */
 struct log_error_count {
 	int64_t count;
 	int64_t first_at;
 	int64_t last_at;
-	char *words;       /* of the last one, fit to be shown */
-	const struct log_pattern *sign; /* of that line */
+	char *words;       /* The text of the last line, safe to print. */
+	const struct log_pattern *sign; /* The pattern that the last line matched. */
 };
 
 enum log_meaning {
-	LOG_FAULT,       /* also every line that is not known */
-	LOG_CONSEQUENCE, /* of a missing leader or server, which has its own cause */
-	LOG_OF_CLIENT,   /* a request, a health check or a stranger's connection fails */
+	LOG_FAULT,       /* A fault of the agent. This is also the default for unrecognized lines. */
+	LOG_CONSEQUENCE, /* A consequence of a missing leader or server, which has its own cause. */
+	LOG_OF_CLIENT,   /* A client request, a health check or a connection from a non-agent failed. */
 	LOG_ROUTINE,
 };
 
@@ -49,9 +52,9 @@ struct log_times {
 	int64_t count;
 	int64_t first_at;
 	int64_t last_at;
-	int64_t bursts;   /* lines within two seconds count as one */
-	int64_t burst_at; /* when the last one began */
-	int64_t longest_gap_s, second_gap_s, last_gap_s; /* between bursts */
+	int64_t bursts;   /* Lines within two seconds are counted as one burst. */
+	int64_t burst_at; /* When the last burst began. */
+	int64_t longest_gap_s, second_gap_s, last_gap_s; /* The pauses between bursts. */
 };
 
 struct log_sender {
@@ -59,33 +62,36 @@ struct log_sender {
 	int64_t last_at;
 };
 
-/* The warnings or errors with one pattern; or the requests to one endpoint that fail with one error. */
+/*
+ * A group contains the warnings or errors that have the same pattern, or the requests to one endpoint that fail with
+ * the same error.
+ */
 struct log_group {
 	char *pattern;
-	char *words; /* of the last one, fit to be shown */
+	char *words; /* The text of the last line, safe to print. */
 	enum log_meaning meaning;
-	const struct log_pattern *sign; /* of a fault; NULL: it is not known */
+	const struct log_pattern *sign; /* The matching pattern for a recognized fault, or NULL. */
 	struct log_times all;
-	struct log_times settled; /* those after the last start of a server */
-	struct failed_request request; /* the last one; its endpoint is fit to be shown */
-	struct log_sender *senders;    /* the latest ones */
+	struct log_times settled; /* Only the lines after log_context.settled_at. */
+	struct failed_request request; /* The last failed request. Its endpoint is safe to print. */
+	struct log_sender *senders;    /* The most recent source addresses. */
 	size_t sender_count;
-	bool has_ended;    /* a later line says that what failed has succeeded */
-	bool has_returned; /* it was logged again after such a line, which then proves no cure */
+	bool has_ended;    /* A later line reports that the failed operation has succeeded. */
+	bool has_returned; /* The error recurred after such a line, so further success lines are ignored. */
 };
 
-/* The last time that a member has joined gossip, after the servers had settled. */
+/* This struct records the last time that a member joined the gossip pool after log_context.settled_at. */
 struct member_stay {
 	char *name;
 	int64_t joined_at;
-	int64_t failed_at; /* 0: not since */
+	int64_t failed_at; /* 0 if the member has not failed since it joined. */
 };
 
-/* The lines that report one symptom of one machine. They belong to no group. */
+/* This struct summarizes the lines that report one symptom of one machine. These lines are not part of any group. */
 struct machine_lines {
 	char *name;
 	enum machine_symptom symptom;
-	char *words; /* of the last line; safe to print */
+	char *words; /* The text of the last line, safe to print. */
 	struct log_times times;
 };
 
@@ -101,34 +107,43 @@ struct recent_log {
 	struct err err;
 };
 
-/* What the meaning of a line depends on. */
+/* This struct holds the facts about the cluster that affect the meaning of a log line. */
 struct log_context {
-	int64_t settled_at;             /* until then, servers that stop and start cause errors in the others' logs */
-	const struct strv *agents;      /* their addresses: what another one causes is no fault of the agent. NULL: all are */
-	const char *primary_datacenter; /* NULL: not known */
+	int64_t settled_at;             /* Until this time, errors are expected because servers were stopping or starting. */
+	/*
+	 * The agents' addresses. Errors caused by other addresses are not faults. If NULL, every address is an agent.
+	 */
+	const struct strv *agents;
+	const char *primary_datacenter; /* NULL if unknown. */
 	const struct strv *machines;    /* the names of the recorded machines; may be NULL */
 };
 
-/* Fills a recent_log of zeros. */
+/* Parses the log text into ret_log, which must be zeroed. */
 void recent_log_read(const char *text, const struct log_context *context, struct recent_log *ret_log);
 void recent_log_release(struct recent_log *log);
 
-/* There are several lines, not in one burst, and the next one is not overdue. */
+/*
+ * Returns true if the lines are still recurring. There must be several bursts or a flood of lines, and the next line
+ * must not be overdue.
+ */
 bool log_times_go_on(const struct log_times *times, int64_t now_s);
 
-/* Returns whether the next line is overdue. */
+/* Returns whether the lines have stopped, which means that the next line is overdue given the earlier intervals. */
 bool log_times_are_over(const struct log_times *times, int64_t now_s);
 
-/* Adds the addresses in its recent lines, each once. */
+/* Adds the source addresses in the group's recent lines to addresses, without duplicates. */
 void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses);
 
-/* Its lines since the servers have settled go on, and no later line tells of a cure. */
+/* Returns true if the group's lines after settled_at are still recurring, and no later line reports a recovery. */
 bool log_group_goes_on(const struct log_group *group, int64_t now_s);
 
-/* Less: it is recent enough to be quoted for a fault that is known from elsewhere. */
+/*
+ * Returns true if the group is recent enough to be quoted as evidence for a fault that was detected in another way.
+ * This is a weaker test than log_group_goes_on.
+ */
 bool log_group_is_recent(const struct log_group *group, int64_t now_s);
 
-/* A later line tells of a cure, or its next line is overdue. */
+/* Returns true if a later line reports a recovery, or if the group's next line is overdue. */
 bool log_group_is_over(const struct log_group *group, int64_t now_s);
 
 #endif

@@ -1,28 +1,40 @@
-/* consul/model/logs/log_lines.h - the parts of a line of Consul's log, in its text or JSON format. Pure. */
+/* consul/model/logs/log_lines.h - extracts the parts of a line of Consul's log, in its text or JSON format. Pure. */
 #ifndef CONSUL_MODEL_LOG_LINES_H
 #define CONSUL_MODEL_LOG_LINES_H
 
 #include <stdbool.h>
 
-/* A copy of the log in which each warning or error is one line: Consul writes lists of errors on several. */
+/*
+ * Returns a copy of the log in which each warning or error is joined into a single line. Consul writes lists of errors
+ * on several lines.
+ */
 char *log_unfold(const char *text) __attribute__((warn_unused_result));
 
-/* What a warning or error says, without its time and level; NULL for other lines. line has no timestamp of Kubernetes. */
+/*
+ * Returns the message of a warning or error, without its time and level, as a new string. Returns NULL for other lines.
+ * line must not have a Kubernetes timestamp.
+ */
 char *log_line_words(const char *line) __attribute__((warn_unused_result));
 
-/* The words with "#" for numbers, addresses and ids. Lines with the same pattern say the same. */
+/*
+ * Returns a copy of the message in which numbers, addresses and IDs are replaced by "#". Lines with the same pattern
+ * have the same meaning.
+ */
 char *log_words_pattern(const char *words) __attribute__((warn_unused_result));
 
-/* Whether the words have this name or address as a whole. NULL: no. */
+/* Returns true if the message contains this name or address as a whole word. Returns false if name is NULL. */
 bool log_words_name(const char *words, const char *name);
 
-/* The value of key=value or key="value" in the words. New string; NULL: they have none. */
+/* Returns the value of key=value or key="value" in the message as a new string, or NULL if the key is missing. */
 char *log_words_field(const char *words, const char *key) __attribute__((warn_unused_result));
 
-/* The IP address from which the request or connection in the words came. New string; NULL: they name none. */
+/*
+ * Returns the source IP address of the request or connection in the message as a new string, or NULL if the message has
+ * none.
+ */
 char *log_words_sender(const char *words) __attribute__((warn_unused_result));
 
-/* They say that a health check fails. */
+/* Returns true if the message reports a failing health check. */
 bool log_words_are_of_check(const char *words);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * consul/model/logs/log_patterns.h - the one table of Consul's log lines and their causes. Pure.
+ * consul/model/logs/log_patterns.h - the single table of known Consul log lines and their causes. Pure.
  *
- * Errors are quoted whether the table has them or not (consul/model/logs/log_groups.h). It adds causes and cures, says which
- * lines are harmless, and why a server does not start (consul/observe/data_dir.h).
+ * Errors are quoted whether or not they are in the table (consul/model/logs/log_groups.h). The table adds causes and
+ * fixes, identifies harmless lines, and explains why a server does not start (consul/observe/data_dir.h).
  */
 #ifndef CONSUL_MODEL_LOG_PATTERNS_H
 #define CONSUL_MODEL_LOG_PATTERNS_H
@@ -12,37 +12,46 @@
 #include "consul/model/logs/log_groups.h"
 #include "consul/model/logs/startup_error.h"
 
-/* The path of the logins with which the plugin tests an auth method. They always fail, and their log lines are ignored. */
+/*
+ * The plugin tests an auth method by sending logins to this path. These logins always fail, so their log lines are
+ * ignored.
+ */
 #define LOG_TEST_LOGIN_PATH "/v1/acl/login?kubectl-consul-test"
 
-/* A line that shows why clients lack a credential. */
+/* These are the reasons, visible in a log, why clients cannot get a token or a certificate. */
 enum log_credential_fault {
 	LOG_FAULT_NONE,
-	LOG_FAULT_OWN_TOKEN,    /* Consul does not know the token of the agent that logs the line */
+	LOG_FAULT_OWN_TOKEN,    /* Consul does not recognize the token of the agent that logs the line. */
 	LOG_FAULT_REVIEWER,     /* Kubernetes rejects the JWT of an auth method */
 	LOG_FAULT_TRUST_DOMAIN, /* an agent requests mesh certificates for a former trust domain */
 };
 
 struct log_pattern {
-	const char *words[2];             /* a line must have both */
-	enum startup_error startup_error; /* if Consul does not start */
-	enum log_error_kind log_error;    /* if it runs */
+	const char *words[2];             /* A line matches if it contains both strings. */
+	enum startup_error startup_error; /* The meaning if Consul fails to start. */
+	enum log_error_kind log_error;    /* The meaning if Consul is running. */
 	enum log_meaning meaning;
-	bool may_be_of_stranger;          /* it means LOG_OF_CLIENT if it names a sender that is no agent */
-	bool is_of_any_agent;             /* the cause also holds in the log of a client agent */
-	const char *cause;                /* of the error; NULL: the line says all that is known */
+	bool may_be_of_stranger;          /* The line means LOG_OF_CLIENT if its source address is not an agent. */
+	bool is_of_any_agent;             /* The cause also applies in the log of a client agent. */
+	const char *cause;                /* The cause of the error, or NULL if the line itself is all that is known. */
 	enum log_credential_fault credential_fault;
-	bool is_guess;                    /* the line does not prove that cause */
-	const char *cure;                 /* the command of this program that cures it, if deploy made the cluster */
+	bool is_guess;                    /* The line suggests the cause but does not prove it. */
+	const char *cure;                 /* The plugin command that fixes the error if deploy created the cluster. */
 };
 
-/* The first sign that the line has; NULL: none. */
+/* Returns the first pattern that the line matches, or NULL. */
 const struct log_pattern *log_pattern_of(const char *line);
 
-/* Returns whether the line shows that the servers issue no tokens or certificates, regardless of the sender. */
+/*
+ * Returns whether the pattern means that the servers cannot issue tokens or certificates, regardless of which client
+ * sent the request.
+ */
 bool log_pattern_stops_clients(const struct log_pattern *sign);
 
-/* If the line tells of a success: words of the earlier errors that it ends, followed by NULL. Else NULL. */
+/*
+ * If the line reports a success, returns a NULL-terminated list of strings that identify the earlier errors which the
+ * success resolves. Otherwise returns NULL.
+ */
 const char *const *log_pattern_ended_by(const char *line);
 
 #endif

@@ -1,7 +1,9 @@
 /*
- * consul/model/logs/machine_log.h - recognizes what an agent logs when gossip with a particular machine fails. Pure.
+ * consul/model/logs/machine_log.h - recognizes the lines that an agent logs when gossip with a particular machine
+ * fails. Pure.
  *
- * Such a line is evidence about the machine, and not about the agent that logs it. Source: hashicorp/memberlist, state.go.
+ * Such a line is evidence about the machine, and not about the agent that logs it. Source: hashicorp/memberlist,
+ * state.go.
  */
 #ifndef CONSUL_MODEL_MACHINE_LOG_H
 #define CONSUL_MODEL_MACHINE_LOG_H
@@ -12,10 +14,13 @@ enum machine_symptom {
 	MACHINE_UDP_FAILS, /* a probe succeeded only over TCP */
 	MACHINE_TCP_FAILS, /* the periodic exchange of the member list over TCP failed */
 	MACHINE_IS_SILENT, /* a probe failed over both protocols */
-	MACHINE_ACCUSES,   /* the machine has reported this agent as failed, so it runs and can send */
+	MACHINE_ACCUSES,   /* The machine reported this agent as failed, so the machine is running and can send. */
 };
 
-/* Returns the item of names that the line reports a symptom of, or NULL. names may be NULL. */
+/*
+ * If the line reports a symptom of one of the machines in names, returns that name and sets *ret_symptom. Otherwise
+ * returns NULL. names may be NULL.
+ */
 const char *machine_log_match(const char *line, const struct strv *names, enum machine_symptom *ret_symptom);
 
 #endif

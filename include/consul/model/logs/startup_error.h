@@ -1,19 +1,25 @@
-/* consul/model/logs/startup_error.h - why Consul does not start with a server's data, from its log: see consul/observe/data_dir.h. */
+/*
+ * consul/model/logs/startup_error.h - the reasons, found in its log, why Consul does not start with a server's data.
+ * See consul/observe/data_dir.h.
+ */
 #ifndef CONSUL_MODEL_STARTUP_ERROR_H
 #define CONSUL_MODEL_STARTUP_ERROR_H
 
 enum startup_error {
-	STARTUP_FINE,       /* the container runs, or its log names no cause */
-	STARTUP_TOO_OLD,    /* away for longer than server_rejoin_age_max: its data is whole, and it refuses to start */
-	STARTUP_NEWER,      /* a newer Consul wrote its data, which is whole; this version cannot read it */
-	STARTUP_ENTERPRISE, /* Consul Enterprise wrote its data, which is whole; the Community Edition cannot read it */
-	STARTUP_CORRUPT,    /* its raft store or snapshot cannot be opened */
+	STARTUP_FINE,       /* The container is running, or its log shows no cause. */
+	STARTUP_TOO_OLD,    /* The server was down for longer than server_rejoin_age_max. Its data is intact. */
+	STARTUP_NEWER,      /* The data is intact, but a newer Consul wrote it and this version cannot read it. */
+	STARTUP_ENTERPRISE, /* The data is intact, but Enterprise wrote it and the Community Edition cannot read it. */
+	STARTUP_CORRUPT,    /* The Raft log store or snapshot cannot be opened. */
 	STARTUP_BAD_PEERS,  /* raft/peers.json cannot be used */
-	STARTUP_BAD_METADATA, /* server_metadata.json cannot be read: its data is whole */
-	STARTUP_OTHER,      /* another error before it ended */
+	STARTUP_BAD_METADATA, /* server_metadata.json cannot be read. The data is intact. */
+	STARTUP_OTHER,      /* Consul logged some other error before it exited. */
 };
 
-/* The end of "consul-2 does not start: …". NULL: the data is fine, or only needs another image (consul/model/logs/data_too_new.h). */
+/*
+ * Returns the static text that completes the message "consul-2 does not start: …". Returns NULL for STARTUP_FINE and
+ * STARTUP_OTHER, and if the server only needs another image (consul/model/logs/data_too_new.h).
+ */
 const char *startup_error_text(enum startup_error startup_error);
 
 #endif

@@ -1,13 +1,13 @@
 /*
- * consul/model/owners/injector.h - the webhook of the connect injector in HashiCorp's chart. Pure.
+ * consul/model/owners/injector.h - handles the webhook of the connect injector in HashiCorp's chart. Pure.
  *
  * While the injector is down, its webhook rejects every new pod that lacks the label app=consul. The injector cannot
  * start without servers, so servers without that label can stay down permanently (seen with consul-k8s 1.0.9).
  *
- * The values of `client helm` prevent this by excluding the servers' namespace from the webhook. The label is not a
- * default, because adding it restarts the servers, and because Services, PodDisruptionBudgets and anti-affinity rules of
- * other Consul installations select by app=consul alone. If the user gives the servers the label, the other pods of the
- * cluster get it too.
+ * The Helm values that `client helm` prints prevent this by excluding the servers' namespace from the webhook. The
+ * plugin does not set the label by default, for two reasons. Adding the label restarts the servers. Also, the Services,
+ * PodDisruptionBudgets and anti-affinity rules of other Consul installations select pods by app=consul alone. If the
+ * user adds the label to the servers, the cluster's other pods get it too.
  */
 #ifndef CONSUL_MODEL_INJECTOR_H
 #define CONSUL_MODEL_INJECTOR_H
@@ -19,39 +19,43 @@
 #include "kube/config/printed_command.h"
 #include "kube/objects/webhook.h"
 
-/* The label and the selector of the pods to which the injector has added a sidecar. */
+/* These are the label and the selector for pods to which the injector has added a sidecar. */
 #define INJECTOR_STATUS_LABEL "consul.hashicorp.com/connect-inject-status"
 #define INJECTOR_MESH_PODS    INJECTOR_STATUS_LABEL "=injected"
 
-/* Whether this is the name of the injector's webhook. name may be NULL. */
+/* Returns true if name is the name of the injector's webhook. name may be NULL. */
 bool injector_is_webhook(const char *name);
 
-/* Whether a pod or a pod template has the label app=consul. */
+/* Returns true if a pod or a pod template has the label app=consul, which exempts it from the webhook. */
 bool injector_skips(const cJSON *pod);
 
 /*
- * Whether the other pods of a cluster get the label: the pod template of its servers has it, and deploy or HashiCorp's
- * chart created the servers. The Services of other installations may select by that label alone. set may be NULL.
+ * Returns true if the cluster's other pods should also get the label app=consul. That is the case if the servers' pod
+ * template has the label, and deploy or HashiCorp's chart created the servers. The Services of other installations may
+ * select pods by that label alone. set may be NULL.
  */
 bool injector_shares_label(const cJSON *set);
 
-/* Adds the label to the metadata of a pod or a pod template. */
+/* Adds the label app=consul to the metadata of a pod or a pod template. */
 void injector_add_label(cJSON *metadata);
 
 /*
- * Returns the commands that add the label to the servers of deploy, as one command for a shell. They also work while the
- * webhook rejects pods, and without a quorum. A new string.
+ * Returns a shell command line, as a new string, that adds the label app=consul to servers created by deploy. The
+ * command works even while the webhook rejects pods and the cluster has no quorum.
  */
 char *injector_label_command(struct command_target target) __attribute__((warn_unused_result));
 
-/* What to do about a webhook that has rejected a server's pod. Owns its strings. */
+/* This struct holds the advice for a webhook that has rejected a server's pod. It owns its strings. */
 struct webhook_advice {
-	char *text;    /* names the webhook, and says what to do */
-	char *command; /* the fix, or a command that shows more */
+	char *text;    /* The webhook's name and what to do about it. */
+	char *command; /* The fix, or a command that shows more details. */
 	bool is_fix;
 };
 
-/* is_ours: the StatefulSet of target exists, and deploy created it. rejection must have a name. */
+/*
+ * Returns the advice for a rejection, which must include the webhook's name. is_ours is true if the StatefulSet of
+ * target exists and deploy created it.
+ */
 struct webhook_advice webhook_advice_for(const struct kube_webhook_rejection *rejection, struct command_target target,
 					 bool is_ours) __attribute__((warn_unused_result));
 

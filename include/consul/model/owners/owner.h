@@ -1,8 +1,10 @@
 /*
- * consul/model/owners/owner.h - the tool that owns the servers' StatefulSet, and sets changes to it back: Helm, Argo CD or Flux. Pure.
+ * consul/model/owners/owner.h - identifies the tool that owns the servers' StatefulSet and would revert changes to it:
+ * Helm, Argo CD or Flux. Pure.
  *
- * Read from the object's labels, annotations and metadata.managedFields. What only Helm's release says is added by
- * consul/observe/helm_release.h; consul/model/owners/owner_advice.h has the advice for the user.
+ * The owner is derived from the object's labels, annotations and metadata.managedFields. consul/observe/helm_release.h
+ * adds the facts that only the Helm release contains. consul/model/owners/owner_advice.h builds the advice for the
+ * user.
  *
  * Sources: Helm's pkg/action/validate.go; Argo CD, "Resource Tracking"; Flux, "Helm Releases" and "Kustomization";
  * hashicorp/consul-k8s, charts/consul (server-statefulset.yaml, server-acl-init-job.yaml).
@@ -15,45 +17,51 @@
 
 #include <cjson/cJSON.h>
 
-/* Annotation of the StatefulSet while `restart` rolls out an update that a partition held back: what to put back. */
+/*
+ * This annotation is on the StatefulSet while `restart` rolls out an update that a partition held back. It records the
+ * setting to restore afterwards.
+ */
 #define OWNER_ANNOTATION_HELD "kubectl-consul/held-update"
 
 enum owner_kind { OWNER_NONE, OWNER_HELM, OWNER_ARGO, OWNER_FLUX_RELEASE, OWNER_FLUX_KUSTOMIZATION };
 
-/* Owns its strings and JSON. */
+/* This struct describes the owner of a StatefulSet. It owns its strings and JSON. */
 struct owner {
 	enum owner_kind kind;
-	char *title;   /* "Helm release m", "Argo CD application shop"; NULL with OWNER_NONE */
-	char *release; /* Helm's, also under Flux; NULL: none */
+	char *title;   /* For example "Helm release m" or "Argo CD application shop". NULL with OWNER_NONE. */
+	char *release; /* The Helm release, even if Flux manages it, or NULL. */
 	char *release_namespace;
-	char *flux_namespace; /* of the HelmRelease, where Flux keeps the release by default; NULL: none */
-	bool applies;  /* on the server, as Helm 4 does: a field that another manager has set is a conflict */
+	char *flux_namespace; /* The HelmRelease's namespace, where Flux stores the release by default, or NULL. */
+	bool applies;  /* The owner uses server-side apply, as Helm 4 does, so it conflicts with other field managers. */
 
 	bool replicas_known;
-	int64_t replicas;  /* that the owner has set, and will set again */
-	bool has_replicas; /* the owner is a manager of spec.replicas */
-	char *scaled_by;   /* another manager of spec.replicas: "kubectl"; NULL: none */
-	bool is_rolling;   /* the StatefulSet has OWNER_ANNOTATION_HELD; also with OWNER_NONE */
+	int64_t replicas;  /* The replica count that the owner has set and will set again. */
+	bool has_replicas; /* The owner is a field manager of spec.replicas. */
+	char *scaled_by;   /* Another field manager of spec.replicas, such as "kubectl", or NULL. */
+	bool is_rolling;   /* The StatefulSet has OWNER_ANNOTATION_HELD. Valid even with OWNER_NONE. */
 
-	/* HashiCorp's chart made it, so that its values and its Secret are known; also with OWNER_NONE (`helm template`). */
+	/*
+	 * This flag is true if the StatefulSet comes from HashiCorp's chart, whose values and Secret names the plugin
+	 * knows. It can be true even with OWNER_NONE, for example after `helm template`.
+	 */
 	bool is_chart;
-	char *token_secret; /* where the chart keeps the management token, if ACLs are on; NULL: no chart */
+	char *token_secret; /* The chart's Secret for the management token if ACLs are enabled. NULL without the chart. */
 	char *token_key;
 
-	/* Of Helm's release; NULL: it was not read. */
+	/* The following fields come from the Helm release. The pointers are NULL if the release was not read. */
 	char *chart_version;
-	bool has_expect; /* its values have server.bootstrapExpect, which the chart does not accept below server.replicas */
-	cJSON *spec; /* of the StatefulSet, as the chart has rendered it */
+	bool has_expect; /* The values set server.bootstrapExpect, which must not be less than server.replicas. */
+	cJSON *spec; /* The StatefulSet's spec as the chart rendered it. */
 };
 
-/* Fills an owner of zeros. object: a StatefulSet, or any other. */
+/* Reads the owner of a StatefulSet or any other object into ret_owner, which must be zeroed. */
 void owner_read(const cJSON *object, struct owner *ret_owner);
 void owner_release(struct owner *owner);
 
-/* Returns whether the owner is Argo CD or a Flux Kustomization, which can apply a render of `deploy`. */
+/* Returns whether the owner is Argo CD or a Flux Kustomization, which can apply the manifests that `deploy` renders. */
 bool owner_syncs_render(const struct owner *owner);
 
-/* Whether this entry of metadata.managedFields is the owner's. */
+/* Returns true if this entry of metadata.managedFields belongs to the owner. */
 bool owner_is_manager(const struct owner *owner, const cJSON *entry);
 
 #endif

@@ -1,11 +1,12 @@
 /*
- * consul/model/owners/owner_advice.h - how to change a cluster that has an owner (consul/model/owners/owner.h), so that the change lasts.
- * Pure.
+ * consul/model/owners/owner_advice.h - builds advice on how to change a cluster that has an owner
+ * (consul/model/owners/owner.h), so that the owner does not revert the change. Pure.
  *
- * All texts are new strings, or lines of their own; a command comes last in its line. Call these only with an owner.
+ * Each function returns a new string or adds complete lines to a list. A command is always the last part of its line.
+ * Unless stated otherwise, call these functions only if the cluster has an owner.
  *
- * Sources: the values.yaml of HashiCorp's chart, and "Upgrade Consul on Kubernetes"; Argo CD, "Automated Sync Policy"; Flux,
- * "Helm Releases".
+ * Sources: the values.yaml of HashiCorp's chart, and "Upgrade Consul on Kubernetes"; Argo CD, "Automated Sync Policy";
+ * Flux, "Helm Releases".
  */
 #ifndef CONSUL_MODEL_OWNER_ADVICE_H
 #define CONSUL_MODEL_OWNER_ADVICE_H
@@ -16,72 +17,105 @@
 #include "util/str.h"
 
 /*
- * `helm upgrade` with these values of HashiCorp's chart: "server.replicas=3,server.updatePartition=1". NULL: no values, another
- * chart, or Helm is not the owner.
+ * Returns the `helm upgrade` command that sets values of HashiCorp's chart, such as
+ * "server.replicas=3,server.updatePartition=1". Returns NULL if values is NULL, if the chart is not HashiCorp's, or if
+ * Helm is not the owner.
  */
 char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 
-/* Returns the `helm upgrade` that changes no value, but runs the chart's jobs again, or NULL. This one needs no owner. */
+/*
+ * Returns the `helm upgrade` command that changes no value but runs the chart's jobs again, or NULL. This function may
+ * be called without an owner.
+ */
 char *owner_advice_reapply(const struct cluster_state *state) __attribute__((warn_unused_result));
 
 /*
- * "set server.replicas=3 in the values of Helm release m". With another chart, or values NULL, it names field: "set replicas: 3
- * in the source of Argo CD application shop".
+ * Returns an instruction such as "set server.replicas=3 in the values of Helm release m". If the chart is not
+ * HashiCorp's or values is NULL, the instruction uses field instead, as in "set replicas: 3 in the source of Argo CD
+ * application shop".
  */
 char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
 	__attribute__((warn_unused_result));
 
-/* The command if there is one, else the words. */
+/* Returns the result of owner_advice_command or, if that is NULL, the result of owner_advice_message. */
 char *owner_advice(const struct cluster_state *state, const char *values, const char *field)
 	__attribute__((warn_unused_result));
 
-/* The values for this number of servers, without a restart of those that run. */
+/*
+ * Returns the chart values that set the number of servers to replicas without restarting the servers that are already
+ * running.
+ */
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 
-/* What the owner will do to a cluster of this number of servers, which is not its own. */
+/*
+ * Returns a warning that describes how the owner will revert a cluster that was scaled to replicas servers, which
+ * differs from the owner's replica count.
+ */
 char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));
 
 /*
- * Returns what a new server.replicas does to the chart's client agents in the state's inventory, or NULL if it does not affect
- * them. The chart gives each agent one -retry-join for each server.
+ * Returns a warning about the effect of a new server.replicas on the chart's client agents in the state's inventory, or
+ * NULL if they are not affected. The chart gives each agent one -retry-join flag for each server.
  */
 char *owner_agents_warning(const struct cluster_state *state) __attribute__((warn_unused_result));
 
-/* The owner, what will undo a scale to this number, and how to make it last. Nothing if it is the owner's number. */
+/*
+ * Adds lines that identify the owner, explain what will revert scaling to this number of replicas, and show how to make
+ * the change permanent. Adds nothing if the owner already has that number.
+ */
 void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines);
 
-/* What `restart` does to the StatefulSet for an update that is held back. This one needs no owner. */
+/*
+ * Adds lines that explain how `restart` changes the StatefulSet to roll out an update that a partition holds back. This
+ * function may be called without an owner.
+ */
 void owner_advice_restart(const struct cluster_state *state, struct strv *lines);
 
-/* What is left to do when that `restart` has put the partition back. This one needs no owner. */
+/*
+ * Adds the steps that remain after `restart` has restored the partition. This function may be called without an owner.
+ */
 void owner_advice_after_restart(const struct cluster_state *state, struct strv *lines);
 
-/* The three steps to another image. force: `restart` would refuse its version. */
+/*
+ * Adds the three steps that upgrade the servers to another image. force is true if `restart` would refuse the image's
+ * version without --force.
+ */
 void owner_advice_upgrade(const struct cluster_state *state, const char *image, bool force, struct strv *lines);
 
-/* The steps after these, if the image has another minor version: each has its own line of HashiCorp's chart. */
+/*
+ * Adds the step that follows owner_advice_upgrade if the image has a different minor version. Each minor version of
+ * Consul has its own release series of HashiCorp's chart.
+ */
 void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines);
 
-/* The owner is a Helm release that a printed helm command can reach. For other owners, advice is only a text. */
+/*
+ * Returns true if the owner is a Helm release that a printed helm command can reach. For other owners, the advice is an
+ * instruction instead of a command.
+ */
 bool owner_takes_helm(const struct cluster_state *state);
 
-/* A command that goes back to this image; NULL: to the previous pod template. */
+/* Returns a command that rolls the servers back to image or, if image is NULL, to the previous pod template. */
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
 enum owner_secret { OWNER_CERTIFICATES, OWNER_AUTHORITY, OWNER_GOSSIP_KEY };
 
-/* For OWNER_AUTHORITY, the steps name the clients in the state's inventory. */
+/*
+ * Adds the steps that rotate the given secret. For OWNER_AUTHORITY, the steps list the clients in the state's
+ * inventory.
+ */
 void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines);
 
-/* How to pause Argo CD or Flux; nothing for Helm, which acts only when the user runs it. */
+/*
+ * Adds a line that explains how to pause Argo CD or Flux. Adds nothing for Helm, which acts only when the user runs it.
+ */
 void owner_advice_pause(const struct owner *owner, struct strv *lines);
 
 /* Adds a hint that says how to keep the owner from interfering with the next run. Returns -1. */
 int owner_hint_pause(const struct owner *owner, struct err *err);
 
 /*
- * Sets ERR_CONFLICT for a run that finds a field of the StatefulSet, such as "pod template", changed from what the run has
- * set. The error names the owner, which may be OWNER_NONE. Returns -1.
+ * Sets err to ERR_CONFLICT, for a command that finds that a field of the StatefulSet, such as "pod template", no longer
+ * has the value that the command set. The error identifies the owner, whose kind may be OWNER_NONE. Returns -1.
  */
 int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err);
 

@@ -1,12 +1,13 @@
 /*
- * consul/model/settings/agent_command.h - whether a container starts a Consul agent, and with which flags. Pure.
+ * consul/model/settings/agent_command.h - determines whether a container starts a Consul agent, and with which flags.
+ * Pure.
  *
- * It reads the container's command and args, also if they are a script for `sh -c`, with the variables of its
- * environment (those in ConfigMaps, too, but not in Secrets), and knows what the entrypoints of the official image and
- * of Bitnami's add.
+ * The module parses the container's command and args, including a script for `sh -c`. It expands the container's
+ * environment variables, including variables from ConfigMaps but not from Secrets. It also knows the settings that the
+ * entrypoints of the official image and of Bitnami's image add.
  *
- * Sources: docker-entrypoint.sh of hashicorp/consul and of hashicorp/docker-consul before; libconsul.sh, consul-env.sh
- * and run.sh of bitnami/containers; Kubernetes, "Define Dependent Environment Variables" ($(NAME), $$).
+ * Sources: docker-entrypoint.sh in hashicorp/consul and, earlier, in hashicorp/docker-consul; libconsul.sh,
+ * consul-env.sh and run.sh in bitnami/containers; Kubernetes, "Define Dependent Environment Variables" ($(NAME), $$).
  */
 #ifndef CONSUL_AGENT_COMMAND_H
 #define CONSUL_AGENT_COMMAND_H
@@ -19,25 +20,29 @@
 #include "util/str.h"
 
 enum agent_start {
-	AGENT_START_NONE,    /* it starts another program */
-	AGENT_START_UNKNOWN, /* the image, or a script in it, decides what starts */
-	AGENT_START_KNOWN,   /* `consul agent` with these flags */
+	AGENT_START_NONE,    /* The container starts another program. */
+	AGENT_START_UNKNOWN, /* The image, or a script in the image, determines what starts. */
+	AGENT_START_KNOWN,   /* The container runs `consul agent` with known flags. */
 };
 
-/* The entrypoint that starts the agent, and adds settings. */
+/* This is the image entrypoint that starts the agent and adds its own settings. */
 enum agent_entrypoint { AGENT_ENTRYPOINT_NONE, AGENT_ENTRYPOINT_OFFICIAL, AGENT_ENTRYPOINT_BITNAMI };
 
 struct agent_command {
 	enum agent_start start;
 	enum agent_entrypoint entrypoint;
-	const char *config_dir; /* where it writes configuration from the environment; borrowed; NULL: nowhere */
-	bool has_others;        /* a script may also start an agent with other flags: only a shell knows which */
-	struct strv flags;      /* of `consul agent`, the entrypoint's first; quotes and known variables are resolved */
-	struct strv names;      /* the container's environment; a value that is not known is a reference, "$(POD_IP)" */
+	const char *config_dir; /* The directory where the entrypoint writes configuration from variables, or NULL. Borrowed. */
+	bool has_others;        /* The script has several agent commands, and only running it would show which one starts. */
+	/* The flags of `consul agent`, starting with the entrypoint's. Quotes and known variables are resolved. */
+	struct strv flags;
+	struct strv names;      /* names and values are the environment. An unknown value is a reference such as "$(POD_IP)". */
 	struct strv values;
-	struct strv missing; /* ConfigMaps that have variables, and were not read */
+	struct strv missing; /* The ConfigMaps that provide variables but were not read. */
 
-	/* Words in the container's spec that a shell keeps from the program. Like flags, they may contain secrets. */
+	/*
+	 * The following fields list words in the container's spec that the shell never passes to the agent. Like flags,
+	 * they may contain secrets.
+	 */
 	struct strv after_script;  /* the arguments after the script of `sh -c` that the script does not use */
 	struct strv after_command; /* lines of a script that begin with a flag and follow the agent's command */
 };
@@ -47,19 +52,22 @@ struct agent_command {
 		0                                                                                                      \
 	}
 
-/* Fills an empty one. config_maps: an array of ConfigMaps; NULL: none were read. */
+/*
+ * Parses the container's command into ret, which must be empty. config_maps is an array of ConfigMaps, or NULL if none
+ * were read.
+ */
 void agent_command_read(const struct kube_container *container, const cJSON *config_maps, struct agent_command *ret);
 
-/* Whether the environment has the variable, known or not. */
+/* Returns true if the environment defines the variable, even if its value is unknown. */
 bool agent_command_has_variable(const struct agent_command *command, const char *name);
 
-/* The value of an environment variable; NULL: it is not set, or only the container knows it. */
+/* Returns the value of an environment variable, or NULL if it is not set or is known only at run time. */
 const char *agent_command_variable(const struct agent_command *command, const char *name);
 
-/* Only the container knows the value: there is a variable or a command in it. */
+/* Returns true if the value is known only at run time, because it contains a variable or a command substitution. */
 bool agent_command_is_open(const char *value);
 
-/* Whether the image is the official one, or a copy of it in another registry. */
+/* Returns true if the image is the official Consul image, or a copy of it in another registry. */
 bool agent_command_is_official(const char *image);
 
 void agent_command_release(struct agent_command *command);

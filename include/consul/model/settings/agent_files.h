@@ -1,9 +1,9 @@
 /*
- * consul/model/settings/agent_files.h - the configuration files that an agent reads in its container, if they are in ConfigMaps.
- * Pure.
+ * consul/model/settings/agent_files.h - finds the configuration files that an agent reads in its container, if they
+ * come from ConfigMaps. Pure.
  *
- * Source: Consul's agent/config (files of a directory by name, those that end in .json or .hcl, no directories below
- * it).
+ * Source: Consul's agent/config. Consul reads the files of a directory in name order, reads only files that end in
+ * .json or .hcl, and ignores subdirectories.
  */
 #ifndef CONSUL_AGENT_FILES_H
 #define CONSUL_AGENT_FILES_H
@@ -16,26 +16,26 @@
 #include "kube/objects/objects.h"
 #include "util/str.h"
 
-/* The container and its volumes. Borrowed. */
+/* This struct describes a container and the volumes of its pod. All pointers are borrowed. */
 struct agent_volumes {
 	const struct kube_container *container;
 	const struct kube_volume *volumes;
 	size_t volume_count;
-	const cJSON *config_maps; /* an array of ConfigMaps; NULL: none were read */
+	const cJSON *config_maps; /* An array of ConfigMaps, or NULL if none were read. */
 };
 
 struct agent_file {
 	char *name;       /* "server.json" */
 	char *place;      /* "server.json in configmap/registry" */
-	const char *text; /* borrowed from there */
+	const char *text; /* Borrowed from the ConfigMap or variable that place describes. */
 };
 
 struct agent_files {
 	struct agent_file *files; /* in the order in which Consul reads them */
 	size_t count;
-	struct strv missing; /* ConfigMaps that may have more, and were not read */
-	bool hidden;         /* there may be more files, from a Secret or another program */
-	bool in_image;       /* the path is on no volume: the image has the files */
+	struct strv missing; /* The ConfigMaps that may contain more files but were not read. */
+	bool hidden;         /* There may be more files, from a Secret or written by another program. */
+	bool in_image;       /* The path is not on a volume, so the files are in the image. */
 };
 
 #define AGENT_FILES_INIT                                                                                               \
@@ -43,10 +43,16 @@ struct agent_files {
 		0                                                                                                      \
 	}
 
-/* Fills an empty one with the files that path means, as -config-dir or -config-file. */
+/*
+ * Finds the files that Consul reads for a -config-dir or -config-file path, and stores them in ret, which must be
+ * empty.
+ */
 void agent_files_find(const struct agent_volumes *where, const char *path, struct agent_files *ret);
 
-/* Adds a file that another program writes there, in its order. It replaces a file with the same name. */
+/*
+ * Adds a file that another program writes to the directory, and keeps the files sorted by name. An existing file with
+ * the same name is replaced.
+ */
 void agent_files_add(struct agent_files *files, const char *name, const char *place, const char *text);
 
 void agent_files_release(struct agent_files *files);

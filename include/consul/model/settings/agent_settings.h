@@ -1,11 +1,12 @@
 /*
- * consul/model/settings/agent_settings.h - what the pod and its ConfigMaps say of the Consul agent in it. Pure.
+ * consul/model/settings/agent_settings.h - derives the settings of a Consul agent from its pod and ConfigMaps. Pure.
  *
- * Whether a pod runs a Consul server, in which container, where its API answers, and where its data is. If the agent itself
- * has answered (consul/model/agent_view.h), that answer is better.
+ * The settings show whether a pod runs a Consul server, in which container, where its API listens, and where it stores
+ * its data. If the agent itself has responded (consul/model/agent_view.h), prefer that response.
  *
- * It reads what Consul reads: see consul/model/settings/agent_command.h (command, args, scripts, environment, entrypoints),
- * consul/model/settings/agent_files.h (files in ConfigMaps) and src/consul/model/settings/agent_settings.c (their order); but not Secrets.
+ * The module reads the same sources as Consul, except for Secrets. consul/model/settings/agent_command.h handles the
+ * command, args, scripts, environment and entrypoints. consul/model/settings/agent_files.h handles files in ConfigMaps.
+ * agent_settings.c describes the order of precedence.
  */
 #ifndef CONSUL_AGENT_SETTINGS_H
 #define CONSUL_AGENT_SETTINGS_H
@@ -20,72 +21,78 @@
 #include "util/str.h"
 
 enum agent_kind {
-	AGENT_UNKNOWN, /* perhaps an agent: the image, a Secret or a ConfigMap that was not read has the answer */
+	AGENT_UNKNOWN, /* The kind depends on the image, a Secret, or a ConfigMap that was not read. */
 	AGENT_NONE,    /* no container starts a Consul agent */
 	AGENT_CLIENT,
 	AGENT_SERVER,
 };
 
-/* A pod or a pod template. Borrowed. */
+/* This struct describes a pod or a pod template. All pointers are borrowed. */
 struct agent_source {
 	const struct kube_container *containers;
 	size_t container_count;
 	const struct kube_volume *volumes;
 	size_t volume_count;
-	const char *default_container; /* annotation kubectl.kubernetes.io/default-container; NULL: none */
-	const cJSON *config_maps;      /* an array of ConfigMaps; NULL: none were read */
+	const char *default_container; /* The annotation kubectl.kubernetes.io/default-container, or NULL. */
+	const cJSON *config_maps;      /* An array of ConfigMaps, or NULL if none were read. */
 };
 
-/* Owns its strings; container is borrowed from the source. */
+/* This struct holds the settings of one agent. It owns its strings, and borrows container from the source. */
 struct agent_settings {
 	enum agent_kind kind;
-	const struct kube_container *container; /* in which the agent runs; NULL: not known */
-	bool is_agent;       /* that container starts a Consul agent of any kind */
-	bool in_memory;      /* it runs with -dev, and keeps its data in memory */
-	bool has_mesh;       /* its configuration turns the service mesh on */
+	const struct kube_container *container; /* The container in which the agent runs, or NULL if unknown. */
+	bool is_agent;       /* That container is known to start a Consul agent, whether client or server. */
+	bool in_memory;      /* The agent runs with -dev, and keeps its data in memory. */
+	bool has_mesh;       /* The configuration enables the service mesh. */
 
-	int64_t http_port;   /* 0: none, or not known */
-	int64_t https_port;  /* 0: none, or not known */
-	bool prefers_https;  /* the container's own CONSUL_HTTP_ADDR is https */
+	int64_t http_port;   /* 0 if HTTP is disabled or the port is unknown. */
+	int64_t https_port;  /* 0 if HTTPS is disabled or the port is unknown. */
+	bool prefers_https;  /* The container's own CONSUL_HTTP_ADDR uses HTTPS. */
 	bool on_pod_address; /* the API listens on the pod's address, not on the loopback address */
 	bool wants_certificate; /* HTTPS requires a client certificate, signed by ca_file */
-	bool cli_needs_address; /* the consul command in the container does not find the agent with its environment */
-	bool cli_has_certificate; /* its environment names a client certificate */
-	char *ca_file;       /* a path in the container; NULL: not known; the same for those below */
+	bool cli_needs_address; /* The container's environment does not point the consul command to the agent. */
+	bool cli_has_certificate; /* The container's environment specifies a client certificate. */
+	char *ca_file;       /* This, cert_file and key_file are paths in the container, or NULL if unknown. */
 	char *cert_file;
 	char *key_file;
 
-	char *data_dir;      /* NULL: not known */
-	int64_t expect;      /* bootstrap_expect; 0: not set; -1: set, but only the container knows the value */
-	char *expect_place;  /* where it is set: "server.json in configmap/registry"; NULL: not set */
+	char *data_dir;      /* NULL if unknown. */
+	int64_t expect;      /* bootstrap_expect, or 0 if it is not set, or -1 if it is known only at run time. */
+	char *expect_place;  /* Where it is set, such as "server.json in configmap/registry", or NULL. */
 
-	struct strv missing; /* ConfigMaps with configuration that were not read */
+	struct strv missing; /* The ConfigMaps that contain configuration but were not read. */
 };
 
 #define AGENT_SETTINGS_INIT { 0 }
 
-/* Fills an AGENT_SETTINGS_INIT. If several containers run agents, the server's counts. */
+/*
+ * Reads the agent's settings into ret, which must be AGENT_SETTINGS_INIT. If several containers run agents, the server
+ * is chosen.
+ */
 void agent_settings_read(const struct agent_source *source, struct agent_settings *ret);
 
-/* The same of a StatefulSet's pod template; config_maps may be NULL. */
+/* Calls agent_settings_read for the pod template of a StatefulSet. config_maps may be NULL. */
 void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *config_maps, struct agent_settings *ret);
 
-/* The same of a pod. */
+/* Calls agent_settings_read for a pod. config_maps may be NULL. */
 void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret);
 
-/* The port of the agent's HTTP API in the pod. */
+/* This is the port and protocol of the agent's HTTP API in the pod. */
 struct agent_endpoint {
 	uint16_t port;
 	bool https;
 };
 struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent);
 
-/* The HTTPS port, even if requests use plain HTTP; https is false if the settings name none. */
+/*
+ * Returns the HTTPS port, even if requests use plain HTTP. If the settings have no HTTPS port, https is false in the
+ * result.
+ */
 struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings *agent);
 
 /*
- * Variables that the consul command needs and the container's environment lacks: "CONSUL_HTTP_ADDR=…"; in most
- * containers none. pod_ip: NULL if unknown.
+ * Adds to ret the variables that the consul command needs but the container's environment lacks, such as
+ * "CONSUL_HTTP_ADDR=…". Most containers need none. pod_ip is NULL if it is unknown.
  */
 void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret);
 

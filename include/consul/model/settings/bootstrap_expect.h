@@ -1,8 +1,9 @@
 /*
- * consul/model/settings/bootstrap_expect.h - bootstrap_expect of a server that starts now: reads it, and changes it. Pure.
+ * consul/model/settings/bootstrap_expect.h - reads and changes the bootstrap_expect value that a server would use if it
+ * started now. Pure.
  *
- * Sources: Consul agent configuration reference (a flag wins over a file; bootstrap_expect 1 is the same as bootstrap),
- * agent/consul/server_serf.go (the tags "bootstrap" and "expect"), docker-entrypoint.sh of the images
+ * Sources: Consul's agent configuration reference (a flag overrides a file, and bootstrap_expect 1 is equivalent to
+ * bootstrap), agent/consul/server_serf.go (the tags "bootstrap" and "expect"), and the images' docker-entrypoint.sh
  * (CONSUL_LOCAL_CONFIG).
  */
 #ifndef CONSUL_MODEL_BOOTSTRAP_EXPECT_H
@@ -15,24 +16,28 @@
 #include "util/err.h"
 
 /*
- * The servers' configuration in a ConfigMap that deploy made; NULL when it has none. Owned by the caller. ERR_INVALID
- * when it cannot be read.
+ * Parses the servers' configuration in a ConfigMap that deploy created. *ret_config is owned by the caller, and is NULL
+ * if the ConfigMap has no such configuration. Fails with ERR_INVALID if the configuration cannot be parsed.
  */
 int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Fills an empty state from the first of these that has the number:
- *  - the ConfigMap (the answer config_map), if deploy made the set. If it may not be read, or has no number, the others count,
- *    and err says why. If it could not be read this time, the number is not known.
- *  - the agent's configuration in the pod template (state.agent), unless a script has several numbers
- *  - the member list of the leader (may be NULL), if it has a live server that was started to bootstrap alone
+ * Fills in ret_state, which must be empty, from the first of these sources that has the value:
+ *
+ * 1. The ConfigMap in the response config_map, if deploy created the StatefulSet. If the user may not read the
+ *    ConfigMap,
+ *    or it has no value, the next sources are used and ret_state->err has the reason. After a temporary read error, the
+ *    value is unknown.
+ * 2. The agent's configuration in the pod template (state->agent), unless a script contains several values.
+ * 3. The member list of leader, which may be NULL, if it contains a live server that was started to bootstrap alone.
  */
 void expect_read(const struct cluster_state *state, const struct kube_call *config_map, const struct server *leader,
 		 struct expect_state *ret_state);
 
 /*
- * For an expect_state that can be changed: the ConfigMap that deploy would apply, with this number and the rest of the
- * configuration as in seen. The API server refuses it if the ConfigMap has changed since. New string.
+ * Returns, as a new string, the ConfigMap that deploy would apply with this bootstrap_expect and the rest of the
+ * configuration from seen. seen->expect.can_change must be true. The API server rejects the result if the ConfigMap has
+ * changed since seen was observed.
  */
 char *expect_apply(const struct cluster_state *seen, int64_t expect) __attribute__((warn_unused_result));
 

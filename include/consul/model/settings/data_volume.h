@@ -1,9 +1,11 @@
 /*
- * consul/model/settings/data_volume.h - which volume has a server's data, and whether the data survives the container and the pod. Pure.
+ * consul/model/settings/data_volume.h - finds the volume that contains a server's data, and determines whether the data
+ * survives a container restart and the deletion of the pod. Pure.
  *
- * The data is raft/ in the server's data directory (data_volume_path), which may be a mount itself. An emptyDir belongs to the
- * pod: a new container has its files again, a new pod does not. A VOLUME of the image belongs to the container. Sources:
- * Kubernetes' documentation of volumes; containerd.
+ * The data is the subdirectory raft/ of the server's data directory (data_volume_path), and may be a mount point
+ * itself. An emptyDir belongs to the pod, so its files survive a container restart but not the replacement of the pod.
+ * A VOLUME that the image declares belongs to the container. Sources: the Kubernetes documentation on volumes, and
+ * containerd.
  */
 #ifndef CONSUL_MODEL_DATA_VOLUME_H
 #define CONSUL_MODEL_DATA_VOLUME_H
@@ -12,44 +14,54 @@
 
 #include "consul/model/cluster_state.h"
 
-/* The server's data directory: as it reports it, else as its configuration has it, else /consul/data. New string. */
+/*
+ * Returns the server's data directory as a new string. The directory that the server reports is preferred, then the
+ * directory in its configuration, and finally /consul/data.
+ */
 char *data_volume_path(const struct server *server) __attribute__((warn_unused_result));
 
-/* In this order, data survives more. */
+/* The kinds are ordered from the least to the most durable. */
 enum data_volume_kind {
-	DATA_VOLUME_UNKNOWN,   /* treat it as if the data survives nothing */
-	DATA_VOLUME_CONTAINER, /* on no volume, or in memory: erased when the container ends */
-	DATA_VOLUME_POD,       /* an emptyDir, or another volume that belongs to the pod: erased when the pod ends */
-	DATA_VOLUME_VOLUME,    /* survives the pod */
+	DATA_VOLUME_UNKNOWN,   /* Treated as if the data does not survive any restart. */
+	DATA_VOLUME_CONTAINER, /* In memory or not on a volume. The data is lost when the container exits. */
+	DATA_VOLUME_POD,       /* On an emptyDir or another pod-scoped volume. The data is lost with the pod. */
+	DATA_VOLUME_VOLUME,    /* On a volume that outlives the pod. */
 };
 
-/* Borrows its strings from the server and the state. */
+/* This struct describes where a server's data is stored. It borrows its strings from the server and the state. */
 struct data_volume {
 	enum data_volume_kind kind;
-	const char *volume; /* the pod's name for it; NULL: none */
-	const char *claim;  /* of DATA_VOLUME_VOLUME: the PersistentVolumeClaim; NULL: another kind of volume */
-	bool claim_deleting; /* Kubernetes deletes the claim, and the data on it, when the pod has ended */
+	const char *volume; /* The volume's name in the pod spec, or NULL. */
+	const char *claim;  /* The name of the PVC, or NULL for any other kind of volume. */
+	bool claim_deleting; /* The PVC is marked for deletion, so its data is lost when the pod is deleted. */
 };
 
-/* DATA_VOLUME_UNKNOWN for a server that has no pod. */
+/* Returns the volume that contains the server's data. The kind is DATA_VOLUME_UNKNOWN if the server has no pod. */
 struct data_volume data_volume_of(const struct cluster_state *state, const struct server *server);
 
 /*
- * "/consul/data on PersistentVolumeClaim data": two servers with the same text have the same directory. New string; NULL: it is
- * not known, or on no claim or hostPath.
+ * Returns a new string that identifies the server's data directory, such as "/consul/data on PersistentVolumeClaim
+ * data". Two servers with the same string share a directory. Returns NULL if the directory is unknown, or is on neither
+ * a PVC nor a hostPath.
  */
 char *data_volume_place(const struct server *server) __attribute__((warn_unused_result));
 
-/* The claim with the server's data; for a server without a pod, the claim that its next pod will mount. NULL: none is known. */
+/*
+ * Returns the PVC that contains the server's data, or NULL if none is known. For a server without a pod, returns the
+ * PVC that its next pod will mount.
+ */
 const struct kube_claim *data_volume_claim(const struct cluster_state *state, const struct server *server);
 
-/* The next container of the same pod still has the data. */
+/* Returns true if the data survives a restart of the container. */
 bool data_volume_outlives_container(const struct data_volume *home);
 
-/* The next pod still has it. */
+/* Returns true if the data survives the replacement of the pod. */
 bool data_volume_outlives_pod(const struct data_volume *home);
 
-/* A warning before a server is restarted: claims with servers' data are being deleted. New string; NULL: none is. */
+/*
+ * Returns the warning to show before a restart if PVCs with server data are being deleted. The result is a new string,
+ * or NULL if there are no such PVCs.
+ */
 char *data_volume_warning(const struct cluster_state *state) __attribute__((warn_unused_result));
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * consul/model/settings/leave_on_terminate.h - whether a server leaves the cluster when its pod is deleted. Pure.
+ * consul/model/settings/leave_on_terminate.h - determines whether a server leaves the cluster gracefully when its pod
+ * is deleted. Pure.
  *
- * It does if leave_on_terminate is on, or if the container has a preStop hook that runs `consul leave`, as in old charts and
- * examples. Otherwise the other servers take the stop for a crash.
+ * A server leaves if leave_on_terminate is enabled, or if its container has a preStop hook that runs `consul leave`, as
+ * in older charts and examples. Otherwise the other servers treat the stop as a crash.
  */
 #ifndef CONSUL_MODEL_LEAVE_ON_TERMINATE_H
 #define CONSUL_MODEL_LEAVE_ON_TERMINATE_H
@@ -14,12 +15,12 @@
 enum stop_hook {
 	STOP_HOOK_NONE,
 	STOP_HOOK_LEAVES,
-	STOP_HOOK_REFUSED, /* it runs `consul leave`, but ACLs are on, and the container has no token for it */
+	STOP_HOOK_REFUSED, /* The hook runs `consul leave`, but ACLs are enabled and the container has no token. */
 };
 
 enum stop_hook stop_hook_of(const struct server *server);
 
-/* Whether the server leaves by itself; false: not known, too. */
+/* Returns true if the server is known to leave the cluster by itself when it stops. */
 bool stop_is_clean(const struct server *server);
 
 #endif

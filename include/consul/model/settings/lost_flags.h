@@ -9,12 +9,15 @@
 #include "consul/model/settings/agent_command.h"
 
 /*
- * Adds one sentence for each way in which flags are lost. The sentences name flags, but never contain their values, which
- * can be secrets.
+ * Adds one sentence to sentences for each way in which flags fail to reach Consul. The sentences contain the names of
+ * flags but never their values, which can be secrets.
  */
 void lost_flags_describe(const struct agent_command *command, struct strv *sentences);
 
-/* Returns the name in a word such as "--server=true" as "-server", or NULL if the word is not a flag. A new string. */
+/*
+ * Returns the flag name in a word as a new string, such as "-server" for "--server=true". Returns NULL if the word is
+ * not a flag.
+ */
 char *flag_name(const char *word) __attribute__((warn_unused_result));
 
 #endif

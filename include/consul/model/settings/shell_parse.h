@@ -1,9 +1,10 @@
 /*
- * consul/model/settings/shell_parse.h - reads the commands of a shell script without running it. Pure.
+ * consul/model/settings/shell_parse.h - splits a shell script into commands without running it. Pure.
  *
- * Knows quotes, comments, line continuations, here-documents, redirections, and variables that the caller knows or that
- * the script has set to a text. Other expansions remain in the word: "-advertise=$(hostname -i)". All commands are
- * listed in their order, also those in loops and conditions.
+ * The parser handles quotes, comments, line continuations, here-documents and redirections. It expands the variables
+ * that the caller provides, and the variables to which the script has assigned a text. Other expansions remain in the
+ * word, as in "-advertise=$(hostname -i)". All commands are listed in order, including commands in loops and
+ * conditions.
  */
 #ifndef CONSUL_MODEL_SHELL_PARSE_H
 #define CONSUL_MODEL_SHELL_PARSE_H
@@ -12,20 +13,23 @@
 
 #include "util/str.h"
 
-/* Maximum size of all replaced variables; further ones remain in the words. */
+/* This limits the total size of all expanded variables. Beyond the limit, variables are left unexpanded. */
 #define SHELL_SCRIPT_EXPANDED_MAX ((size_t)1024 * 1024)
 
-/* The value of a variable, borrowed until the next call; NULL: unknown. */
+/*
+ * This callback returns the value of a variable, or NULL if it is unknown. The value must remain valid until the next
+ * call.
+ */
 typedef const char *shell_script_variable_fn(void *context, const char *name);
 
 struct shell_script {
-	struct strv *commands; /* none is empty */
+	struct strv *commands; /* The words of each command. No command is empty. */
 	size_t count;
 };
 
 #define SHELL_SCRIPT_INIT { 0 }
 
-/* Fills an empty script. */
+/* Parses text into ret, which must be empty. */
 void shell_script_read(const char *text, shell_script_variable_fn *variable, void *context, struct shell_script *ret)
 	__attribute__((nonnull(1, 2, 4)));
 

@@ -27,21 +27,24 @@ DEFINE_POINTER_CLEANUP(EVP_PKEY *, EVP_PKEY_free)
 
 void certificate_list_free(STACK_OF(X509) **list);
 
-/* ERR_FAILED: "cannot WHAT" and OpenSSL's reason. Returns -1. */
+/* Sets err to ERR_FAILED, with the message "cannot WHAT" followed by OpenSSL's reason. Returns -1. */
 int certificate_failed(struct err *err, const char *what);
 
-/* All certificates of a PEM text, at least one. ERR_INVALID: there is none, or one that cannot be read. */
+/*
+ * Parses all certificates of a PEM text. Fails with ERR_INVALID if the text has no certificate, or if a certificate
+ * cannot be parsed.
+ */
 int certificate_load(const char *pem, STACK_OF(X509) **ret_list, struct err *err) __attribute__((warn_unused_result));
 
-/* The first private key of a PEM text. ERR_INVALID: there is none, it is encrypted, or cannot be read. */
+/* Parses the first private key of a PEM text. Fails with ERR_INVALID if the key is missing, encrypted or invalid. */
 int certificate_load_key(const char *pem, EVP_PKEY **ret_key, struct err *err) __attribute__((warn_unused_result));
 
 void certificate_add_pem(struct buf *out, X509 *certificate);
 
-/* PKCS#8, not encrypted. To be freed by free_secret. */
+/* Encodes the key as unencrypted PKCS#8 in PEM. Free the result with free_secret. */
 int certificate_key_pem(EVP_PKEY *key, char **ret_pem, struct err *err) __attribute__((warn_unused_result));
 
-/* Seconds since 1970; -1: the field holds no time. */
+/* Converts field to seconds since 1970 in *ret_s. Returns -1 if the field does not contain a valid time. */
 int certificate_time(const ASN1_TIME *field, int64_t *ret_s) __attribute__((warn_unused_result));
 
 #endif

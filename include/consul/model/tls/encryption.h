@@ -1,7 +1,8 @@
 /*
- * consul/model/tls/encryption.h - which connections of a cluster are encrypted, as its servers report. Pure.
+ * consul/model/tls/encryption.h - summarizes which connections of a cluster are encrypted, according to its servers.
+ * Pure.
  *
- * Servers that did not report it do not count.
+ * Servers that did not report their settings are ignored.
  */
 #ifndef CONSUL_MODEL_ENCRYPTION_H
 #define CONSUL_MODEL_ENCRYPTION_H
@@ -11,36 +12,39 @@
 
 #include "consul/model/cluster_state.h"
 
-/* PARTLY: on some servers, or in one direction. */
+/* ENCRYPTED_PARTLY means that only some servers, or only one direction, use encryption. */
 enum encrypted { ENCRYPTED_UNKNOWN, ENCRYPTED_NONE, ENCRYPTED_PARTLY, ENCRYPTED_FULLY };
 
 const char *encrypted_name(enum encrypted encrypted); /* "unknown", "none", "partly", "fully" */
 
 struct encryption {
 	enum encrypted gossip;
-	enum encrypted rpc;    /* fully: TLS between all servers, both ends verified */
-	enum encrypted https;  /* the port on which servers are asked; there may be another one without TLS */
+	enum encrypted rpc;    /* ENCRYPTED_FULLY means mutual TLS between all servers. */
+	enum encrypted https;  /* Refers to the port that the plugin queries. Another port may be unencrypted. */
 	bool has_certificates; /* at least one certificate is known */
-	int64_t days_left;     /* of the certificate that expires first; negative: it has expired */
-	int64_t warning_days;  /* of that one: see certificate_warning_s */
-	const char *whose;     /* that is: "servers", "authority" or "mesh authority" */
+	int64_t days_left;     /* For the certificate that expires first. Negative if it has expired. */
+	int64_t warning_days;  /* That certificate's warning period (certificate_warning_s). */
+	const char *whose;     /* Which certificate that is: "servers", "authority" or "mesh authority". */
 };
 
 void encryption_of(const struct cluster_state *state, struct encryption *ret);
 
-/* The RPC of one server. FULLY: it uses TLS, and accepts nothing else. */
+/* Returns the RPC encryption of one server. ENCRYPTED_FULLY means that the server uses TLS and accepts only TLS. */
 enum encrypted encryption_rpc(const struct server *server);
 
-/* Whether deploy made this cluster, and whether it has also given its servers a Secret for TLS. */
+/*
+ * statefulset_is_ours returns true if deploy created the cluster. encryption_has_our_certificates returns true if
+ * deploy has also configured a TLS Secret for the servers.
+ */
 bool statefulset_is_ours(const struct kube_statefulset *set);
 bool encryption_has_our_certificates(const struct kube_statefulset *set);
 
-/* The name of that Secret, borrowed; NULL: there is none. */
+/* Returns the borrowed name of the TLS Secret that deploy configured for the servers, or NULL if there is none. */
 const char *encryption_tls_secret(const struct kube_statefulset *set);
 
 /*
- * One line for people, UTF-8: "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left (servers)". New
- * string; NULL when nothing is known.
+ * Returns a one-line summary in UTF-8, such as "encrypted  gossip · RPC, verified · HTTPS; server certificate: 364 days
+ * left". The result is a new string, or NULL if nothing is known.
  */
 char *encryption_line(const struct encryption *encryption);
 

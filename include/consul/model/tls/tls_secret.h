@@ -1,4 +1,7 @@
-/* consul/model/tls/tls_secret.h - the Secret with the servers' certificate: who renews it, and whether a server can use it. Pure. */
+/*
+ * consul/model/tls/tls_secret.h - determines which tool renews the Secret with the servers' certificate, and whether a
+ * server can use that Secret. Pure.
+ */
 #ifndef CONSUL_MODEL_TLS_SECRET_H
 #define CONSUL_MODEL_TLS_SECRET_H
 
@@ -6,13 +9,16 @@
 
 #include "consul/model/tls/certificate.h"
 
-/* Where the servers of `deploy` have its keys as files. */
+/* The servers created by `deploy` mount the keys of the TLS Secret as files in this directory. */
 #define TLS_SECRET_DIRECTORY "/consul/tls/"
 
-/* An issuer's clock may be so far ahead. */
+/* An issuer's clock may be ahead by up to this much. */
 #define TLS_SECRET_SKEW_S ((int64_t)60)
 
-/* "cert-manager", or another tool that has made the Secret or taken it over. Borrowed; NULL: this program renews it. */
+/*
+ * Returns the tool that created the Secret or has taken it over, either "cert-manager" or "another tool". Returns NULL
+ * if the plugin renews the Secret. The result is static.
+ */
 const char *tls_secret_renewer(const cJSON *secret);
 
 /* Returns the name of the cert-manager Certificate that writes the Secret, or NULL. The name is borrowed. */
@@ -24,22 +30,26 @@ const char *tls_secret_certificate_name(const cJSON *secret);
  */
 bool tls_secret_is_own_ca(const char *certificate_pem, const char *bundle_pem);
 
-/* What messages say about such a certificate. */
+/* Messages about a certificate that is its own CA use these texts for the effect and the fix. */
 #define TLS_SECRET_OWN_CA_EFFECT "every renewal replaces the CA and disconnects the clients"
 #define TLS_SECRET_OWN_CA_FIX    "use an issuer with a separate CA, such as cert-manager's CA issuer"
 
-/* What a server reads at its start, as PEM, and what the other servers demand. Borrowed. */
+/*
+ * This struct holds the PEM files that a server reads at startup, and the requirements of the other servers. All
+ * pointers are borrowed.
+ */
 struct server_tls {
-	const char *certificate; /* with its intermediates */
-	const char *key;         /* NULL: not checked, as the next two */
+	const char *certificate; /* Includes the intermediate certificates. */
+	const char *key;         /* If key, authorities or name is NULL, that part is not checked. */
 	const char *authorities;
 	const char *name;        /* "server.dc1.consul" */
 	bool needs_client_auth;
 };
 
 /*
- * ERR_INVALID says why such a server would not start, or would get no vote. A certificate that has expired passes: its callers
- * have their own words for that. Source: Consul's tlsutil/config.go, and Go's crypto/x509.
+ * Checks that a server could use these files. Fails with ERR_INVALID and the reason if the server would not start, or
+ * would not become a voter. An expired certificate passes the check, because the callers report expiry in their own
+ * words. Sources: Consul's tlsutil/config.go, and Go's crypto/x509.
  */
 int server_tls_check(const struct server_tls *tls, int64_t now_s, struct err *err) __attribute__((warn_unused_result));
 

@@ -1,13 +1,13 @@
-/* Chooses the pods whose details and logs are read: collect_inspected. */
+/* This file implements collect_inspected, which chooses the pods whose details and logs are read. */
 #include "consul/model/inventory/collect.h"
 
 #include "util/json.h"
 
 #define SAMPLE      ((size_t)3)
 #define SAMPLE_DEEP ((size_t)15)
-/* Beyond the sample, this many agents are inspected if they look broken. */
+/* In addition to the sample, up to this many agents are inspected if they appear to be broken. */
 #define SUSPECTS ((size_t)5)
-/* One pod is inspected of at most this many controllers. */
+/* At most this many controller pods are inspected. */
 #define CONTROLLERS ((size_t)8)
 
 struct sampler {
@@ -53,7 +53,7 @@ static void consider_agent(struct sampler *sampler, const cJSON *pod)
 		sampler->omitted++;
 }
 
-/* The logs of the injector and of catalog sync can show a fault although the pod is ready. */
+/* Selects a pod of the injector or of catalog sync, because their logs can show a fault even if the pod is ready. */
 static void consider_controller(struct sampler *sampler, const cJSON *pod, enum component component)
 {
 	struct client_pods *chosen = &sampler->state->inventory.inspected;

@@ -1,4 +1,4 @@
-/* Finds the webhooks of connect injectors: collect_webhooks. */
+/* This file implements collect_webhooks, which finds the webhooks of connect injectors. */
 #include "consul/model/inventory/collect.h"
 
 #include "consul/model/owners/injector.h"
@@ -15,7 +15,10 @@ static bool has_injector(const cJSON *deployments, const char *namespace_name)
 	return false;
 }
 
-/* A fork of the chart can have other labels, so the missing Deployment alone proves nothing. */
+/*
+ * Returns true if the webhook's Service is known to be missing or to select no pod. A missing injector Deployment alone
+ * proves nothing, because a fork of the chart can use other labels.
+ */
 static bool is_unserved(const struct webhook_input *input, const char *service_name)
 {
 	const cJSON *service = kube_find_named(json_get(input->services, "items"), service_name);

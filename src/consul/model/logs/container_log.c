@@ -3,14 +3,20 @@
 #include "consul/model/redact.h"
 #include "util/str.h"
 
-/* An error further from the end of the log did not keep the program from going on. */
+/*
+ * Errors that are further than this from the end of the log are ignored, because the program evidently continued after
+ * them.
+ */
 #define ERROR_LINES_BACK ((size_t)40)
 #define NO_LINE          SIZE_MAX
 
-/* How clearly a line states an error. */
+/* These levels rank how clearly a line reports an error. */
 enum clarity { NO_ERROR, MAY_BE_ERROR, IS_ERROR, HAS_ERROR_LEVEL };
 
-/* Kubernetes' programs begin a line with its level and date: "E1228 ". */
+/*
+ * Returns true if the line starts with one of the levels and a date in klog format, such as "E1228 ". Kubernetes
+ * components use that format.
+ */
 static bool has_klog_level(const char *line, const char *levels)
 {
 	return *line && strchr(levels, *line) && strspn(line + 1, "0123456789") == 4;
@@ -44,14 +50,14 @@ static enum clarity clarity_of(const char *line)
 	return str_has_any_nocase(line, likely) ? MAY_BE_ERROR : NO_ERROR;
 }
 
-/* Go prints traces and registers after such a line. */
+/* Returns true for the first line of a Go crash, which is followed by stack traces and registers. */
 static bool begins_crash(const char *line)
 {
 	return str_starts_with(line, "panic: ") || str_starts_with(line, "fatal error: ") ||
 	       (str_starts_with(line, "SIG") && line[strspn(line, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")] == ':');
 }
 
-/* Of Java, Node or Python. */
+/* Returns true for a line of a Java, Node.js or Python stack trace. */
 static bool is_stack_frame(const char *line)
 {
 	const char *words = line + strspn(line, " \t");
@@ -59,13 +65,19 @@ static bool is_stack_frame(const char *line)
 	return words > line && (str_starts_with(words, "at ") || str_starts_with(words, "File \""));
 }
 
-/* After that line Consul only tells of its shutdown. NULL: it is another line. */
+/*
+ * If the line reports that Consul caught a stop signal, returns that part of the line. Otherwise returns NULL. After
+ * such a line, Consul logs only its shutdown.
+ */
 static const char *stop_signal(const char *line)
 {
 	return strstr(line, "terminated") || strstr(line, "interrupt") ? strstr(line, "agent: Caught") : NULL;
 }
 
-/* The lines that say something, up to a crash. The commands that a shell traces with "+ " may have passwords. */
+/*
+ * Adds the informative lines of text to lines, and stops at a crash or a stop signal. Shell trace lines, which start
+ * with "+ ", are dropped because they may contain passwords.
+ */
 static void split(const char *text, struct strv *lines)
 {
 	bool is_usage = false;
@@ -115,7 +127,7 @@ void container_quote_read(const char *text, struct container_quote *quote)
 	const char *caught;
 
 	split(text, &lines);
-	/* The kubelet's answer for a log that is gone has the status 200. */
+	/* If the log no longer exists, the kubelet returns an error message as the log text, with status 200. */
 	if (lines.count == 0 || str_starts_with(lines.items[0], "unable to retrieve container logs"))
 		return;
 	last = lines.count - 1;

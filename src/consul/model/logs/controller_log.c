@@ -4,7 +4,10 @@
 #include "consul/model/redact.h"
 #include "util/clock.h"
 
-/* Catalog sync writes every 30 seconds by default, so a conflict repeats within three such periods. */
+/*
+ * A line is ignored if it last occurred longer ago than this. Catalog sync writes every 30 seconds by default, so an
+ * ongoing conflict repeats within three such periods.
+ */
 #define RECENT_S     ((int64_t)90)
 #define REPEATS_MIN  3
 #define ERRORS_MIN   6
@@ -23,7 +26,10 @@ struct tallies {
 	size_t count;
 };
 
-/* Lines within one burst count once, because one failure is often logged on several layers. */
+/*
+ * Counts one occurrence of a line. Lines within one burst are counted once, because one failure is often logged by
+ * several layers.
+ */
 static void count_line(struct tallies *tallies, const char *key, const char *words, int64_t at)
 {
 	struct tally *found = NULL;
@@ -42,7 +48,7 @@ static void count_line(struct tallies *tallies, const char *key, const char *wor
 	found->last_at = at;
 }
 
-/* Keeps the most frequent line that still repeats, and releases the tallies. */
+/* Stores the most frequent line that is still repeating in ret_line, and releases the tallies. */
 static void take_most_frequent(struct tallies *tallies, int64_t minimum, int64_t now_s, struct repeated_line *ret_line)
 {
 	ARRAY_FOR_EACH (tally, tallies->items, tallies->count) {
@@ -65,7 +71,10 @@ static const char *without_time(const char *line)
 	return strspn(line, "0123456789") >= 4 && *rest ? rest + strspn(rest, " \t") : line;
 }
 
-/* In the JSON format, the timestamp is a field. */
+/*
+ * Returns the line without its "@timestamp" field, so that lines in the JSON format can be compared. The result is a
+ * new string.
+ */
 static char *removal_key(const char *words)
 {
 	const char *field = strstr(words, "\"@timestamp\":\""), *end = field ? strchr(field, ',') : NULL;
@@ -83,7 +92,10 @@ static bool is_rejection(const char *words)
 	return str_has_any(words, signs) && !strstr(words, "TLS handshake error from");
 }
 
-/* klog begins an error with "E" and the date. A conflict between two writers resolves itself. */
+/*
+ * Returns true if the line is an error. klog starts an error with "E" and the date. Update conflicts are ignored,
+ * because they resolve themselves.
+ */
 static bool is_error(const char *words)
 {
 	static const char *const levels[] = {

@@ -24,7 +24,10 @@ char *data_too_new_text(const struct server *server, enum startup_error startup_
 	return xasprintf("this Consul%s is too old for its data, which is whole: a newer version wrote it", named);
 }
 
-/* The newest image of the other servers, if it is not the image of this one. NULL: there is none. */
+/*
+ * Returns the image with the newest Consul version among the servers whose image differs from this server's image, or
+ * NULL.
+ */
 static const char *newest_image(const struct cluster_state *state, const struct server *server)
 {
 	const char *newest = NULL;
@@ -43,7 +46,10 @@ static const char *newest_image(const struct cluster_state *state, const struct 
 	return newest;
 }
 
-/* In an upgrade, a newer leader may write the data before the pod is replaced. The template is right then. */
+/*
+ * Returns true if the pod template already has the required image and only the pod is outdated. This happens during an
+ * upgrade, when a newer leader writes the data before the pod is replaced.
+ */
 static bool awaits_template(const struct cluster_state *state, const struct server *server, const char *newest)
 {
 	const char *wanted = state->agent.container ? state->agent.container->image : NULL;
@@ -52,7 +58,10 @@ static bool awaits_template(const struct cluster_state *state, const struct serv
 	       !str_equal(wanted, server->container->image) && (!newest || str_equal(wanted, newest));
 }
 
-/* Below a partition a deleted pod gets its former template again. */
+/*
+ * Returns the command that recreates the pod from the current template. Deleting the pod is not enough if a partition
+ * is set, because a pod below the partition gets its old template again.
+ */
 static char *renew_pod(const struct cluster_state *state, const struct server *server)
 {
 	const struct data_volume home = data_volume_of(state, server);

@@ -7,7 +7,7 @@
 #define FORWARDED "rpc error making call: "
 #define NO_TOKEN  "these requests have no token, and the anonymous token lacks that permission"
 
-/* The first row whose words the error has, in any case. */
+/* An error is classified by the first row whose words it contains, ignoring case. */
 static const struct {
 	const char *words;
 	enum request_failure failure;
@@ -30,7 +30,10 @@ static const struct {
 	{ "Connect must be enabled", REQUEST_FAILED, "the service mesh is off (connect.enabled)" },
 };
 
-/* How many parts of a path name the endpoint, if that is not three as in /v1/health/service. */
+/*
+ * By default, the first three segments of a path identify the endpoint, as in /v1/health/service. This table lists the
+ * exceptions.
+ */
 static const struct {
 	const char *prefix;
 	size_t parts;
@@ -78,7 +81,10 @@ static void classify(const char *url, struct failed_request *request)
 	}
 }
 
-/* After a login, consul-k8s asks for its token until a follower has it, too. */
+/*
+ * Returns true for a read of an object that does not exist. This includes "not found" from /v1/acl/, because after a
+ * login consul-k8s polls for its token until the token has been replicated to a follower.
+ */
 static bool is_absent(const char *url, const struct failed_request *request)
 {
 	if (!str_starts_with(request->endpoint, "GET ") || !strcasestr(request->error, "not found"))

@@ -8,31 +8,42 @@
 #include "util/clock.h"
 #include "util/mem.h"
 
-#define GROUPS_MAX  ((size_t)64) /* of one log */
-#define SENDERS_MAX ((size_t)8)  /* of one group */
+#define GROUPS_MAX  ((size_t)64) /* The limit for one log. */
+#define SENDERS_MAX ((size_t)8)  /* The limit for one group. */
 
-/* "Again and again": so many bursts of lines, over such a time. */
+/*
+ * Lines within BURST_S form one burst. An error is considered recurring if it has at least REPEATS bursts that span at
+ * least REPEATS_OVER_S.
+ */
 #define BURST_S        ((int64_t)2)
 #define REPEATS        3
 #define REPEATS_OVER_S ((int64_t)20)
-/* So many lines push all older ones out of the log that is read. */
+/*
+ * An error with this many lines is also considered recurring, because the lines push all older lines out of the part of
+ * the log that is read.
+ */
 #define FLOOD 100
-/* The next line is overdue after this time at the earliest, and at the latest. */
+/* These are the shortest and the longest silence after which the next line is considered overdue. */
 #define OVERDUE_MIN_S ((int64_t)10)
 #define OVERDUE_MAX_S ((int64_t)150)
-/* The leader checks its members once a minute. */
+/* A line is considered recent for this long, because the leader checks its members only once a minute. */
 #define RECENT_S ((int64_t)75)
 
 /* -------------------------------------------------------------------------------------------- meaning */
 
-/* Requests and health checks that fail may quote any words, so no known pattern applies to them. */
+/*
+ * Returns true if the line is about a client's request, connection or health check. Such a line can quote arbitrary
+ * text, so the known patterns do not apply to it.
+ */
 static bool is_about_client(const char *words)
 {
 	return str_starts_with(words, "agent.http: ") || log_words_are_of_check(words) ||
 	       strstr(words, "http: TLS handshake error");
 }
 
-/* The line is about a connection from an address that is no agent's, as that of a metrics scraper. */
+/*
+ * Returns true if the line is about a connection from an address that belongs to no agent, such as a metrics scraper.
+ */
 static bool is_about_stranger(const char *words, const struct strv *agents)
 {
 	const char *from = strstr(words, "from=");
@@ -45,7 +56,10 @@ static bool is_about_stranger(const char *words, const struct strv *agents)
 	return true;
 }
 
-/* Consul's auto_config warns of the same settings at each reload. It also has failures to tell. */
+/*
+ * Returns true for the warnings about settings that Consul's auto_config repeats at each reload. Real failures of
+ * auto_config are excluded.
+ */
 static bool is_of_reload(const char *line, const char *words)
 {
 	static const char *const failures[] = { "error", "failed", "expired", "No servers", NULL };
@@ -53,7 +67,10 @@ static bool is_of_reload(const char *line, const char *words)
 	return str_starts_with(words, "agent.auto_config: ") && !str_has_any_nocase(line, failures);
 }
 
-/* The servers themselves need the primary datacenter. */
+/*
+ * Returns true if the line is about the primary datacenter. Such an error is not just a client's problem, because the
+ * servers themselves need the primary datacenter.
+ */
 static bool is_about_primary(const char *words, const struct log_context *context)
 {
 	_cleanup_free_ char *datacenter = log_words_field(words, "datacenter");
@@ -97,7 +114,10 @@ static void count_at(struct log_times *times, int64_t at)
 	}
 }
 
-/* Checks that fail in the same way are one group, whatever their names. */
+/*
+ * Returns the key by which the line is grouped, as a new string. Health checks that fail in the same way form one
+ * group, regardless of their names.
+ */
 static char *pattern_of(const char *words)
 {
 	const char *check = log_words_are_of_check(words) ? strstr(words, " check=") : NULL;
@@ -110,7 +130,10 @@ static char *pattern_of(const char *words)
 	                        : log_words_pattern(words);
 }
 
-/* If there are too many, the one that has been silent for the longest time gives way. */
+/*
+ * Records the source address of the group's last line. If the list is full, the least recently seen address is
+ * replaced.
+ */
 static void count_sender(struct log_group *group, int64_t at)
 {
 	char *address = log_words_sender(group->words);
@@ -138,7 +161,7 @@ static void group_release(struct log_group *group)
 	free(group->senders);
 }
 
-/* Makes room: the group of clients that has been silent for the longest time goes. */
+/* Frees one slot by removing the least recently seen group of client errors. */
 static void drop_oldest_of_clients(struct recent_log *log)
 {
 	struct log_group *oldest = NULL;
@@ -152,7 +175,10 @@ static void drop_oldest_of_clients(struct recent_log *log)
 	*oldest = log->groups[--log->group_count];
 }
 
-/* Takes words. NULL: there are too many groups. Clients, who can make any number of them, give way. */
+/*
+ * Returns the group for a line, creating it if necessary, or NULL if there are too many groups. Takes ownership of
+ * words. Groups of client errors are evicted first, because clients can cause any number of them.
+ */
 static struct log_group *group_of(struct recent_log *log, char *words, enum log_meaning meaning)
 {
 	_cleanup_free_ char *pattern = pattern_of(words);
@@ -193,7 +219,7 @@ static void count_kind(const struct log_pattern *sign, const char *words, int64_
 	replace_string(&kind->words, xstrdup(words));
 }
 
-/* "serf: EventMemberJoin: NAME ADDRESS" */
+/* Records a gossip event from a line such as "serf: EventMemberJoin: NAME ADDRESS". */
 static void read_member_event(const char *line, int64_t at, struct recent_log *log)
 {
 	const char *join = strstr(line, "EventMemberJoin: "),
@@ -215,7 +241,7 @@ static void read_member_event(const char *line, int64_t at, struct recent_log *l
 		*stay = (struct member_stay){ stay->name, join ? at : stay->joined_at, join ? 0 : at };
 }
 
-/* A line that is no warning or error. */
+/* Processes a line that is neither a warning nor an error. */
 static void read_information(const char *line, int64_t at, int64_t settled_at, struct recent_log *log)
 {
 	const char *const *ended = log_pattern_ended_by(line);
@@ -227,7 +253,10 @@ static void read_information(const char *line, int64_t at, int64_t settled_at, s
 		read_member_event(line, at, log);
 }
 
-/* If the client has closed its side of the connection, Consul logs the error of a request as information. */
+/*
+ * Returns the text of a warning or error as a new string, or NULL for other lines. A canceled request is included,
+ * because Consul logs a request's error at level INFO if the client has closed its side of the connection.
+ */
 static char *words_of(const char *line)
 {
 	const char *cancelled = strstr(line, "agent.http: Request cancelled: ");
@@ -263,7 +292,10 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 		count_at(&group->settled, at);
 }
 
-/* Returns false if the line reports no symptom of a machine. A server that is starting causes the same lines. */
+/*
+ * Records a line that reports a symptom of a machine. Returns false for any other line. Lines before settled_at are
+ * dropped, because a server that is starting causes the same lines.
+ */
 static bool read_machine_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
 {
 	enum machine_symptom symptom;
@@ -282,14 +314,17 @@ static bool read_machine_line(const char *line, int64_t at, const struct log_con
 		lines = ARRAY_PUSH(log->machines, log->machine_count);
 		*lines = (struct machine_lines){ .name = xstrdup(name), .symptom = symptom };
 	}
-	/* In a JSON log, a quote ends the message. */
+	/* In a JSON log, the message ends at the next quotation mark. */
 	plain = xstrndup(words, strcspn(words, "\""));
 	replace_string(&lines->words, redact_quote(plain));
 	count_at(&lines->times, at);
 	return true;
 }
 
-/* A request is quoted without the rest of its line, so that a long line does not cost a part of its error. */
+/*
+ * Makes the group's text safe to print. For a failed request, only the request and its error are kept, so that
+ * shortening a long line does not cut the error.
+ */
 static void make_fit(struct log_group *group)
 {
 	struct failed_request *request = &group->request;
@@ -350,7 +385,10 @@ void recent_log_release(struct recent_log *log)
 	*log = (struct recent_log){ 0 };
 }
 
-/* Consul doubles the time between some tries. One long pause in the past says nothing about the next line. */
+/*
+ * The expected interval includes the last pause, because Consul doubles the delay between some retries. The longest
+ * pause is ignored, because one long pause in the past does not predict the next line.
+ */
 bool log_times_are_over(const struct log_times *times, int64_t now_s)
 {
 	int64_t silent_s = now_s - times->last_at;

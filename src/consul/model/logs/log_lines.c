@@ -9,9 +9,12 @@
 #define HEX     DIGITS "abcdefABCDEF"
 #define LETTERS DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-#define ENTRY_BYTES ((size_t)2048) /* further lines of an error are left out */
+#define ENTRY_BYTES ((size_t)2048) /* Continuation lines beyond this length are dropped. */
 
-/* Behind the level, which follows Consul's own time; NULL: the line is no warning or error in the text format. */
+/*
+ * Returns the rest of the line after the log level, which follows Consul's own timestamp. Returns NULL unless the line
+ * is a warning or error in the text format.
+ */
 static const char *after_level(const char *line)
 {
 	static const char *const levels[] = { "[WARN]", "[ERROR]", "[ERR]" };
@@ -23,7 +26,10 @@ static const char *after_level(const char *line)
 	return NULL;
 }
 
-/* Consul marks the further lines of an error, and writes a tab there as two characters. */
+/*
+ * Skips the prefix of an error's continuation line. Consul starts such lines with markers, and writes a tab there as
+ * the two characters \t.
+ */
 static const char *after_marks(const char *line)
 {
 	line += strspn(line, " \t|");
@@ -32,7 +38,10 @@ static const char *after_marks(const char *line)
 	return line + strspn(line, " \t*");
 }
 
-/* Older versions of Consul indent every line; an entry still begins with its time and level. */
+/*
+ * Returns true if the line continues the previous log entry. Indentation alone does not show that, because older
+ * versions of Consul indent every line. A new entry always begins with its time and level.
+ */
 static bool continues_entry(const char *line)
 {
 	const char *time = line + strspn(line, " ");
@@ -44,7 +53,7 @@ static bool continues_entry(const char *line)
 char *log_unfold(const char *text)
 {
 	struct buf out = BUF_INIT(strlen(text) + 2);
-	size_t entry_at = SIZE_MAX; /* of the warning or error that a line may continue */
+	size_t entry_at = SIZE_MAX; /* The offset in out of the entry that the next line may continue. */
 
 	while (*text) {
 		size_t length = strcspn(text, "\n"), time_length = strcspn(text, " \n");
@@ -65,7 +74,10 @@ char *log_unfold(const char *text)
 	return buf_detach(&out);
 }
 
-/* As the text format has them: "module: message: key=value". */
+/*
+ * Converts a warning or error from the JSON format to the text format, "module: message: key=value". Returns NULL for
+ * other lines.
+ */
 static char *words_of_json(const char *line)
 {
 	_cleanup_json_ cJSON *json = cJSON_Parse(line);
@@ -96,7 +108,10 @@ char *log_line_words(const char *line)
 	return words ? str_one_line(words, strlen(words)) : NULL;
 }
 
-/* A word with a digit; or one of hexadecimal letters that is part of an id or of an IPv6 address. */
+/*
+ * Returns true if the word contains a digit, or consists of hexadecimal letters and seems to be part of an ID or an
+ * IPv6 address.
+ */
 static bool is_number(const char *word, size_t length, bool follows_number)
 {
 	bool is_hex = strspn(word, HEX) == length;
@@ -107,7 +122,7 @@ static bool is_number(const char *word, size_t length, bool follows_number)
 char *log_words_pattern(const char *words)
 {
 	char *pattern = xcalloc(strlen(words) + 1, 1), *end = pattern;
-	char *number_end = NULL; /* in pattern, if only separators have followed */
+	char *number_end = NULL; /* The end of the last "#" in pattern, if only separators follow it. */
 
 	while (*words) {
 		size_t length = strspn(words, LETTERS);
@@ -140,7 +155,10 @@ bool log_words_name(const char *words, const char *name)
 	return false;
 }
 
-/* Older versions of Consul do not escape the quotes in a value. */
+/*
+ * Returns true if this quotation mark ends a value. The text after it must be checked, because older versions of Consul
+ * do not escape quotation marks inside a value.
+ */
 static bool ends_value(const char *quote)
 {
 	return !quote[1] || (quote[1] == ' ' && quote[2 + strspn(quote + 2, LETTERS "_")] == '=');
@@ -155,7 +173,7 @@ char *log_words_field(const char *words, const char *key)
 	if (!at)
 		return NULL;
 	at += strlen(mark);
-	if (*at == ' ') /* it was on the next lines */
+	if (*at == ' ') /* The value was on continuation lines. */
 		return xstrdup(at + 1);
 	if (*at != '"')
 		return xstrndup(at, strcspn(at, " "));

@@ -1,7 +1,9 @@
 /*
- * startup_log.c tells where the lines of servers that do not start come from.
- * Those of running servers are from hashicorp/raft (raft.go, replication.go), hashicorp/memberlist (state.go, net.go,
- * security.go), hashicorp/raft-wal (wal.go) and Consul's agent/consul (rpc.go, server_serf.go,
+ * This file contains the table of known log lines. startup_log.c lists the sources of the lines that servers log when
+ * they fail to start.
+ *
+ * The lines of running servers come from hashicorp/raft (raft.go, replication.go), hashicorp/memberlist (state.go,
+ * net.go, security.go), hashicorp/raft-wal (wal.go) and Consul's agent/consul (rpc.go, server_serf.go,
  * server_log_verification.go).
  */
 #include "consul/model/logs/log_patterns.h"
@@ -25,7 +27,7 @@
 #define HALF_WRITTEN  "its write-ahead log has not recovered from a write that failed, as on a full volume"
 
 static const struct log_pattern signs[] = {
-	/* Certain signs of why a server does not start. */
+	/* Each of these lines proves why a server does not start. */
 	ENDS_START(STARTUP_NEWER, "Unrecognized msg type", ""),
 	ENDS_START(STARTUP_ENTERPRISE, "is a Consul Enterprise log entry", ""),
 	ENDS_START(STARTUP_NEWER, "failed to restore snapshot", "invalid config entry kind"),
@@ -53,7 +55,10 @@ static const struct log_pattern signs[] = {
 	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get last log at index"),
 	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get log at index"),
 
-	/* Not the words alone: other servers quote them from the leader's answers. */
+	/*
+	 * These patterns also require the local operation, because other servers quote the same error from the leader's
+	 * responses.
+	 */
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "segment is sealed", NO_SEGMENT),
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "segment is sealed", NO_SEGMENT),
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "non-monotonic append to segment", HALF_WRITTEN),
@@ -109,7 +114,9 @@ static const struct log_pattern signs[] = {
 	ROUTINE("Rejecting lock of key due to lock-delay", ""),
 	ROUTINE("agent.http: Request ", "context canceled"),
 	ROUTINE("Retrying RPC to server", ""),
-	/* A server has answered a client agent with an error, which the caller logs, too. */
+	/*
+	 * A server returned an error to a client agent. This line is ignored, because the caller logs that error too.
+	 */
 	ROUTINE("RPC failed to server", "rpc error making call"),
 
 	OF_CLIENT("QName invalid"),

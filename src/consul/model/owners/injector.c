@@ -32,9 +32,9 @@ void injector_add_label(cJSON *metadata)
 }
 
 /*
- * With RollingUpdate, Kubernetes may create a missing pod from the old template, and stop a running server meanwhile.
- * With OnDelete it only creates the missing pods. When they have restored the quorum, deploy replaces the other pods,
- * and restores the strategy.
+ * The command switches to OnDelete, with which Kubernetes only creates the missing pods. With RollingUpdate, Kubernetes
+ * could create a missing pod from the old template, and stop a running server in the meantime. When the new pods have
+ * restored the quorum, deploy replaces the other pods and restores the update strategy.
  */
 char *injector_label_command(struct command_target target)
 {

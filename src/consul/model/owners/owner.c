@@ -10,7 +10,7 @@
 
 static const struct {
 	const char *title;
-	const char *manager; /* a part of the name of its field manager */
+	const char *manager; /* A substring of the name of the tool's field manager. */
 } tools[] = {
 	[OWNER_HELM] = { "Helm release", "helm" },
 	[OWNER_ARGO] = { "Argo CD application", "argocd" },
@@ -18,11 +18,11 @@ static const struct {
 	[OWNER_FLUX_KUSTOMIZATION] = { "Flux Kustomization", "kustomize-controller" },
 };
 
-/* The first that the object has counts: Flux and Argo CD may use Helm. */
+/* The first matching row determines the owner. Helm comes last, because Flux and Argo CD may use Helm internally. */
 static const struct {
 	enum owner_kind kind;
 	const char *path;
-	bool needs_manager; /* charts set this label, too */
+	bool needs_manager; /* The field manager must match too, because charts also set this label. */
 } marks[] = {
 	{ OWNER_FLUX_RELEASE, "metadata.labels|helm.toolkit.fluxcd.io/name", false },
 	{ OWNER_FLUX_KUSTOMIZATION, "metadata.labels|kustomize.toolkit.fluxcd.io/name", false },
@@ -65,7 +65,7 @@ static void read_marks(const cJSON *object, struct owner *owner)
 		if (str_is_empty(name) || (marks[i].needs_manager && !has_manager(object, marks[i].kind)))
 			continue;
 		owner->kind = marks[i].kind;
-		/* A tracking id is APPLICATION:GROUP/KIND:NAMESPACE/NAME. */
+		/* An Argo CD tracking ID has the form APPLICATION:GROUP/KIND:NAMESPACE/NAME. */
 		owner->title = xasprintf("%s %.*s", tools[owner->kind].title, (int)strcspn(name, ":"), name);
 		return;
 	}
@@ -85,7 +85,10 @@ static void read_managers(const cJSON *object, struct owner *owner)
 	}
 }
 
-/* Argo CD applies as kubectl does, which keeps the applied object in an annotation. -1: not known. */
+/*
+ * Returns the replica count in the last-applied-configuration annotation, or -1 if it is unknown. Argo CD writes that
+ * annotation in the same way as kubectl apply.
+ */
 static int64_t replicas_last_applied(const cJSON *object)
 {
 	const char *text =
@@ -107,7 +110,10 @@ static void read_replicas(const cJSON *object, struct owner *owner)
 	owner->replicas = owner->replicas_known ? replicas : 0;
 }
 
-/* The user's own Secret, which the servers get as a variable; else the one that the chart's job creates. */
+/*
+ * Detects HashiCorp's chart and finds the Secret with the management token. That is the user's own Secret if the
+ * servers reference one in a variable, and otherwise the Secret that the chart's job creates.
+ */
 static void read_chart(const cJSON *object, struct owner *owner)
 {
 	const char *name = json_string_at(object, "metadata.name");

@@ -11,7 +11,7 @@
 #define NO_PARTITION "server.updatePartition=0"
 
 static const struct {
-	const char *undoing; /* what sets a change back */
+	const char *undoing; /* The event that reverts a change. */
 	const char *pause;
 } habits[] = {
 	[OWNER_HELM] = { "the next `helm upgrade`", NULL },
@@ -27,7 +27,10 @@ bool owner_takes_helm(const struct cluster_state *state)
 	return state->owner.kind == OWNER_HELM && !(state->connection && state->connection->is_beyond_helm);
 }
 
-/* Without --version Helm would change to the newest chart, and with it to another Consul. values may be NULL. */
+/*
+ * Returns the `helm upgrade` command that sets values, which may be NULL. The command includes --version, because Helm
+ * would otherwise switch to the newest chart, and therefore to another Consul version.
+ */
 static char *helm_upgrade(const struct cluster_state *state, const char *values)
 {
 	const struct owner *owner = &state->owner;
@@ -104,7 +107,10 @@ int owner_fail_reverted(const struct owner *owner, const char *set_name, const c
 
 /* --------------------------------------------------------------------------------------------- size */
 
-/* The number is a part of the pods' checksum: without a partition Kubernetes would restart all servers. */
+/*
+ * The values include a partition, because the replica count is part of the pods' configuration checksum. Without a
+ * partition, Kubernetes would restart all servers.
+ */
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running)
 {
 	_cleanup_free_ char *expect =
@@ -131,7 +137,10 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 	return buf_detach(&text);
 }
 
-/* With the value client.join, the agents' template does not depend on the number of servers. */
+/*
+ * Returns true if the agents' template lists each server. If the Helm value client.join is set, the template does not
+ * depend on the number of servers.
+ */
 static bool joins_each_server(const struct inventory_workload *workload)
 {
 	_cleanup_strv_ struct strv addresses = STRV_INIT;
@@ -232,7 +241,10 @@ void owner_advice_upgrade(const struct cluster_state *state, const char *image, 
 	owner_advice_pause(&state->owner, lines);
 }
 
-/* " (1.7.x)"; "" where the number is not known. Source: "Consul on Kubernetes version compatibility". New string. */
+/*
+ * Returns the chart's release series for a Consul version as a new string, such as " (1.7.x)", or "" if it is unknown.
+ * Source: "Consul on Kubernetes version compatibility".
+ */
 static char *chart_line(int64_t major, int64_t minor)
 {
 	enum { OF_CHART_1_0 = 14, OF_CHART_1_7 = 21 };
@@ -296,7 +308,10 @@ static void add_client_steps(const struct cluster_state *state, struct strv *lin
 		strv_addf(lines, RESTART_COMMAND_INDENT "%s", *step);
 }
 
-/* The chart signs with the first certificate of caCert. Its agents get their certificates when they start. */
+/*
+ * Adds the steps that rotate the CA. The chart signs with the first certificate in caCert, and its agents get their
+ * certificates when they start.
+ */
 static void rotate_authority(const struct cluster_state *state, struct strv *lines)
 {
 	const struct owner *owner = &state->owner;

@@ -5,18 +5,24 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* Most bytes of one variable's value: variables that refer to others could grow without limit. */
+/*
+ * This limits the size of one variable's value in bytes, because variables that refer to each other could grow without
+ * limit.
+ */
 #define PARSE_MAX ((size_t)64 * 1024)
 
-/* The images have their configuration there, and also write settings from the environment. */
+/*
+ * These are the default directories of the images. The entrypoints also write settings from environment variables into
+ * the configuration directory.
+ */
 #define OFFICIAL_CONFIG_DIR "/consul/config"
 #define OFFICIAL_DATA_DIR   "/consul/data"
 #define BITNAMI_CONFIG_DIR  "/opt/bitnami/consul/conf"
 
-/* With the entrypoint of Bitnami's image. */
+/* This directory contains the entrypoint of Bitnami's image. */
 #define BITNAMI_SCRIPTS "/opt/bitnami/scripts/consul/"
 
-/* Scripts in scripts. */
+/* This limits the nesting of scripts inside scripts. */
 enum { DEPTH_MAX = 4 };
 
 void agent_command_release(struct agent_command *command)
@@ -61,7 +67,10 @@ const char *agent_command_variable(const struct agent_command *command, const ch
 	return str_equal(value, unknown) ? NULL : value;
 }
 
-/* Kubernetes replaces $(NAME) by its value, and $$ by $; a name that it does not know stays. */
+/*
+ * Expands text as Kubernetes does: $(NAME) becomes the variable's value, and $$ becomes $. A reference to an undefined
+ * variable is left unchanged.
+ */
 static char *expand(const struct agent_command *command, const char *text)
 {
 	_cleanup_buf_ struct buf out = BUF_INIT(PARSE_MAX);
@@ -105,7 +114,10 @@ static void read_env_from(const struct kube_env_from *from, const cJSON *config_
 	}
 }
 
-/* Kubernetes does not expand values of ConfigMaps. NULL: there is no such key, and so no variable. */
+/*
+ * Returns the value of an env entry as a new string. As in Kubernetes, a value from a ConfigMap is not expanded.
+ * Returns NULL if the ConfigMap does not have the key, in which case the variable is not set.
+ */
 static char *value_of(const struct kube_env *env, const cJSON *config_maps, struct agent_command *command)
 {
 	const cJSON *config_map = NULL, *value;
@@ -120,7 +132,10 @@ static char *value_of(const struct kube_env *env, const cJSON *config_maps, stru
 	return cJSON_IsString(value) ? xstrdup(value->valuestring) : NULL;
 }
 
-/* The later value of a variable counts: env after envFrom. */
+/*
+ * Reads the container's environment. env is read after envFrom, because the last definition of a variable takes
+ * precedence.
+ */
 static void read_environment(const struct kube_container *container, const cJSON *config_maps,
                              struct agent_command *command)
 {
@@ -145,7 +160,9 @@ static const char *base_name(const char *path)
 	return slash ? slash + 1 : path;
 }
 
-/* By the "consul" of "docker.io/hashicorp/consul:1.8.7@sha256:…" */
+/*
+ * The image is recognized by its last path component, such as "consul" in "docker.io/hashicorp/consul:1.8.7@sha256:…".
+ */
 bool agent_command_is_official(const char *image)
 {
 	_cleanup_free_ char *name = image ? xstrndup(base_name(image), strcspn(base_name(image), ":@")) : NULL;
@@ -154,7 +171,10 @@ bool agent_command_is_official(const char *image)
 	       (str_equal(name, "consul") || str_equal(name, "consul-enterprise"));
 }
 
-/* Also a copy in another registry: the volume or the variables of Bitnami's chart show it. */
+/*
+ * Returns true for Bitnami's image. A copy in another registry is recognized by the volume mounts or the variables of
+ * Bitnami's chart.
+ */
 static bool is_bitnami(const struct kube_container *container)
 {
 	if (!container->image || !strstr(container->image, "consul"))
@@ -165,13 +185,13 @@ static bool is_bitnami(const struct kube_container *container)
 	return strstr(container->image, "bitnami") || kube_container_env(container, "BITNAMI_DEBUG");
 }
 
-/* Its name or its image has "consul" in it. */
+/* Returns true if the container is named "consul" or its image name contains "consul". */
 static bool is_about_consul(const struct kube_container *container)
 {
 	return str_equal(container->name, "consul") || (container->image && strstr(container->image, "consul"));
 }
 
-/* Flags that the agents of other programs do not have. */
+/* Returns true if words contains a flag that is specific to Consul, unlike the flags of other programs' agents. */
 static bool has_flag_of_consul(char *const *words)
 {
 	static const char *const flags[] = { "-server", "-bootstrap-expect", "-retry-join", "-advertise" };
@@ -192,7 +212,7 @@ static bool is_assignment(const char *word)
 	return name > 0 && word[name] == '=';
 }
 
-/* Skips words before a command that do not change which command runs. */
+/* Skips the leading words that do not change which command runs, such as "exec" or a variable assignment. */
 static char *const *skip_prefix(char *const *words)
 {
 	static const char *const plain[] = { "exec",  "nohup", "env",  "command", "time",      "if",
@@ -211,7 +231,7 @@ static char *const *skip_prefix(char *const *words)
 	return words;
 }
 
-/* The first agent that is started counts. */
+/* Records the flags of the agent. If a script starts several agents, only the first is recorded. */
 static void take_flags(char *const *words, struct agent_command *command)
 {
 	command->start = AGENT_START_KNOWN;
@@ -219,7 +239,7 @@ static void take_flags(char *const *words, struct agent_command *command)
 		strv_add(&command->flags, *words);
 }
 
-/* The value of a variable that the entrypoint has a default for. */
+/* Returns the value of a variable, or the entrypoint's default (other) if the value is empty or unknown. */
 static const char *variable_or(const struct agent_command *command, const char *name, const char *other)
 {
 	const char *value = agent_command_variable(command, name);
@@ -227,7 +247,10 @@ static const char *variable_or(const struct agent_command *command, const char *
 	return str_is_empty(value) ? other : value;
 }
 
-/* The official image's entrypoint, which adds its directories if the words begin with "agent". */
+/*
+ * Emulates the entrypoint of the official image, which adds its directories as flags if the words begin with "agent" or
+ * with a flag. Returns false otherwise.
+ */
 static bool read_entrypoint(char *const *words, struct agent_command *command)
 {
 	bool is_agent = str_equal(*words, "agent");
@@ -244,7 +267,10 @@ static bool read_entrypoint(char *const *words, struct agent_command *command)
 	return true;
 }
 
-/* Whether the words start an agent, with the entrypoint or without. The first agent counts. */
+/*
+ * Returns true if the words start an agent, either directly or through the entrypoint. Only the flags of the first
+ * agent are recorded.
+ */
 static bool read_agent(char *const *words, struct agent_command *command, bool by_entrypoint)
 {
 	if (by_entrypoint && (!*words || !(str_equal(*words, "agent") || **words == '-')))
@@ -279,7 +305,10 @@ static const char *variable_of_script(void *context, const char *name)
 
 static void read_words(char *const *words, int depth, struct agent_command *command);
 
-/* Loops and conditions are not evaluated: if there are several agents, any of them may start. */
+/*
+ * Looks for agent commands in a shell script. Loops and conditions are not evaluated, so if there are several agent
+ * commands, any of them may run.
+ */
 static void read_script(const char *text, int depth, struct agent_command *command)
 {
 	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
@@ -298,7 +327,10 @@ static void read_script(const char *text, int depth, struct agent_command *comma
 	}
 }
 
-/* The first word after the script of `sh -c` becomes $0, and the others become "$@". */
+/*
+ * Records the arguments after the script of `sh -c` that the script does not use. The first argument becomes $0, and
+ * the others become "$@".
+ */
 static void note_unused_arguments(char *const *script, struct agent_command *command)
 {
 	static const char *const first[] = { "$0", "${0", NULL };
@@ -309,7 +341,9 @@ static void note_unused_arguments(char *const *script, struct agent_command *com
 			strv_add(&command->after_script, script[i]);
 }
 
-/* Returns the words of `sh -ec SCRIPT ARGUMENT…` from the script on, or NULL. */
+/*
+ * For `sh -ec SCRIPT ARGUMENT…`, returns the words starting at SCRIPT. Returns NULL if the shell has no inline script.
+ */
 static char *const *script_of_shell(char *const *words)
 {
 	bool has_script = false;
@@ -332,8 +366,8 @@ static bool has_server_flag(char *const *words)
 }
 
 /*
- * A server's command among the arguments of another: `with-secrets -- consul agent -server`. NULL: there is none.
- * Without the flag the kind of agent is not known, since the other command may add settings.
+ * Returns a server command that is passed as arguments to a wrapper, as in `with-secrets -- consul agent -server`, or
+ * NULL. The -server flag is required. Without it the kind of agent is unknown, because the wrapper may add settings.
  */
 static char *const *find_wrapped(char *const *words)
 {
@@ -349,7 +383,10 @@ static char *const *find_wrapped(char *const *words)
 	return NULL;
 }
 
-/* Changes nothing if these words start no agent, or a second one. */
+/*
+ * Interprets one command. The recorded flags do not change if the words start no agent, or if an agent was already
+ * found.
+ */
 static void read_words(char *const *words, int depth, struct agent_command *command)
 {
 	static const char *const shells[] = { "sh", "bash", "ash", "dash", NULL };
@@ -385,7 +422,10 @@ static void read_words(char *const *words, int depth, struct agent_command *comm
 		read_words(words, depth + 1, command);
 }
 
-/* The image's entrypoint gets args; without args, the image's defaults. */
+/*
+ * Interprets a container without a command. The image's entrypoint receives args, or the image's default arguments if
+ * args is empty.
+ */
 static void read_args(const struct kube_container *container, char *const *args, struct agent_command *command)
 {
 	char dev[] = "-dev", client[] = "-client=0.0.0.0", *const nothing_given[] = { dev, client, NULL };

@@ -21,7 +21,7 @@ static bool is_configuration(const char *name)
 	return str_ends_with(name, ".json") || str_ends_with(name, ".hcl");
 }
 
-/* Without slashes at its end. */
+/* Returns a copy of path without trailing slashes. */
 static char *clean_path(const char *path)
 {
 	size_t length = strlen(path);
@@ -31,7 +31,10 @@ static char *clean_path(const char *path)
 	return xstrndup(path, length);
 }
 
-/* Whether Consul reads the file for path: it is path, or a configuration file in that directory. */
+/*
+ * Returns true if Consul reads file when it is given path. The file must be path itself, or a configuration file
+ * directly in that directory.
+ */
 static bool is_read(const char *file, const char *path)
 {
 	const char *slash = strrchr(file, '/');
@@ -80,7 +83,7 @@ static void add_file(struct finding_files *finding, const char *file, const char
 		agent_files_add(finding->files, name, place, text->valuestring);
 }
 
-/* One key of the ConfigMap, which is the file name in the volume. */
+/* Adds one key of a ConfigMap. name is the key's file name in the volume. */
 static void add_key(struct finding_files *finding, const struct kube_mount *mount, const char *config_map,
                     const char *name, const cJSON *text)
 {

@@ -1,6 +1,6 @@
 /*
- * An agent's configuration is read in Consul's order, and a later value wins: files first (-config-dir, -config-file,
- * CONSUL_LOCAL_CONFIG), then the other flags, then -hcl.
+ * This file reads an agent's configuration in the same order as Consul, where a later value overrides an earlier one.
+ * Files come first (-config-dir, -config-file, CONSUL_LOCAL_CONFIG), then the other flags, and then -hcl.
  *
  * Sources: Consul's agent configuration reference; agent/config/builder.go and flags.go.
  */
@@ -16,15 +16,17 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* A number that only the container knows: "$(echo $peers | wc -w)". */
+/* This value stands for a number that is known only at run time, such as "$(echo $peers | wc -w)". */
 #define AGENT_CONFIG_OPEN INT64_MIN
 
-/* Values that are not set are -1, 0 (ports and expect) or NULL. Owns its strings, which may be open
- * (agent_command_is_open). */
+/*
+ * This struct holds the merged configuration. Unset values are -1 or NULL, except that unset ports and expect are 0.
+ * The struct owns its strings, which may contain unexpanded variables (agent_command_is_open).
+ */
 struct agent_config {
 	int64_t server;
 	bool dev;
-	int64_t http_port; /* -1: switched off */
+	int64_t http_port; /* -1 if disabled. */
 	int64_t https_port;
 	char *client_addr;
 	char *http_addr; /* addresses.http */
@@ -35,12 +37,12 @@ struct agent_config {
 	char *cert_file;
 	char *key_file;
 	char *data_dir;
-	int64_t expect;     /* bootstrap is the same as 1 */
+	int64_t expect;     /* The setting bootstrap is stored as 1. */
 	char *expect_place; /* "-bootstrap-expect=3", "server.json in configmap/registry" */
 	int64_t mesh;
 
-	struct strv missing; /* ConfigMaps that may have more, and were not read */
-	bool hidden;         /* there may be more configuration, in the image, a Secret or a script */
+	struct strv missing; /* The ConfigMaps that may contain more configuration but were not read. */
+	bool hidden;         /* There may be more configuration in the image, a Secret or a script. */
 };
 
 #define AGENT_CONFIG_INIT                                                                                              \
@@ -48,10 +50,10 @@ struct agent_config {
 		.server = -1, .verify_incoming = -1, .verify_incoming_https = -1                                       \
 	}
 
-/* Bitnami's image has its data there; earlier versions in a directory below it. */
+/* Bitnami's image stores its data in this directory. Earlier versions of the image use a subdirectory. */
 #define BITNAMI_DATA_DIR "/bitnami/consul"
 
-/* It is empty in the official image. */
+/* This directory is empty in the official image. */
 #define OFFICIAL_CONFIG_DIR "/consul/config"
 
 enum { PORT_MAX = 65535 };
@@ -74,7 +76,10 @@ static void agent_config_release(struct agent_config *config)
 
 /* ------------------------------------------------------------------------------------ one configuration */
 
-/* Consul takes a list of one object for that object: HCL makes such lists. */
+/*
+ * Returns the setting at a dot-separated path. Like Consul, it treats a list of one object as that object, because
+ * parsing HCL produces such lists.
+ */
 static const cJSON *find(const cJSON *config, const char *path)
 {
 	_cleanup_strv_ struct strv keys = STRV_INIT;
@@ -96,7 +101,7 @@ static void take_text(const cJSON *config, const char *path, char **target)
 		replace_string(target, xstrdup(value->valuestring));
 }
 
-/* Consul takes "true" and 1 for true, too. */
+/* Reads a boolean setting. Like Consul, it also accepts the string "true" and the number 1. */
 static void take_bool(const cJSON *config, const char *path, int64_t *target)
 {
 	const cJSON *value = find(config, path);
@@ -127,7 +132,7 @@ static bool take_number(const cJSON *config, const char *path, int64_t *target)
 	return str_to_int64(value->valuestring, target) == 0;
 }
 
-/* bootstrap_expect 0 is the same as none: then "bootstrap" counts. */
+/* Reads bootstrap_expect. The value 0 is equivalent to unset, and the setting "bootstrap" then applies. */
 static void take_expect(const cJSON *config, const char *place, struct agent_config *ret)
 {
 	int64_t expect = 0, alone = 0;
@@ -168,7 +173,10 @@ static void take_config(const cJSON *config, const char *place, struct agent_con
 	take_expect(config, place, ret);
 }
 
-/* If Consul cannot read the text, the agent does not start. */
+/*
+ * Merges one configuration text into ret. If the text cannot be parsed, the configuration is marked as incomplete. An
+ * agent does not start with a text that Consul cannot parse.
+ */
 static void take_fragment(const char *text, const char *place, struct agent_config *ret)
 {
 	_cleanup_json_ cJSON *config = NULL;
@@ -208,7 +216,7 @@ static bool has_file(const struct agent_files *files, const char *name)
 	return false;
 }
 
-/* The files of path, and those that the entrypoint writes there. */
+/* Merges the files at path, including the files that the entrypoint writes there. */
 static void take_files(const struct agent_volumes *where, const struct agent_command *command, const char *path,
                        struct agent_config *ret)
 {
@@ -238,8 +246,8 @@ static void take_files(const struct agent_volumes *where, const struct agent_com
 
 struct flag {
 	const char *name;
-	const char *key; /* in a configuration file; NULL: none */
-	bool is_switch;  /* without a value it means true */
+	const char *key; /* The corresponding key in a configuration file, or NULL. */
+	bool is_switch;  /* The flag means true if it has no value. */
 };
 
 static const struct flag flags[] = {
@@ -272,7 +280,7 @@ static const struct flag *flag_of(const char *word, const char **ret_value)
 	return NULL;
 }
 
-/* Calls take for each known flag with its value: "-x=VALUE" or "-x VALUE". */
+/* Calls take for each known flag and its value, which is written as "-x=VALUE" or "-x VALUE". */
 static void each_flag(const struct agent_command *command, take_flag_fn *take, void *context)
 {
 	for (size_t i = 0; i < command->flags.count; i++) {
@@ -337,7 +345,7 @@ static void take_hcl_flag(void *context, const struct flag *flag, const char *va
 
 /* ------------------------------------------------------------------------------------------- all of it */
 
-/* Fills an AGENT_CONFIG_INIT for a command whose start is known. */
+/* Reads the whole configuration into ret, which must be AGENT_CONFIG_INIT. command->start must be AGENT_START_KNOWN. */
 static void agent_config_read(const struct agent_volumes *where, const struct agent_command *command,
                               struct agent_config *ret)
 {
@@ -364,9 +372,9 @@ void agent_settings_release(struct agent_settings *settings)
 
 /* -------------------------------------------------------------------------------------------- where */
 
-/* From CONSUL_HTTP_ADDR of the container, which the consul command in it uses. */
+/* A hint is the address in the container's CONSUL_HTTP_ADDR, which the consul command in that container uses. */
 struct hint {
-	int64_t port; /* of this pod's agent; 0: not known */
+	int64_t port; /* The port of this pod's agent, or 0 if unknown. */
 	bool https;
 	bool on_pod_address;
 };
@@ -378,7 +386,7 @@ static bool is_loopback(const char *host)
 	return str_is_one_of(host, names);
 }
 
-/* "$(POD_IP)", a variable that Kubernetes sets. */
+/* Returns true if host is a reference such as "$(POD_IP)" to a variable that Kubernetes sets to the pod's address. */
 static bool is_pod_address(const struct kube_container *container, const char *host)
 {
 	ARRAY_FOR_EACH (env, container->env, container->env_count) {
@@ -390,7 +398,9 @@ static bool is_pod_address(const struct kube_container *container, const char *h
 	return false;
 }
 
-/* An address outside the pod belongs to another agent. */
+/*
+ * Parses the container's CONSUL_HTTP_ADDR. An address outside the pod is ignored, because it belongs to another agent.
+ */
 static struct hint hint_of(const struct kube_container *container, const struct agent_command *command)
 {
 	const char *address = agent_command_variable(command, "CONSUL_HTTP_ADDR");
@@ -429,7 +439,10 @@ static bool has_port(const struct kube_container *container, int64_t number)
 	return false;
 }
 
-/* If the configuration does not have the ports: part of it may be in the image, or in a Secret. */
+/*
+ * Guesses the ports that the visible configuration does not set. Part of the configuration may be in the image or in a
+ * Secret.
+ */
 static void guess_ports(const struct kube_container *container, const struct hint *hint,
                         struct agent_settings *settings)
 {
@@ -467,7 +480,10 @@ static void take_ports(const struct kube_container *container, const struct agen
 	settings->prefers_https = hint->https && hint->port == settings->https_port;
 }
 
-/* Consul's default is the loopback address. There may be several addresses, and templates. */
+/*
+ * Returns true if an agent with this address setting accepts loopback connections, which is Consul's default. The
+ * setting can contain several addresses and templates.
+ */
 static bool is_on_loopback(const char *address)
 {
 	static const char *const words[] = { "127.", "localhost", "0.0.0.0", "::", "GetAllInterfaces", NULL };
@@ -483,7 +499,10 @@ static void take_address(const struct agent_config *config, struct agent_setting
 	settings->on_pod_address = !is_on_loopback(address ? address : config->client_addr);
 }
 
-/* If only the container knows the environment, it is assumed to be right. */
+/*
+ * Determines whether the consul command in the container can reach the agent. If CONSUL_HTTP_ADDR is known only at run
+ * time, it is assumed to be correct.
+ */
 static void take_cli(const struct agent_command *command, const struct agent_config *config, const struct hint *hint,
                      struct agent_settings *settings)
 {
@@ -500,7 +519,7 @@ static void take_cli(const struct agent_command *command, const struct agent_con
 
 /* -------------------------------------------------------------------------------------- one container */
 
-/* Takes the value, unless only the container knows it. */
+/* Moves the string out of *value and returns it. Returns NULL if the string is unset or known only at run time. */
 static char *take_known(char **value)
 {
 	return *value && !agent_command_is_open(*value) ? TAKE(*value) : NULL;
@@ -559,7 +578,7 @@ static void read_container(const struct agent_source *source, const struct kube_
 
 /* ------------------------------------------------------------------------------------- all containers */
 
-/* How certain it is that this container runs the server. */
+/* Returns a score for how likely this container is to run the server. */
 static int rank_of(const struct agent_source *source, const struct agent_settings *settings)
 {
 	static const int ranks[] = { [AGENT_NONE] = 0, [AGENT_CLIENT] = 1, [AGENT_UNKNOWN] = 2, [AGENT_SERVER] = 3 };
@@ -572,7 +591,7 @@ static int rank_of(const struct agent_source *source, const struct agent_setting
 	return rank;
 }
 
-/* The container with the highest rank. If two have it, it is not known which one runs the agent. */
+/* The container with the highest score is chosen. If there is a tie, the agent's container is unknown. */
 void agent_settings_read(const struct agent_source *source, struct agent_settings *ret)
 {
 	int highest = -1;
@@ -634,7 +653,10 @@ struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings 
 	return agent_endpoint_of(agent);
 }
 
-/* TLS is not verified: both ends are in the pod. */
+/*
+ * Adds the variables that point the consul command to the agent. The certificate is not verified, because both ends of
+ * the connection are in the same pod.
+ */
 static void add_address(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
 {
 	struct agent_endpoint endpoint = agent_endpoint_of(agent);

@@ -12,7 +12,7 @@
 
 /* ----------------------------------------------------------------------------------- configuration */
 
-/* 0: it has none. */
+/* Returns the bootstrap_expect value of a configuration, or 0 if it has none. */
 static int64_t number_in(const cJSON *config)
 {
 	int64_t number = json_int_at(config, KEY_EXPECT, 0);
@@ -31,7 +31,10 @@ int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err)
 	return json_parse(text->valuestring, strlen(text->valuestring), ret_config, err);
 }
 
-/* False: it has no number. err is set if it cannot be read. */
+/*
+ * Reads the value from the ConfigMap. Returns false if the ConfigMap has no value, and also sets expect->err if it
+ * cannot be parsed.
+ */
 static bool read_config_map(const cJSON *config_map, struct expect_state *expect)
 {
 	_cleanup_json_ cJSON *config = NULL;
@@ -54,7 +57,7 @@ char *expect_apply(const struct cluster_state *seen, int64_t expect)
 	_cleanup_json_ cJSON *config = cJSON_Duplicate(current->config, true), *object = NULL;
 	_cleanup_free_ char *text = NULL;
 
-	/* Replaced in its place, so that the text is the same that deploy renders. */
+	/* The key keeps its position, so that the text is identical to the text that deploy renders. */
 	if (json_get(config, KEY_EXPECT))
 		cJSON_ReplaceItemInObjectCaseSensitive(config, KEY_EXPECT, json_int(expect));
 	else
@@ -69,7 +72,10 @@ char *expect_apply(const struct cluster_state *seen, int64_t expect)
 
 /* --------------------------------------------------------------------------------------- pod template */
 
-/* "-bootstrap-expect=1 of container consul in statefulset/registry", "server.json in configmap/registry" */
+/*
+ * Returns where the value is set, such as "-bootstrap-expect=1 of container consul in statefulset/registry" or
+ * "server.json in configmap/registry".
+ */
 static char *place_of(const struct cluster_state *state)
 {
 	const struct agent_settings *agent = &state->agent;
@@ -80,7 +86,7 @@ static char *place_of(const struct cluster_state *state)
 	                 state->set.name);
 }
 
-/* From the configuration of a new pod. */
+/* Reads the value from the pod template, which a new pod would use. Returns false if the value is unset or unknown. */
 static bool read_template(const struct cluster_state *state, struct expect_state *expect)
 {
 	replace_string(&expect->place, place_of(state));
@@ -104,7 +110,10 @@ static bool read_tags(const struct server *leader, struct expect_state *expect)
 	return false;
 }
 
-/* For a cluster that deploy made. True: look no further, whether the number is known or not. */
+/*
+ * Reads the value for a cluster that deploy created. Returns true if no other source should be tried, even if the value
+ * is unknown.
+ */
 static bool read_ours(const struct kube_call *config_map, struct expect_state *expect)
 {
 	if (err_is_set(&config_map->err)) {

@@ -18,7 +18,10 @@ static const struct kube_volume *volume_of(const struct server *server, const st
 	return kube_volume_find(server->pod.volumes, server->pod.volume_count, mount->volume);
 }
 
-/* Whether a volume could have the data, wherever the data directory is. */
+/*
+ * Returns true if the container mounts any writable volume that could contain the data, regardless of the path of the
+ * data directory.
+ */
 static bool has_writable_volume(const struct server *server)
 {
 	const struct kube_container *container = server->container;
@@ -33,8 +36,9 @@ static bool has_writable_volume(const struct server *server)
 }
 
 /*
- * No volume is mounted at the data directory. That is certain only if the agent or its complete configuration has the
- * data directory, or if no other volume could have the data.
+ * Returns the kind for a server with no volume mounted at its assumed data directory. The data is certain to be in the
+ * container only if the agent or its complete configuration confirms that directory, or if no other volume could
+ * contain the data.
  */
 static enum data_volume_kind judge_unmounted(const struct server *server)
 {
@@ -106,7 +110,10 @@ const struct kube_claim *data_volume_claim(const struct cluster_state *state, co
 {
 	if (server->has_pod)
 		return cluster_state_claim_by_name(state, data_volume_of(state, server).claim);
-	/* A claim template has the name of its volume. */
+	/*
+	 * The PVC's name is derived from another server's volume, because a volumeClaimTemplate has the same name as
+	 * its volume.
+	 */
 	for (size_t i = 0; i < state->server_count; i++) {
 		struct data_volume home = data_volume_of(state, &state->servers[i]);
 		_cleanup_free_ char *name = home.claim ? xasprintf("%s-%s", home.volume, server->name) : NULL;

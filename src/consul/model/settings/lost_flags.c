@@ -2,10 +2,13 @@
 
 #include "util/format.h"
 
-/* The name of a real flag is shorter, so a longer word is not printed. */
+/* Real flag names are shorter than this limit. A longer word is not treated as a flag, and is not printed. */
 #define NAME_MAX_BYTES ((size_t)30)
 
-/* A flag that is in neither list may or may not take a value, so nothing is concluded from the word after it. */
+/*
+ * These lists contain the flags without a value and the flags with a value. A flag that is in neither list may or may
+ * not take a value, so the word after it is not checked.
+ */
 static const char *const switches[] = { "-server",
 	                                "-dev",
 	                                "-bootstrap",
@@ -37,7 +40,7 @@ char *flag_name(const char *word)
 	return xasprintf("-%.*s", (int)length, name);
 }
 
-/* Adds "FLAGS do not reach Consul: REASON" if there are flags among the words from first on. */
+/* Adds the sentence "FLAGS do not reach Consul: REASON" if words contains any flags at index first or later. */
 static void add_lost(const struct strv *words, size_t first, const char *reason, struct strv *sentences)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -54,7 +57,10 @@ static void add_lost(const struct strv *words, size_t first, const char *reason,
 		strv_addf(sentences, "%s %s not reach Consul: %s", list, names.count == 1 ? "does" : "do", reason);
 }
 
-/* Describes the word at index, which is not a flag. previous is the name of the last flag before it, or NULL. */
+/*
+ * Reports the flags that are lost because the word at index is not a flag. previous is the name of the last flag before
+ * that word, or NULL.
+ */
 static void describe_operand(const struct strv *flags, size_t index, const char *previous, struct strv *sentences)
 {
 	_cleanup_free_ char *reason =
@@ -65,7 +71,7 @@ static void describe_operand(const struct strv *flags, size_t index, const char 
 	add_lost(flags, index, reason, sentences);
 }
 
-/* Reads the agent's arguments as Consul does. */
+/* Parses the agent's arguments in the same way as Consul, and reports the flags that are lost. */
 static void describe_arguments(const struct strv *flags, struct strv *sentences)
 {
 	_cleanup_free_ char *previous = NULL;

@@ -12,14 +12,14 @@ struct reader {
 	shell_script_variable_fn *variable;
 	void *context;
 	struct shell_script *script;
-	struct strv variables; /* set by the script: "NAME=VALUE" */
-	struct strv marks;     /* the words that end the here-documents after this line */
-	struct strv words;     /* of the current command */
+	struct strv variables; /* The script's assignments, as "NAME=VALUE". */
+	struct strv marks;     /* The delimiters of the here-documents that follow this line. */
+	struct strv words;     /* The words of the current command. */
 	struct buf word;
 	size_t expanded;
-	bool in_word;   /* there is a word, maybe "" */
+	bool in_word;   /* A word has started, although it may be empty. */
 	bool is_target; /* the word belongs to a redirection, not to the command */
-	bool is_mark;   /* the word ends a here-document */
+	bool is_mark;   /* The word is the delimiter of a here-document. */
 };
 
 void shell_script_release(struct shell_script *script)
@@ -42,7 +42,7 @@ static size_t name_length(const char *text)
 
 /* ---------------------------------------------------------------------------------------- variables */
 
-/* The words set variables if all are assignments, maybe after "export". */
+/* Records the current command's variables if it consists only of assignments, optionally preceded by "export". */
 static void take_variables(struct reader *reader)
 {
 	size_t first = str_equal(reader->words.items[0], "export") ? 1 : 0;
@@ -104,7 +104,7 @@ static void end_command(struct reader *reader)
 	reader->words = (struct strv)STRV_INIT;
 }
 
-/* Without quotes, a value with white space is several words. */
+/* Appends the value of a variable. If it is not quoted, whitespace splits the value into several words. */
 static void add_value(struct reader *reader, const char *value, bool is_quoted)
 {
 	for (; *value; value++) {
@@ -118,7 +118,10 @@ static void add_value(struct reader *reader, const char *value, bool is_quoted)
 
 /* ---------------------------------------------------------------------------------------- expansions */
 
-/* The length of $(…) or ${…}; of the rest of the text if it does not end. Ignores quotes. */
+/*
+ * Returns the length of the $(…) or ${…} at the start of text, or the length of the whole text if the bracket is not
+ * closed. Quotes are ignored.
+ */
 static size_t bracket_length(const char *text)
 {
 	char open = text[1], close = open == '(' ? ')' : '}';
@@ -132,7 +135,10 @@ static size_t bracket_length(const char *text)
 	return length;
 }
 
-/* The length of "$NAME", "${NAME}" or "${NAME:-otherwise}"; 0: something else. */
+/*
+ * Parses "$NAME", "${NAME}" or "${NAME:-otherwise}" at the start of text and returns its length. Returns 0 for any
+ * other text.
+ */
 static size_t variable_length(const char *text, char **ret_name, char **ret_otherwise)
 {
 	const char *name = text[1] == '{' ? text + 2 : text + 1;
@@ -178,7 +184,7 @@ static void read_expansion(struct reader *reader, bool is_quoted)
 	reader->at += length;
 }
 
-/* `…` */
+/* Copies a command substitution in backquotes into the word without evaluating it. */
 static void read_backquotes(struct reader *reader)
 {
 	size_t length = 1 + strcspn(reader->at + 1, "`");
@@ -238,7 +244,10 @@ static bool is_number(const struct buf *word)
 	return strspn(buf_text(word), "0123456789") == word->len;
 }
 
-/* ">FILE", "2>&1", "<<END": the next word does not belong to the command. */
+/*
+ * Reads a redirection operator, as in ">FILE", "2>&1" or "<<END". The next word is its target and does not belong to
+ * the command.
+ */
 static void read_redirection(struct reader *reader)
 {
 	bool is_document = str_starts_with(reader->at, "<<") && !str_starts_with(reader->at, "<<<");
@@ -255,7 +264,7 @@ static void read_redirection(struct reader *reader)
 	reader->is_mark = is_document;
 }
 
-/* After the end of a line: skips its here-documents. */
+/* Skips the here-documents that follow the line that has just ended. */
 static void skip_documents(struct reader *reader)
 {
 	for (size_t i = 0; i < reader->marks.count; i++) {

@@ -15,7 +15,7 @@ DEFINE_POINTER_CLEANUP(X509_STORE_CTX *, X509_STORE_CTX_free)
 
 /* ------------------------------------------------------------------------------------ reading */
 
-/* "CN=server.dc1.consul,O=example": in the order of RFC 2253, with UTF-8 unchanged. */
+/* Returns a name such as "CN=server.dc1.consul,O=example", in the order of RFC 2253 and with UTF-8 left unescaped. */
 static char *name_text(const X509_NAME *name)
 {
 	_cleanup_bio_ BIO *bio = BIO_new(BIO_s_mem());
@@ -74,7 +74,7 @@ static void add_dns_name(struct strv *names, const ASN1_STRING *value)
 	size_t length = (size_t)ASN1_STRING_length(value);
 	_cleanup_free_ char *copy = NULL;
 
-	/* A NUL in a name is an attack: ignore the name. */
+	/* A name with an embedded NUL byte is ignored, because that is a known way to spoof names. */
 	if (length == 0 || length > PARSE_MAX || memchr(bytes, '\0', length))
 		return;
 	copy = xstrndup(bytes, length);
@@ -138,7 +138,7 @@ int certificate_read(const char *pem, struct certificate *ret, struct err *err)
 void certificate_release(struct certificate *certificate)
 {
 	free(certificate->subject);
-	free_secret(certificate->pem); /* a key may follow the certificate */
+	free_secret(certificate->pem); /* A private key may follow the certificate. */
 	free(certificate->issuer);
 	free(certificate->fingerprint);
 	strv_release(&certificate->names);
@@ -149,7 +149,7 @@ int64_t certificate_days_left(const struct certificate *certificate, int64_t now
 {
 	int64_t left_s = certificate->not_after - now_s;
 
-	/* Rounded down, not towards 0: a second after the end is -1. */
+	/* The result is rounded down instead of toward 0, so one second after expiry is day -1. */
 	return left_s >= 0 ? left_s / CERTIFICATE_DAY_S : -((-left_s - 1) / CERTIFICATE_DAY_S) - 1;
 }
 
@@ -165,7 +165,7 @@ bool certificate_ends_soon(const struct certificate *certificate, int64_t now_s)
 	return certificate->not_after < now_s || certificate->not_after - now_s < certificate_warning_s(certificate);
 }
 
-/* RFC 6125: the wildcard is the whole first label, and matches one label. */
+/* Matches a name as in RFC 6125: a wildcard must be the whole first label, and matches exactly one label. */
 static bool name_matches(const char *pattern, const char *name)
 {
 	const char *rest;
@@ -226,14 +226,20 @@ int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now
 
 /* --------------------------------------------------------------------------------------------- chains */
 
-/* The signature decides only between several: a renewed authority may have the old name, and another key. */
+/*
+ * Returns true if issuer issued the certificate. The signature is checked only if there are several candidates, because
+ * a renewed CA may have the old name but a different key.
+ */
 static bool has_issued(X509 *issuer, X509 *certificate, bool is_only_one)
 {
 	return issuer != certificate && X509_check_issued(issuer, certificate) == X509_V_OK &&
 	       (is_only_one || X509_verify(certificate, X509_get0_pubkey(issuer)) == 1);
 }
 
-/* Of the issuers of certificate in list, or of all if it is NULL: the one that ends last. NULL: there is none. */
+/*
+ * Returns the issuer of certificate in list that expires last, or NULL if there is none. If certificate is NULL, all
+ * items of list are candidates.
+ */
 static X509 *find_lasting(STACK_OF(X509) * list, X509 *certificate)
 {
 	X509 *found = NULL;
@@ -255,8 +261,10 @@ void certificate_chain_release(struct certificate_chain *chain)
 		certificate_release(&chain->items[--chain->count]);
 }
 
-/* Follows the issuers in own until one is in bundle, which becomes *ret_anchor (else NULL). Returns the number of
- * links. */
+/*
+ * Follows the chain of issuers in own until an issuer is found in bundle. Stores that issuer, or NULL, in *ret_anchor.
+ * Returns the number of certificates stored in links.
+ */
 static size_t follow_issuers(STACK_OF(X509) * own, STACK_OF(X509) * bundle, X509 *links[static CERTIFICATE_CHAIN_MAX],
                              X509 **ret_anchor)
 {

@@ -20,7 +20,10 @@ int certificate_failed(struct err *err, const char *what)
 	return err_set(err, ERR_FAILED, "cannot %s: %s", what, reason ? reason : "OpenSSL gives no reason");
 }
 
-/* NULL at the end; *ret_broken: a block that should be a certificate cannot be read. */
+/*
+ * Returns the next certificate, or NULL at the end or on an error. Sets *ret_broken if a certificate block cannot be
+ * parsed.
+ */
 static X509 *next_certificate(BIO *bio, bool *ret_broken)
 {
 	bool asked = false;
@@ -89,7 +92,7 @@ void certificate_add_pem(struct buf *out, X509 *certificate)
 	buf_addn(out, text, (size_t)length);
 }
 
-/* The BIO's memory is wiped when it is freed, and when it grows. */
+/* The key leaves no copies behind, because OpenSSL wipes the BIO's memory when it grows and when it is freed. */
 int certificate_key_pem(EVP_PKEY *key, char **ret_pem, struct err *err)
 {
 	_cleanup_bio_ BIO *bio = open_memory();

@@ -42,7 +42,7 @@ void early_expiry_find(struct early_expiry *expiry, const cJSON *secret, const c
 	*first = (struct certificate)CERTIFICATE_INIT;
 }
 
-/* Returns 0 if the field is missing or invalid. */
+/* Returns the time at path in seconds, or 0 if the field is missing or invalid. */
 static int64_t time_at(const cJSON *object, const char *path)
 {
 	const char *text = json_string_at(object, path);
@@ -77,7 +77,7 @@ char *early_expiry_text(const struct early_expiry *expiry, int64_t now_s)
 	                 expires, expiry->secret_name, expiry->is_scheduled ? "not" : "probably not", renewal);
 }
 
-/* The condition Issuing starts a renewal. `cmctl renew` sets it too, but users may not have cmctl. */
+/* Setting the condition Issuing starts a renewal. `cmctl renew` sets it too, but users may not have cmctl. */
 char *early_expiry_command(const struct early_expiry *expiry, struct command_target target)
 {
 	_cleanup_free_ char *name = expiry->certificate_name ? shell_quote(expiry->certificate_name) : NULL;

@@ -34,7 +34,10 @@ enum encrypted encryption_rpc(const struct server *server)
 	return self->verifies_outgoing ? ENCRYPTED_FULLY : ENCRYPTED_NONE;
 }
 
-/* The port on which the server was asked, or would have been without exec. */
+/*
+ * Returns the encryption of the port on which the server was queried. If exec was used, this is the port that a tunnel
+ * would have used.
+ */
 static enum encrypted https_of(const struct server *server)
 {
 	if (server->view.certificate.known && !server->view.certificate_beside)

@@ -12,7 +12,10 @@ const char *tls_secret_certificate_name(const cJSON *secret)
 	return json_string_at(secret, "metadata.annotations|cert-manager.io/certificate-name");
 }
 
-/* A tool that has also written the labels has only copied the Secret, as a restore does. kubectl stands for a user. */
+/*
+ * A field manager that has also written the plugin's labels has only copied the Secret, as a backup restore does, so it
+ * is not a renewer. A kubectl field manager is treated as a user.
+ */
 const char *tls_secret_renewer(const cJSON *secret)
 {
 	if (tls_secret_certificate_name(secret))
@@ -59,7 +62,10 @@ static int check_key(X509 *leaf, const char *pem, struct err *err)
 	return fits ? 0 : err_set(err, ERR_INVALID, "its key does not fit its certificate");
 }
 
-/* A certificate without that extension has all usages. An intermediate limits those of the leaf. */
+/*
+ * Checks the extended key usage of each certificate in the chain. A certificate without that extension allows all
+ * usages, and an intermediate restricts the usages of the leaf.
+ */
 static int check_usage(STACK_OF(X509) * chain, uint32_t usage, const char *name, struct err *err)
 {
 	for (int i = 0; i < sk_X509_num(chain); i++)
