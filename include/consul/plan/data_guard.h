@@ -1,27 +1,30 @@
 /*
- * consul/plan/data_guard.h - whether a server may be stopped without losing the last copy of Consul's data. Pure.
+ * consul/plan/data_guard.h - checks that a server can be stopped without losing the last copy of Consul's data. Pure.
  *
- * Every step that ends a server's process, deletes its pod, or takes its replica or claim away is checked here: when it
- * is planned, so that the user knows at once, and again right before it is done. It is allowed if one of these is true:
+ * This module checks every step that stops a server's process, deletes its pod, or removes its replica or its PVC. A
+ * step is checked when it is planned, so that the user is informed immediately, and again just before it is performed.
+ * A step is allowed if one of these conditions holds:
  *
- * 1. The data is on a volume that outlives the step (consul/model/settings/data_volume.h).
- * 2. There is no data to lose: the server runs and has none, or the container that had it has ended already. Data with
- *    which Consul does not start counts as data: it may be the only copy left to repair.
- * 3. The other servers have the data: after the step enough voters are alive for a quorum. A majority has everything
- *    that Consul has acknowledged, and only a server that has it can become the leader. These voters must be of the
- *    same cluster, since a server that lost its data may have started a new one. The stopped server returns empty, with
- *    another node id, and copies the data from the leader.
+ * 1. The data is on a volume that survives the step (consul/model/settings/data_volume.h).
+ * 2. There is no data to lose: the server is running and has no data, or the container that had the data has already
+ *    exited. Data with which Consul fails to start is still protected, because it might be the only copy left to
+ *    repair.
+ * 3. The other servers have the data, which means that a quorum of voters is still alive after the step. A majority has
+ *    every write that Consul has acknowledged, and only a server that has these writes can become the leader. These
+ *    voters must belong to the same cluster, because a server that lost its data might have bootstrapped a new cluster.
+ *    The stopped server returns empty, with a new node ID, and copies the data from the leader.
  *
- * Because of 3, a healthy cluster of three servers without volumes can be restarted one server at a time, each a voter
- * again before the next one stops. A single server cannot, nor can any server while there is no quorum. Nor can one of
- * two servers: a single copy would be left.
+ * Because of condition 3, a healthy cluster of three servers without volumes can be restarted one server at a time, if
+ * each server is a voter again before the next server stops. This is not possible for a single server, or while there
+ * is no quorum. It is also refused for two servers, because only one copy would remain.
  *
- * A claim that a server uses is deleted only by 3.
+ * A PVC that a server uses is deleted only under condition 3.
  *
- * A server that restarts without data and with bootstrap_expect 1 would start a separate cluster: refused.
+ * A step is refused if the server would restart without data and with bootstrap_expect 1, because that server would
+ * bootstrap a separate cluster.
  *
- * 3 does not count for a crash. A recovery has no quorum, and its raft/peers.json must outlive the process; and a drill
- * is not worth a copy of the data.
+ * Condition 3 does not apply when the plugin kills a server's process. During a recovery, there is no quorum, and
+ * raft/peers.json must survive the process. A failover test does not justify losing a copy of the data.
  */
 #ifndef CONSUL_DATA_GUARD_H
 #define CONSUL_DATA_GUARD_H
@@ -31,17 +34,21 @@
 #include "util/err.h"
 
 /*
- * 0: the step may be done, as planned from this state. ERR_REFUSED: why not, and how to save the data first.
- * ERR_UNAVAILABLE: this state does not tell; the next one may.
+ * Returns 0 if the step, as planned from this state, is safe for the data. Fails with ERR_REFUSED if it is not, and the
+ * error explains why and how to save the data first. Fails with ERR_UNAVAILABLE if this state has too little
+ * information, in which case a later state might have enough.
  */
 int data_guard_step(const struct cluster_state *state, const struct goal *goal, const struct step *step, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same for a crash: the process of this server ends at once. */
+/* Like data_guard_step, but checks whether this server's process can be killed abruptly. */
 int data_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same for deleting its pod, no matter what the other servers have. */
+/*
+ * Like data_guard_step, but checks whether this server's pod can be deleted without relying on the other servers'
+ * copies of the data.
+ */
 int data_guard_pod(const struct cluster_state *state, const struct server *server, struct err *err)
 	__attribute__((warn_unused_result));
 

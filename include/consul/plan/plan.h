@@ -1,17 +1,21 @@
 /*
- * consul/plan/plan.h - (state, goal) -> the next step, or done, or a wait, or a refusal that names the rule. Pure.
+ * consul/plan/plan.h - computes the next step toward a goal from the observed state. Pure.
  *
- * The plugin stores no state between steps: an interrupted run can be started again, and continues from what the state
- * shows. Each step is checked against these safety rules, here and nowhere else. Removing a dead server requires only a
- * leader, a quorum and agreement (rules 4, 5 and 6). src/manual/safety.md lists the same rules with the same numbers.
+ * The result is one of four decisions: a step, a wait, "done", or a refusal that identifies the violated rule.
  *
- * 1. Every step must leave a quorum: at least as many live voters as the resulting peer set requires.
+ * The plugin stores no state between steps, so an interrupted run can be started again, and continues from the observed
+ * state. Each step is checked against the following safety rules, here and nowhere else. Removing a dead server
+ * requires only a leader, a quorum and agreement (rules 4, 5 and 6). src/manual/safety.md lists the same rules with the
+ * same numbers.
+ *
+ * 1. Every step must preserve the quorum: at least as many voters must be alive as the resulting peer set requires.
  * 2. Only one server changes at a time. The next step waits until every live server shows the previous change in Raft,
  *    all voters are stable, and no rolling update is in progress.
- * 3. A pod counts as deleted only when Kubernetes has removed it: its UID is gone, and it is not just Terminating. Pods
- *    are never force-deleted.
- * 4. A server that could return is not removed from Raft, unless the user specifies it by name. It could return if its pod
- *    exists or its ordinal is within the replicas. An unknown peer may be such a server while one of them is not in Raft.
+ * 3. A pod counts as deleted only when Kubernetes has removed it: its UID no longer exists, and it is not just
+ *    Terminating. Pods are never force-deleted.
+ * 4. A server that could return is not removed from Raft, unless the user specifies it by name. It could return if its
+ *    pod exists or its ordinal is within the replicas. While such a server is missing from Raft, an unknown peer might
+ *    be that server.
  * 5. Nothing changes without a leader that all servers agree on. The servers must also agree on the peer set.
  * 6. A server that does not respond is treated as dead.
  * 7. The last copy of the data is never erased: see consul/plan/data_guard.h.
@@ -19,32 +23,39 @@
  *    consul/plan/start_guard.h.
  * 9. No live server is stopped, and no server is added, while writes are not committed. A server is also not stopped if
  *    the remaining servers could not commit writes.
- * 10. No live server is stopped, and no server is added, while a starting server could not connect to the other servers:
- *     a certificate for RPC has expired, or it would load a CA that did not sign their certificates.
+ * 10. No live server is stopped, and no server is added, while a starting server could not connect to the other
+ *     servers. This is the case if a certificate for RPC has expired, or if the server would load a CA that did not
+ *     sign the other servers' certificates.
  * 11. A voter counts toward the quorum only while the plugin can confirm that it stores committed log entries.
  * 12. The plan reports what applications will lose, and the command preserves whatever can be preserved: see
  *     consul/plan/applications.h.
  *
- * Scaling down starts with the highest ordinal, and only while all other servers are live voters. A leader first transfers
- * leadership, if this Consul can do that. A server that leaves on SIGTERM, and whose sudden failure the quorum would
- * survive, is scaled away at once. Any other server is told to leave first, and its replica is taken away as soon as no
- * peer set has it. One that cannot leave is scaled away if the quorum survives that. What is left of a server when its
- * pod is gone is made to leave (force-leave), and then removed from raft.
+ * Scaling down starts with the highest ordinal, and proceeds only while all other servers are live voters. A leader
+ * first transfers leadership, if its Consul version supports that. If a server leaves on SIGTERM, and the quorum would
+ * survive its sudden failure, its replica is removed immediately. Any other server is first told to leave, and its
+ * replica is removed as soon as no server lists it as a peer. If a server cannot leave, its replica is removed only if
+ * the quorum survives the removal. After the pod has been deleted, any remaining entries of the server are removed from
+ * gossip (force-leave) and then from Raft.
  *
- * Scaling up adds one replica, and waits until its server is a voter in every server's peer set, has no lag, and its pod
- * is ready. A server that others list as left, although it has not left, joins again: nothing else corrects that.
+ * Scaling up adds one replica, and waits until the new server is a voter in every server's peer set, has caught up with
+ * the log, and has a ready pod. If other servers wrongly list a server as "left", that server is told to join again,
+ * because nothing else corrects this status.
  *
- * A rollout restarts one server after the other (updateStrategy OnDelete; otherwise Kubernetes does it, and the plan
- * waits). A server is stopped as in scaling down, but its pod is deleted; it must be back as in scaling up before the
- * next one is stopped. First come old pods that are no live voters, which costs nothing and rolls back a bad template;
- * then the followers from the highest ordinal; then the leader. A single server is restarted, too, if its data outlives
- * that. Rule 5 has two exceptions, both for pods whose data is on a claim. An old pod in which nothing can run is
- * replaced: there is no other way back from a template with which no server starts. And a server whose write-ahead log is
- * sealed goes before all others, whatever they do: it adds nothing to any write, and only its restart cures it.
+ * A rollout restarts one server at a time. This requires the updateStrategy OnDelete. With any other strategy,
+ * Kubernetes replaces the pods, and the plan waits. Each server is stopped as in scaling down, except that its pod is
+ * deleted. The server must then be back, as in scaling up, before the next server is stopped. Outdated pods that are
+ * not live voters are replaced first, which does not affect the quorum and allows the rollback of a broken template.
+ * The followers are next, starting with the highest ordinal, and the leader is last. A cluster with a single server is
+ * also restarted, if its data survives the restart.
  *
- * A rollout with old_claims replaces volumes instead: a server is stopped in the same way, but its claim is deleted right
- * before its pod. It returns empty, with another node id; a raft peer with the former id is removed. That needs three
- * servers, and always a leader.
+ * Rule 5 has two exceptions, both for pods whose data is on a PVC. First, an outdated pod in which Consul cannot run is
+ * replaced, because there is no other way to roll back a template with which no server starts. Second, a server whose
+ * write-ahead log is sealed (it rejects all new entries) is restarted first, regardless of the state of the other
+ * servers. Such a server contributes to no write, and only a restart fixes it.
+ *
+ * A rollout with old_claims replaces volumes instead. Each server is stopped in the same way, but its PVC is deleted
+ * just before its pod. The server returns empty, with a new node ID, and the Raft peer with the previous ID is removed.
+ * This requires three servers, and a leader at every step.
  */
 #ifndef CONSUL_PLAN_H
 #define CONSUL_PLAN_H
@@ -61,146 +72,164 @@
 /* --------------------------------------------------------------------------------------------- goals */
 
 enum goal_kind {
-	GOAL_SCALE,   /* exactly this number of servers, all of them voters, and nothing left of others */
-	GOAL_REAP,    /* gossip and raft list no removed servers */
+	GOAL_SCALE,   /* the cluster has exactly this many servers, all voters, and no entries of removed servers */
+	GOAL_REAP,    /* gossip and Raft list no removed servers */
 	GOAL_ROLLOUT, /* all pods have the newest revision, and all servers are stable voters */
-	GOAL_UNBLOCK, /* nothing keeps new servers from forming a cluster: see consul/plan/unblock.h */
+	GOAL_UNBLOCK, /* nothing prevents new servers from forming a cluster (see consul/plan/unblock.h) */
 };
 
-/* Strings are borrowed. */
+/*
+ * This struct describes the state that a command wants to reach. Its strings are borrowed. The comment on each member
+ * starts with the kinds of goal that use the member.
+ */
 struct goal {
 	enum goal_kind kind;
-	bool unchecked; /* scale, rollout: without rule 8 */
+	bool unchecked; /* scale, rollout: skips the check that new pods can start (rule 8) */
 
-	int64_t replicas;   /* scale: at least 1 */
+	int64_t replicas;   /* scale: the desired number of replicas, at least 1 */
 	bool force;         /* scale: allows an even size, a size below 3, and data that may be too old */
-	bool delete_claims; /* scale: deletes claims without a server: before one joins, after one has left */
+	bool delete_claims; /* scale: deletes unused PVCs, before a server joins and after a server has left */
 
-	bool prune;                  /* reap: Consul forgets servers that have left at once, not after 72 hours */
-	const struct strv *servers;  /* reap: only these (nodes, pods, raft ids, addresses), even if they could return; NULL or empty: all */
+	bool prune;                  /* reap: removes servers with the status "left" immediately, not after 72 hours */
+	/*
+	 * reap: only these servers are removed, even if they could return. Each entry is a node name, a pod name, a
+	 * Raft ID or an address. NULL or an empty list selects all removed servers.
+	 */
+	const struct strv *servers;
 
 	/*
-	 * rollout: also replaces pods that were created before this time (seconds, by the API server's clock), whatever their
-	 * template; then servers, unless it is NULL, has the only pods to replace. 0: by template only.
+	 * rollout: pods that were created before this time (in seconds, by the API server's clock) are also replaced,
+	 * regardless of their template. In that case, a non-NULL `servers` restricts the rollout to the listed pods. If
+	 * the time is 0, only pods with an outdated template are replaced.
 	 */
 	int64_t created_before;
-	bool sealed_only; /* rollout, with created_before: replaces only servers whose write-ahead log is sealed */
+	bool sealed_only; /* rollout, with created_before: replaces only servers whose write-ahead log rejects all entries */
 
 	/*
-	 * rollout: the revision that a partition holds back, for which the run lifts it (consul/run/partition_override.h);
-	 * NULL: none.
+	 * rollout: this revision is held back by the StatefulSet's partition, and the run lifts the partition to roll
+	 * it out (consul/run/partition_override.h). It is NULL if no revision is held back.
 	 */
 	const char *held_revision;
 
-	/* rollout: the revision that the command has applied with OnDelete. The run stops if either changes. May be NULL. */
+	/*
+	 * rollout: the command has applied this revision with the OnDelete strategy. The run stops if the revision or
+	 * the strategy changes. It may be NULL.
+	 */
 	const char *applied_revision;
 
 	/*
-	 * rollout: replaces only the servers whose data is on a claim with one of these UIDs, and deletes that claim.
-	 * NULL: none.
+	 * rollout: if this list is not NULL, the run replaces only the servers whose data is on a PVC with one of these
+	 * UIDs, and deletes those PVCs.
 	 */
 	const struct strv *old_claims;
-	const struct start_blockers *new_volumes; /* the check of their successors, for the notes; may be NULL */
+	const struct start_blockers *new_volumes; /* the start check for the new PVCs, used for the notes; may be NULL */
 
-	/* What the run has learned about this cluster (consul/run/reconcile.h); NULL and false at first. */
+	/*
+	 * The remaining members record what the run has learned about the cluster (consul/run/reconcile.h). They are
+	 * initially NULL or false.
+	 */
 	const char *cannot_leave; /* the pod whose server cannot leave */
-	const struct strv *gone;  /* node names of the servers that were scaled away, where they are not their pods' */
+	const struct strv *gone;  /* node names of the servers removed by scaling down, if they differ from the pod names */
 	bool cannot_transfer;     /* leadership cannot be transferred */
-	bool cannot_join;         /* no server may be told to join */
-	bool cannot_delete;       /* unblock: pods may not be deleted */
-	bool cannot_set_minimum;  /* autopilot's settings may not be changed */
+	bool cannot_join;         /* servers cannot be told to join */
+	bool cannot_delete;       /* unblock: pods cannot be deleted */
+	bool cannot_set_minimum;  /* the autopilot configuration cannot be changed */
 };
 
 #define GOAL_INIT { 0 }
 
-/* Whether the server has a pod that a rollout with this goal has to replace. */
+/* Returns true if a rollout with this goal must replace the server's pod. */
 bool goal_replaces(const struct goal *goal, const struct cluster_state *state, const struct server *server);
 
 /* --------------------------------------------------------------------------------------------- steps */
 
 enum step_kind {
-	STEP_REPLICAS,        /* number: spec.replicas of the StatefulSet */
-	STEP_TRANSFER_LEADER, /* object: the id of the next leader, or "" for any */
-	STEP_LEAVE,           /* through: the server that leaves; object: its raft peer's id, or else address */
-	STEP_FORCE_LEAVE,     /* object: node name */
-	STEP_PRUNE,           /* object: node name */
-	STEP_REMOVE_PEER,     /* object: the peer's id, or its address if by_address */
-	STEP_MIN_QUORUM,      /* number: autopilot's min_quorum */
-	STEP_DELETE_CLAIM,    /* object: name of the claim; uid: its present one */
-	STEP_EXPECT,          /* number: bootstrap_expect of servers that will join */
-	STEP_JOIN,            /* through: the server that joins again; object: the address to join */
-	STEP_REGISTER,        /* object, through: the server that gets the registrations of its former volume */
-	STEP_RESTART,         /* object: the pod that is deleted, so that Kubernetes recreates it; uid: its present one */
+	STEP_REPLICAS,        /* number is the new spec.replicas of the StatefulSet */
+	STEP_TRANSFER_LEADER, /* object is the ID of the next leader, or "" for any server */
+	STEP_LEAVE,           /* through is the leaving server; object is its Raft ID, or else its address */
+	STEP_FORCE_LEAVE,     /* object is the node name */
+	STEP_PRUNE,           /* object is the node name */
+	STEP_REMOVE_PEER,     /* object is the peer's ID, or its address if by_address is true */
+	STEP_MIN_QUORUM,      /* number is autopilot's new min_quorum */
+	STEP_DELETE_CLAIM,    /* object is the name of the PVC, and uid is its current UID */
+	STEP_EXPECT,          /* number is the bootstrap_expect for servers that will join */
+	STEP_JOIN,            /* through is the server that rejoins; object is the address to join */
+	STEP_REGISTER,        /* object and through are the server whose registrations are restored */
+	STEP_RESTART,         /* object is the pod to delete, which Kubernetes recreates; uid is its current UID */
 };
 
-/* One step. Owns its strings. */
+/* This struct describes one step, and owns its strings. */
 struct step {
 	enum step_kind kind;
 	int64_t number;
 	char *object;
 	bool by_address;
-	bool needs_no_quorum; /* STEP_RESTART: the server is sealed, and may go whatever the others do */
-	bool has_no_vote;     /* the server is in no peer set, so the step needs no quorum and cannot cost one */
-	char *through;        /* the pod whose agent gets the order; NULL: none does */
-	char *subject;        /* the server it is about, as users call it: pod, node name or address; NULL: the cluster */
-	char *node;           /* STEP_REPLICAS down: the server's node name, if that is not the pod's name; else NULL */
-	char *uid;            /* of the old pod or claim; one with another UID is its replacement */
-	struct quorum before; /* in the state */
-	struct quorum after;  /* after the step, if nothing else changes */
-	char *text;           /* "replicas 3 -> 4: consul-3 joins": one line */
+	bool needs_no_quorum; /* for STEP_RESTART: the server cannot store data, so it may restart even without a quorum */
+	bool has_no_vote;     /* the server is in no peer set, so the step neither needs nor endangers the quorum */
+	char *through;        /* the pod whose agent receives the request, or NULL if no agent is involved */
+	char *subject;        /* the affected server as shown to users (pod, node name or address), or NULL for the cluster */
+	char *node;           /* when scaling down: the server's node name if it differs from the pod name, or else NULL */
+	char *uid;            /* the UID of the old pod or PVC; an object with a different UID is its replacement */
+	struct quorum before; /* the quorum figures in the observed state */
+	struct quorum after;  /* the quorum figures after the step, if nothing else changes */
+	char *text;           /* a one-line description, such as "replicas 3 -> 4: consul-3 joins" */
 };
 
 #define STEP_INIT { 0 }
 
 void step_release(struct step *step);
 
-/* The same order about the same object. */
+/* Returns true if both steps perform the same operation on the same object. */
 bool step_equal(const struct step *a, const struct step *b);
 
-/* Whether the state shows the effect of step. */
+/* Returns true if the state shows that the step has taken effect. */
 bool step_shows(const struct cluster_state *state, const struct step *step);
 
 /* ---------------------------------------------------------------------------------------------- plans */
 
 enum rule {
 	RULE_NONE,
-	RULE_QUORUM,       /* 1 */
-	RULE_ONE_CHANGE,   /* 2; for 3 the plan waits */
-	RULE_COULD_RETURN, /* 4 */
-	RULE_AGREEMENT,    /* 5 */
-	RULE_UNKNOWN,      /* 6 */
-	RULE_SIZE,         /* an even size, or one below 3, needs --force */
+	RULE_QUORUM,       /* rule 1 */
+	RULE_ONE_CHANGE,   /* rule 2; rule 3 makes the plan wait instead of refusing */
+	RULE_COULD_RETURN, /* rule 4 */
+	RULE_AGREEMENT,    /* rule 5 */
+	RULE_UNKNOWN,      /* rule 6 */
+	RULE_SIZE,         /* an even number of servers, or fewer than 3, requires --force */
 	RULE_OLD_DATA,     /* no server starts with data that is too old */
-	RULE_DATA,         /* 7 */
-	RULE_COMES_BACK,   /* 8 */
-	RULE_WRITES,       /* 9 */
-	RULE_CONNECTS,     /* 10 */
-	RULE_STORES,       /* 11 */
-	RULE_IN_USE,       /* a claim that another pod uses is not deleted */
+	RULE_DATA,         /* rule 7 */
+	RULE_COMES_BACK,   /* rule 8 */
+	RULE_WRITES,       /* rule 9 */
+	RULE_CONNECTS,     /* rule 10 */
+	RULE_STORES,       /* rule 11 */
+	RULE_IN_USE,       /* a PVC that another pod uses is not deleted */
 	RULE_ONE_CLUSTER,  /* a joining server never starts a separate cluster */
 };
 
-/* "one change at a time", … : how a refusal names it. */
+/* Returns the rule's description as it appears in a refusal, for example "one change at a time". */
 const char *rule_name(enum rule rule);
 
 enum decision_kind {
 	DECISION_DONE,   /* the goal is reached */
-	DECISION_STEP,   /* do step */
-	DECISION_WAIT,   /* wait for what text says: it happens by itself */
-	DECISION_REFUSE, /* rule forbids the next step; text says why, hint what to do */
+	DECISION_STEP,   /* the caller must perform `step` */
+	DECISION_WAIT,   /* the caller must wait; `text` describes what will happen without any action */
+	DECISION_REFUSE, /* `rule` forbids the next step; `text` says why, and `hint` says what to do */
 };
 
-/* Owns its strings and its step. */
+/* This struct holds the planner's result, and owns its strings and its step. */
 struct decision {
 	enum decision_kind kind;
-	struct step step;   /* DECISION_STEP */
-	enum rule rule;     /* DECISION_REFUSE */
-	bool is_transient;  /* DECISION_REFUSE: the cause may be an election, a restart or a lost answer: try again for a while */
-	char *subject;      /* DECISION_WAIT, DECISION_REFUSE: the pod it is about; NULL: the cluster */
-	char *text;         /* DECISION_WAIT: "consul-3: joined, not a voter yet"; DECISION_REFUSE: the reason; DECISION_DONE: NULL */
-	char *hint;         /* DECISION_REFUSE: what to type or do; may be NULL */
-	bool needs_events; /* Kubernetes' events about subject may say more */
-	bool broken;         /* waiting alone will hardly help (an image that cannot be pulled) */
+	struct step step;   /* set for DECISION_STEP */
+	enum rule rule;     /* set for DECISION_REFUSE */
+	/*
+	 * For DECISION_REFUSE, this is true if the cause might be temporary, such as an election, a restart or a lost
+	 * response. The caller should then retry for a while.
+	 */
+	bool is_transient;
+	char *subject;      /* for a wait or a refusal: the affected pod, or NULL for the whole cluster */
+	char *text;         /* the reason for a wait ("consul-3: joined, not a voter yet") or a refusal; NULL for DECISION_DONE */
+	char *hint;         /* for a refusal: what the user should do; may be NULL */
+	bool needs_events; /* the Kubernetes events for `subject` might contain more details */
+	bool broken;         /* waiting is unlikely to help, for example because the image cannot be pulled */
 };
 
 #define DECISION_INIT { .step = STEP_INIT }
@@ -208,33 +237,40 @@ struct decision {
 void plan_next(const struct cluster_state *state, const struct goal *goal, struct decision *ret_decision);
 void decision_release(struct decision *decision);
 
-/* The error that a DECISION_REFUSE is: "refused: TEXT (rule: …)", or without one for RULE_NONE, with its hint. Returns -1. */
+/*
+ * Converts a DECISION_REFUSE to an error of the form "refused: TEXT (rule: …)", with the decision's hint. The rule is
+ * omitted for RULE_NONE. Returns -1.
+ */
 int decision_refusal(const struct decision *decision, struct err *err);
 
 /*
- * Adds what users should know before they confirm, one line each: leftover claims, an even size, no failure tolerance.
- * Nothing of it stops the plan.
+ * Adds one-line notes that users should read before they confirm, for example about leftover PVCs, an even number of
+ * servers, or no failure tolerance. Notes never block the plan.
  */
 void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list);
 
 /*
- * Changes the state to what is expected after step, for plans that are only shown. After it the state is good for
- * plan_next only.
+ * Changes the state to the state that is expected after the step, for plans that are shown but not executed. Afterward,
+ * the state is valid only as input to plan_next.
  */
 void plan_predict(struct cluster_state *state, const struct step *step);
 
-/* The same for a template that will be applied with updateStrategy OnDelete: then all pods have an old revision. */
+/*
+ * Like plan_predict, but predicts that a new template is applied with the updateStrategy OnDelete. All pods then have
+ * an outdated revision.
+ */
 void plan_predict_template(struct cluster_state *state);
 
-/* The same for what a plan waits for: all servers that are starting or stopping have finished. */
+/* Like plan_predict, but predicts the end of a wait: all servers have finished starting or stopping. */
 void plan_predict_settled(struct cluster_state *state);
 
 /*
- * All steps from the state on, which plan_predict changes: what --dry-run shows. *ret_last is the plan after the last
- * step: DECISION_DONE, or what it would wait for or refuse. The caller owns the steps (steps_release).
+ * plan_forward computes all steps to the goal, as shown by --dry-run. It modifies the state using plan_predict.
+ * *ret_last receives the decision after the last step: DECISION_DONE, a wait or a refusal. The caller releases the
+ * steps with steps_release.
  */
 struct steps {
-	char *waits_for; /* what must happen by itself before the first step; NULL: nothing */
+	char *waits_for; /* what the plan waits for before the first step, or NULL */
 	struct step *items;
 	size_t count;
 };

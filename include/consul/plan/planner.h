@@ -1,10 +1,14 @@
 /*
- * consul/plan/planner.h - what the files behind consul/plan/plan.h share; drills use it, too (consul/failover/drill.h).
+ * consul/plan/planner.h - declares the internals shared by the files that implement consul/plan/plan.h. Failover tests
+ * also use them (consul/failover/drill.h).
  *
- * plan.c asks the parts in an order that depends on the goal. Scale: agreement and changes in progress (agreement.c),
- * leftovers (reap.c), then one server more or less (scale.c). Reap: agreement, leftovers, changes in progress. Rollout:
- * agreement, changes in progress, the next old pod (rollout.c). stop_server.c tells how a server is stopped. Each part
- * returns true when it has decided, and has filled the plan then.
+ * plan.c runs the checks in an order that depends on the goal:
+ *  - Scale: agreement and changes in progress (agreement.c), leftover entries of removed servers (reap.c), and then
+ *    adding or removing one server (scale.c).
+ *  - Reap: agreement, leftover entries, and changes in progress.
+ *  - Rollout: agreement, changes in progress, and then the next outdated pod (rollout.c).
+ * stop_server.c decides how a server is stopped. Each check returns true if it has made a decision, which it stores in
+ * planner->decision.
  */
 #ifndef CONSUL_PLAN_PLANNER_H
 #define CONSUL_PLAN_PLANNER_H
@@ -18,125 +22,165 @@
 struct planner {
 	const struct cluster_state *state;
 	const struct goal *goal;
-	struct diagnosis diagnosis; /* the planes joined */
+	struct diagnosis diagnosis; /* the combined Kubernetes, gossip and Raft views of each server */
 	struct assessment assessment;
-	struct decision *decision;  /* to be filled */
+	struct decision *decision;  /* receives the result */
 };
 
-/* Rules 5 and 6: the servers do not agree, or too few answer. */
+/* Refuses if the servers do not agree on the leader or the peers, or if too few servers respond (rules 5 and 6). */
 bool plan_check_agreement(struct planner *planner);
 
-/* Rules 2 and 3: Kubernetes has not finished an earlier change. */
+/* Waits if Kubernetes has not finished an earlier change (rules 2 and 3). */
 bool plan_check_in_progress(struct planner *planner);
 
-/* Rules 1 and 2: a wanted server other than except (may be NULL) is not a live and stable voter. */
+/*
+ * Waits or refuses if a server within the desired replicas is not a live and stable voter (rules 1 and 2). The server
+ * `except` is skipped, and may be NULL.
+ */
 bool plan_is_unsettled(struct planner *planner, const struct server_info *except);
 
-/* Something is left of servers that are gone, or that the user named: makes them leave, removes them. */
+/*
+ * Plans a step that removes the leftover gossip or Raft entries of a removed server, or of a server that the user
+ * specified.
+ */
 bool plan_reap(struct planner *planner);
 
-/* A server with a new volume gets the registrations of its former one. */
+/* Plans a step that restores the registrations from a server's previous volume to its new volume. */
 bool plan_registers_again(struct planner *planner);
 
-/* Only raft peers that belong to no server: the former ids of servers that have a new volume. */
+/*
+ * Like plan_reap, but removes only Raft peers that belong to no server, such as the previous IDs of servers that have a
+ * new volume.
+ */
 bool plan_reap_peers(struct planner *planner);
 
-/* Rules 1 and 2 for this wanted server alone. */
+/* Like plan_is_unsettled, but checks only this server. */
 bool plan_is_server_unsettled(struct planner *planner, const struct server_info *info);
 
-/* A server votes although its pod is being deleted, and the quorum would not survive its end: it leaves again. */
+/*
+ * Tells a server to leave again if it is a voter although its pod is being deleted, and the quorum would not survive
+ * its termination.
+ */
 bool plan_saves_quorum(struct planner *planner, const struct server_info *info);
 
-/* A dead voter without a pod: it weakens the quorum, and only the user can know whether it may return (reap NAME). */
+/*
+ * Refuses if a dead voter has no pod. Such a voter reduces the failure tolerance, and only the user knows whether it
+ * might return (`reap NAME` removes it).
+ */
 bool plan_check_orphan_voter(struct planner *planner);
 
 /*
- * Rules 9 and 10, before target is stopped, or with NULL before a server is added: writes do not commit, or would not without
- * it; or a server that starts could not connect to the others.
+ * Refuses if writes are not being committed, if they could not be committed without target, or if a starting server
+ * could not connect to the other servers (rules 9 and 10). target is the server to be stopped, or NULL if a server is
+ * to be added.
  */
 bool plan_check_writes(struct planner *planner, const struct server_info *target);
 
-/* One server more or less, and the last steps (scale.c). */
+/* Plans adding or removing one server, and the final steps after scaling (scale.c). */
 bool plan_scale(struct planner *planner);
 
-/* Replaces pods of older revisions, one at a time (rollout.c). */
+/* Plans the replacement of pods with outdated revisions, one at a time (rollout.c). */
 bool plan_rollout(struct planner *planner);
 
-/* Deletes old pods that never ran, and joins new servers (unblock.c). */
+/* Plans the deletion of outdated pods that never ran, and tells new servers to join (unblock.c). */
 bool plan_unblock(struct planner *planner);
 
-/* The same for the servers on goal->old_claims. */
+/* Like plan_rollout, but replaces the servers whose PVCs are in goal->old_claims. */
 bool plan_replaces_volumes(struct planner *planner);
 
-/* Rule 6: the claims could not be listed. */
+/* Refuses if the PVCs could not be listed (rule 6). */
 bool plan_lacks_claims(struct planner *planner);
 
-/* The step that deletes the claim of this server, or the refusal if another pod mounts it. */
+/* Plans the deletion of this server's PVC, or refuses if another pod mounts the PVC. */
 bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim, const char *server);
 
 /* ------------------------------------------------------------------------------- stopping a server */
 
-/* The next server to stop, to remove or to replace it (stop_server.c). */
+/* This struct describes the next server to be stopped, in order to remove or replace it (stop_server.c). */
 struct stop_target {
 	const struct server_info *info;
 	bool voter;
-	bool live;           /* it can be told to leave */
-	bool may_die;        /* the quorum survives its sudden failure, even if it becomes a voter before that */
-	bool may_die_now;    /* the same if it does not become one */
-	bool leaves_cleanly; /* on SIGTERM, within the grace period */
+	bool live;           /* the server can be told to leave */
+	bool may_die;        /* the quorum would survive the server's sudden failure, even if it first becomes a voter */
+	bool may_die_now;    /* like may_die, but assuming that the server does not become a voter */
+	bool leaves_cleanly; /* the server leaves the cluster on SIGTERM, within the grace period */
 	bool is_leader;
 };
 
 struct stop_target plan_judge_stop(const struct planner *planner, const struct server_info *info);
 
-/* The step by which Kubernetes stops it. how: "stops", "leaves and stops", … with_its_vote: this removes its raft peer. */
+/*
+ * This callback plans the step that makes Kubernetes stop the server. `how` is a phrase for the step's description,
+ * such as "stops" or "leaves and stops". with_its_vote is true if the step also removes the server's Raft peer.
+ */
 typedef bool plan_end(struct planner *planner, const struct stop_target *target, const char *how, bool with_its_vote);
 
-/* All others are live voters: it transfers leadership, leaves or stops (consul/plan/plan.h), or rule 1 refuses. */
+/*
+ * Plans the next step to stop the target: a leadership transfer, a leave, or the stop itself (see consul/plan/plan.h).
+ * Refuses if the step would lose the quorum (rule 1). All other servers must be live voters.
+ */
 bool plan_stop_server(struct planner *planner, const struct stop_target *target, plan_end *end);
 
 /* ---------------------------------------------------------------------------------------- deciding */
 
-/* Each fills the plan and returns true. */
+/* These functions store a wait or a refusal in planner->decision, and return true. */
 bool plan_wait(struct planner *planner, const struct server_info *info, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 bool plan_refuse(struct planner *planner, enum rule rule, bool is_transient, const struct server_info *info,
 		 const char *format, ...) __attribute__((format(printf, 5, 6)));
 
-/* Sets the plan's hint; with the marks of kube/config/printed_command.h. Returns true. */
+/*
+ * Sets the decision's hint, and returns true. The format may contain the placeholders from
+ * kube/config/printed_command.h.
+ */
 bool plan_hint(struct planner *planner, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* "WHAT; details: kubectl consul health …" as the plan's hint. Returns true. */
+/* Sets the decision's hint to "WHAT; details: kubectl consul health …", and returns true. */
 bool plan_hint_health(struct planner *planner, const char *what);
 
-/* Waits for a server, for the reason that its pod gives; refuses if waiting will hardly help. */
+/* Waits for a server, with the reason taken from its pod's status. Refuses instead if waiting is unlikely to help. */
 bool plan_wait_for(struct planner *planner, const struct server_info *info);
 
-/* Fills the plan with a step. before and after have the present voters: the caller changes after (plan_arithmetic). */
+/*
+ * Stores a step in planner->decision, and returns the step. Both `before` and `after` are set to the current quorum
+ * figures, and the caller adjusts `after` with plan_arithmetic.
+ */
 struct step *plan_step(struct planner *planner, enum step_kind kind, const char *subject, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
 
-/* Adds so many voters and live voters, or subtracts them. */
+/*
+ * Adds these numbers, which may be negative, to the counts of voters and live voters. Then recomputes the quorum and
+ * the failure tolerance.
+ */
 void plan_arithmetic(struct quorum *quorum, int64_t voters, int64_t live_voters);
 
 /* ------------------------------------------------------------------------------------------ facts */
 
-/* Whether all known nodes have the names of their pods, and so tell their ordinals. */
+/*
+ * Returns true if all known servers use their pod names as Consul node names, so that a node name identifies an
+ * ordinal.
+ */
 bool plan_nodes_are_pods(const struct planner *planner);
 
-/* The server in the pod of this name; NULL: there is none. */
+/* Returns the server that runs in the pod with this name, or NULL if there is none. */
 const struct server_info *plan_server(const struct diagnosis *diagnosis, const char *name);
 
-/* The pod whose agent gets an order: the leader's, or else a live voter's, but not except. NULL: there is none. */
+/*
+ * Returns the name of the pod whose agent should receive a request: the leader, or else a live voter, but never
+ * `except`. Returns NULL if there is no such pod.
+ */
 const char *plan_through(const struct planner *planner, const struct server_info *except);
 
-/* The n-th claim (from 0) of this ordinal; NULL: there is none. */
+/* Returns the PVC at position index (starting at 0) among the PVCs of this ordinal, or NULL if there is none. */
 const struct kube_claim *plan_claim(const struct cluster_state *state, int64_t ordinal, size_t index);
 
-/* How to get that many servers although bootstrap_expect is 1. adds: the user did not ask for more. New string. */
+/*
+ * Returns a hint that explains how to scale to this number of replicas although bootstrap_expect is 1. `adds` is true
+ * if the user did not request more servers. The caller frees the string.
+ */
 char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds);
 
-/* Its age, such as "3d"; "?" if it is not known. New string. */
+/* Returns the age of the PVC, such as "3d", or "?" if the age is unknown. The caller frees the string. */
 char *plan_claim_age(const struct cluster_state *state, const struct kube_claim *claim);
 
 #endif

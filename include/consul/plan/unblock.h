@@ -1,5 +1,6 @@
 /*
- * consul/plan/unblock.h - GOAL_UNBLOCK: two states in which new servers would wait for ever. Pure.
+ * consul/plan/unblock.h - implements GOAL_UNBLOCK, which resolves two situations in which new servers would wait
+ * forever. Pure.
  */
 #ifndef CONSUL_PLAN_UNBLOCK_H
 #define CONSUL_PLAN_UNBLOCK_H
@@ -8,25 +9,32 @@
 #include "util/str.h"
 
 /*
- * A rolling update waits for each new pod before it replaces the next one. After a first deploy with an image that cannot be
- * pulled it waits for ever: the new pod cannot become a voter alone. (Kubernetes calls the cure "forced rollback".)
+ * Adds the names of the stuck pods that can be deleted safely, highest ordinal first.
  *
- * Adds the pods that can be deleted safely, highest ordinal first. For each of them:
- *  - its ordinal is wanted, it belongs to the StatefulSet, and it is of an older revision; the status is current
- *  - its Consul container has never run: its image, name or configuration is wrong, or it has no node
- *  - no server lists a raft peer or a live member of its name or address, and all running servers have answered
- * There are none while another wanted pod that has run is being deleted.
+ * A rolling update waits for each new pod before it replaces the next pod. After a first deploy with an image that
+ * cannot be pulled, the update waits forever, because the new pod cannot become a voter on its own. The Kubernetes
+ * documentation calls the fix a "forced rollback".
+ *
+ * A pod is added only if all of these conditions hold:
+ *  - The pod belongs to the StatefulSet, is within the desired replicas, and has an outdated revision. The
+ *    StatefulSet's status is up to date.
+ *  - Its Consul container has never run, because its image, image name or configuration is invalid, or because the pod
+ *    is not scheduled.
+ *  - No server lists a Raft peer or a live member with the pod's name or address, and all running servers have
+ *    responded.
+ * No pod is added while another pod within the desired replicas, in which Consul has run, is being deleted.
  */
 void unblock_stuck_pods(const struct cluster_state *state, struct strv *names);
 
 /*
- * A server that starts when DNS has only its own name joins itself, and does not try again.
+ * Finds new servers that have not found each other. If a server starts while DNS lists only its own address, it joins
+ * itself and does not try again.
  *
- * Returns the running server of the lowest ordinal, and adds those that have no member in common with it. There are none, unless
- * for every running server:
- *  - it answers with its members, its raft peers and its own state
- *  - it is not the leader and knows none, and has no raft peers and no log: it has never been part of a cluster
- *  - the live servers among its members are pods of this StatefulSet
+ * Returns the running server with the lowest ordinal, and adds the servers that have no member in common with it to
+ * names. Returns NULL, and adds nothing, unless every running server meets these conditions:
+ *  - It reports its members, its Raft peers and its own state.
+ *  - It has never been part of a cluster: it is not the leader, knows no leader, and has no Raft peers and no log.
+ *  - All live servers in its member list are pods of this StatefulSet.
  */
 const struct server *unblock_unjoined(const struct cluster_state *state, struct strv *names);
 

@@ -1,7 +1,8 @@
 /*
- * consul/plan/volumes.h - which claims have to change, so that the servers' volumes get a size and a class. Pure.
+ * consul/plan/volumes.h - determines which PVCs must change so that the servers' volumes have the requested size and
+ * StorageClass. Pure.
  *
- * Volumes only grow: a claim that is larger than wanted stays, and no volume is replaced by a smaller one.
+ * Volumes only grow. A PVC that is larger than requested is kept, and no volume is replaced by a smaller volume.
  */
 #ifndef CONSUL_PLAN_VOLUMES_H
 #define CONSUL_PLAN_VOLUMES_H
@@ -13,43 +14,50 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* Names of claims. */
+/* Unless noted otherwise, the lists in this struct contain names of PVCs. */
 struct volumes_plan {
-	struct strv expanded; /* they are too small: their request is raised */
-	struct strv growing;  /* their request is large enough, and their volume is not yet */
-	struct strv replaced; /* their servers get new ones */
-	struct strv unused;   /* they differ too, but their servers were scaled away: they stay */
-	struct strv sealed;   /* no claims: servers that must restart when they have room, if their logs were read */
+	struct strv expanded; /* PVCs that are too small, and whose storage request will be raised */
+	struct strv growing;  /* PVCs whose request is large enough, but whose volume has not grown yet */
+	struct strv replaced; /* PVCs that will be replaced by new PVCs */
+	struct strv unused;   /* PVCs that also differ, but are left unchanged because their servers were removed */
+	/*
+	 * These are names of servers, not of PVCs. The servers cannot store data, and must restart once they have free
+	 * space. They are detected only if their logs were read.
+	 */
+	struct strv sealed;
 	bool template_changes;
-	bool has_former_id;   /* raft has a peer that is no server's, as after a run that ended in its last step */
-	bool has_registrations; /* such a run has not given a server its services and checks back */
+	bool has_former_id;   /* Raft has a peer without a server, as after a run interrupted in its last step */
+	bool has_registrations; /* an interrupted run has not yet restored a server's services and checks */
 };
 
 #define VOLUMES_PLAN_INIT { 0 }
 
 /*
- * wanted always has a size; its class is NULL if claims keep theirs. template: the present one. All claims that are too
- * small are in expanded: the caller moves those that cannot expand (volumes_plan_replace). ERR_REFUSED: a volume would shrink,
- * or the claims may not be listed. ERR_UNAVAILABLE: listing them has failed. The caller releases ret_plan in either case.
+ * Compares the PVCs with `wanted`. `wanted` always has a size, and its class is NULL if the PVCs keep their class.
+ * `template` is the current PVC template. All PVCs that are too small are added to `expanded`, and the caller uses
+ * volumes_plan_replace for PVCs that cannot be expanded.
+ *
+ * Fails with ERR_REFUSED if a volume would shrink, or if the user has no permission to list PVCs. Fails with
+ * ERR_UNAVAILABLE if listing failed for another reason. The caller releases ret_plan even after a failure.
  */
 int volumes_plan(const struct cluster_state *state, const struct volume_spec *template, const struct volume_spec *wanted,
 		 struct volumes_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
 
-/* Moves the claim at this index from expanded to replaced. */
+/* Moves the PVC at this index from `expanded` to `replaced`. */
 void volumes_plan_replace(struct volumes_plan *plan, size_t index);
 
 /* Adds the UIDs of the replaced PVCs, for goal.old_claims. */
 void volumes_plan_uids(const struct volumes_plan *plan, const struct cluster_state *state, struct strv *uids);
 
-/* The first claim that is not as wanted; NULL: all are. */
+/* Returns the name of the first PVC that does not match the request yet, or NULL if all PVCs match. */
 const char *volumes_plan_claim(const struct volumes_plan *plan);
 
 bool volumes_plan_is_empty(const struct volumes_plan *plan);
 
-/* Whether the claim template has to change. */
+/* Returns true if the PVC template must change. */
 bool volumes_differ(const struct volume_spec *template, const struct volume_spec *wanted);
 
-/* Whether the claim's volume is smaller than its request. */
+/* Returns true if the PVC's volume is smaller than its storage request. */
 bool volumes_is_growing(const struct kube_claim *claim);
 
 void volumes_plan_release(struct volumes_plan *plan);

@@ -3,10 +3,13 @@
 #include "consul/plan/applications.h"
 #include "util/format.h"
 
-/* The data directory of HashiCorp's image, of the chart, and of `client agent`. */
+/* HashiCorp's image, the Helm chart and `client agent` all use this data directory. */
 #define USUAL_DATA_DIR "/consul/data"
 
-/* An election makes working agents unready for a much shorter time. */
+/*
+ * An agent that has been unready for this long is considered broken. A leader election makes working agents unready for
+ * a much shorter time.
+ */
 #define LONG_UNREADY_S 180
 
 bool agents_are_in(const struct inventory_workload *workload)
@@ -14,7 +17,7 @@ bool agents_are_in(const struct inventory_workload *workload)
 	return workload->component == COMPONENT_AGENT && str_starts_with(workload->name, "daemonset/");
 }
 
-/* Returns the leader's view, or NULL if it has no member list. */
+/* Returns the leader's view of the cluster, or NULL if there is no leader or its member list is unknown. */
 static const struct agent_view *leader_view(const struct cluster_state *state)
 {
 	const struct server *leader = cluster_state_claimed_leader(state);
@@ -46,7 +49,9 @@ static bool is_chosen(const struct agents_plan *plan, const struct inventory_pod
 
 /* ---------------------------------------------------------------------------- agents of other clusters */
 
-/* The inventory keeps every DaemonSet of agents in the servers' namespace, including one that joins external servers.
+/*
+ * Returns true if the DaemonSet appears to serve another Consul cluster. The inventory contains every DaemonSet of
+ * agents in the servers' namespace, even if its agents join external servers.
  */
 static bool appears_foreign(const struct cluster_state *state, const struct inventory_workload *workload)
 {
@@ -67,7 +72,10 @@ static char *key_of(const struct inventory_workload *workload)
 	return xasprintf("%s/%s", workload->namespace_name, workload->name);
 }
 
-/* The plan decides this once, because the cluster's own agents are not members either while they restart. */
+/*
+ * Returns the result of appears_foreign from the time when the plan was made. The check is not repeated, because this
+ * cluster's own agents are also not members while they restart.
+ */
 static bool is_foreign(const struct agents_plan *plan, const struct inventory_workload *workload)
 {
 	_cleanup_free_ char *key = key_of(workload);
@@ -404,7 +412,7 @@ char *agents_obstacle(const struct cluster_state *state, const struct agents_pla
 {
 	if (!leader_view(state))
 		return xstrdup("the servers have no leader");
-	/* A DaemonSet that could not be listed this time must not count as restarted. */
+	/* If a DaemonSet could not be listed this time, it must not be treated as restarted. */
 	ARRAY_FOR_EACH (step, plan->steps, plan->count)
 		if (!inventory_find(&state->inventory, step->namespace_name, step->workload))
 			return xasprintf("%s was not found", step->workload);
@@ -435,7 +443,9 @@ bool agents_step_is_obsolete(const struct cluster_state *state, const struct age
 	return present >= workload->desired;
 }
 
-/* A foreign agent never becomes a member of this cluster. */
+/*
+ * For an agent of another cluster, a ready pod is sufficient, because the agent never becomes a member of this cluster.
+ */
 static char *new_pod_wait(const struct cluster_state *state, const struct agent_step *step,
                           const struct inventory_pod *pod)
 {

@@ -1,4 +1,7 @@
-/* Whether the servers agree, and whether another change is in progress. */
+/*
+ * This file checks whether the servers agree on the leader and the Raft peers, and whether another change is in
+ * progress.
+ */
 #include <inttypes.h>
 
 #include "consul/health/evidence/acl_denial.h"
@@ -23,13 +26,16 @@ static const struct peer *peer_at(const struct agent_view *view, const char *add
 	return NULL;
 }
 
-/* With raft protocol 2 the address stands for it. */
+/* Returns true if the peer has a real ID. With Raft protocol 2, the address is used as the ID. */
 static bool has_id(const struct peer *peer)
 {
 	return !str_is_empty(peer->id) && !str_equal(peer->id, peer->address);
 }
 
-/* The same peers with the same votes. A server that lost its data may have its old address, and a new id. */
+/*
+ * Returns true if both views have the same peers with the same voter status. IDs are also compared, because a server
+ * that lost its data can have its old address but a new ID.
+ */
 static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->peers == b->peers)
@@ -46,7 +52,10 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 	return true;
 }
 
-/* A voter with another peer set than the leader's. The plan waits for joining servers elsewhere. */
+/*
+ * Returns a live voter whose list of peers differs from the leader's list, or NULL. Servers that are still joining are
+ * handled elsewhere.
+ */
 static const struct server_info *find_dissenter(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -61,7 +70,10 @@ static const struct server_info *find_dissenter(const struct planner *planner)
 	return NULL;
 }
 
-/* The server started a separate cluster, or was part of another one: its data is not this cluster's. */
+/*
+ * Refuses to continue because the server has bootstrapped a separate cluster, or was part of another cluster. Its data
+ * does not belong to this cluster.
+ */
 static bool refuse_stranger(struct planner *planner, const struct server_info *stranger)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -81,14 +93,20 @@ static bool refuse_stranger(struct planner *planner, const struct server_info *s
 	return true;
 }
 
-/* Running servers that did not answer: how many, why the first did not, and whether that may pass. */
+/*
+ * This struct describes the running servers that did not respond: their number, the first error, and whether the
+ * failure might be temporary.
+ */
 struct silence {
 	int64_t count;
 	const struct err *err;
 	bool is_transient;
 };
 
-/* Waiting gives no permission. But a server that has just started learns all tokens from its first leader. */
+/*
+ * Returns true if the error might be temporary. A permission error is permanent, except for an unknown ACL token: a
+ * server that has just started does not know any tokens until it has a leader.
+ */
 static bool may_pass(const struct err *err)
 {
 	return !err || err->kind != ERR_FORBIDDEN ||
@@ -123,7 +141,7 @@ static bool refuse_silence(struct planner *planner, const struct silence *silenc
 	return plan_hint_health(planner, "the servers must answer first");
 }
 
-/* Fewer voters than the quorum are known to be alive. */
+/* Refuses to continue because fewer voters than the quorum are known to be alive. */
 static bool refuse_lost_quorum(struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -151,7 +169,10 @@ static bool refuse_lost_quorum(struct planner *planner)
 	return plan_hint_health(planner, "a quorum of the voters must be alive first");
 }
 
-/* Followers name a dead leader until their timers end. A live one reaches them several times a second. */
+/*
+ * Returns true if no follower has heard from the leader recently. Followers keep reporting a dead leader until their
+ * election timers expire, whereas a live leader contacts them several times per second.
+ */
 static bool has_leader_gone_silent(const struct diagnosis *diagnosis)
 {
 	enum { SILENT_MS = 1000 };
@@ -187,7 +208,12 @@ static bool has_no_leader(struct planner *planner)
 	return plan_hint_health(planner, "the servers must agree first");
 }
 
-/* Servers learn tokens from a leader, and deploy sets up that of its Secret: only a missing or weak token stays. */
+/*
+ * Refuses to continue if ACLs deny access to the state of every server. The refusal is temporary if the token is
+ * unknown, because servers learn tokens from the leader. It is also temporary if the plugin found the token in a
+ * Secret, because deploy may still be setting that token up. Only a missing or insufficient token is a permanent
+ * failure.
+ */
 static bool lacks_token(struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -246,9 +272,9 @@ bool plan_check_agreement(struct planner *planner)
 	return plan_hint_health(planner, "the servers must agree first");
 }
 
-/* -------------------------------------------------------------------------------------- movement */
+/* ------------------------------------------------------------------------------ changes in progress */
 
-/* Kubernetes has not noticed the last change of one of the cluster's StatefulSets yet. */
+/* Returns true if Kubernetes has not yet observed the latest change to one of the cluster's StatefulSets. */
 static bool is_change_pending(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->other_count; i++)
@@ -257,7 +283,10 @@ static bool is_change_pending(const struct cluster_state *state)
 	return state->set.observed_generation < state->set.generation;
 }
 
-/* Kubernetes may be unable to make the change (a quota, an admission controller): the missing pod tells why. */
+/*
+ * Waits until Kubernetes has observed the latest change. Kubernetes might be unable to create a pod, for example
+ * because of a quota or an admission controller, so a missing pod is reported with its reason.
+ */
 static bool has_not_begun(struct planner *planner)
 {
 	if (!is_change_pending(planner->state))
@@ -268,7 +297,7 @@ static bool has_not_begun(struct planner *planner)
 	return plan_wait(planner, NULL, "waiting for Kubernetes to notice the last change");
 }
 
-/* With OrderedReady Kubernetes stops a pod only while all below it are ready. */
+/* With the OrderedReady policy, Kubernetes stops a pod only when all pods with lower ordinals are ready. */
 static bool wait_to_be_stopped(struct planner *planner, const struct server_info *info)
 {
 	FOR_EACH_SERVER (below, &planner->diagnosis)
@@ -280,8 +309,9 @@ static bool wait_to_be_stopped(struct planner *planner, const struct server_info
 }
 
 /*
- * Rollout: with OrderedReady Kubernetes stops no pod while a lower one is not ready. One of these has an old template
- * and is no live voter: it may never become ready, so the plan replaces it first.
+ * Returns true if an outdated pod blocks a scale-down during a rollout. With the OrderedReady policy, Kubernetes stops
+ * no pod while a pod with a lower ordinal is not ready. If that lower pod has an old template and is not a live voter,
+ * it might never become ready, so the plan replaces it first.
  */
 static bool is_held_up_by_old(const struct planner *planner)
 {
@@ -315,7 +345,10 @@ bool plan_check_in_progress(struct planner *planner)
 
 /* ----------------------------------------------------------------------------------------- servers */
 
-/* An interrupted deploy: the pods that it has not replaced yet would come back with another template. */
+/*
+ * Refuses to continue after an interrupted deploy, because the pods that deploy has not replaced yet would restart with
+ * a different template.
+ */
 static bool refuse_unfinished(struct planner *planner, const struct server_info *info)
 {
 	plan_refuse(planner, RULE_ONE_CHANGE, false, info, "a deploy was interrupted: it has not replaced %s yet",
@@ -323,7 +356,9 @@ static bool refuse_unfinished(struct planner *planner, const struct server_info 
 	return plan_hint(planner, "continue it first: kubectl consul deploy {set}");
 }
 
-/* Kubernetes replaces the pods with an old template: that is another change. */
+/*
+ * Refuses to continue while pods with an old template remain to be replaced, because only one change may run at a time.
+ */
 static bool is_rolling(struct planner *planner)
 {
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
@@ -346,7 +381,7 @@ static bool is_rolling(struct planner *planner)
 	return false;
 }
 
-/* A voter is dead: the next failure could cost the quorum. */
+/* Refuses to continue because a voter is dead, so that another failure could cause a loss of quorum. */
 static bool refuse_dead(struct planner *planner, const struct server_info *info)
 {
 	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
@@ -365,7 +400,7 @@ static bool refuse_dead(struct planner *planner, const struct server_info *info)
 	return plan_hint_health(planner, "all remaining servers must be healthy first");
 }
 
-/* The server answers, but not all questions. */
+/* Refuses to continue if the server responded to only some of the queries. */
 static bool is_half_known(struct planner *planner, const struct server_info *info)
 {
 	const struct agent_view *view = &info->server->view;
@@ -379,10 +414,12 @@ static bool is_half_known(struct planner *planner, const struct server_info *inf
 }
 
 /*
- * After its pod was recreated, a server hears the leader under its new address while raft still has the old one: the
- * leader is about to remove the peer and to add it again without a vote. (A leader does not correct its own address
- * while there are fewer than three peers, and cannot while it is the only voter.) The address that counts is the one
- * that the server itself advertises.
+ * Returns true if Raft still lists the server under an old address. After its pod is recreated, a server receives
+ * messages from the leader at its new address, while Raft still has the old address. The leader will soon remove the
+ * peer and add it again as a non-voter. The comparison uses the address that the server itself advertises.
+ *
+ * A leader is exempt in two cases: it does not correct its own address while there are fewer than three peers, and it
+ * cannot do so while it is the only voter.
  */
 static bool has_former_address(const struct planner *planner, const struct server_info *info)
 {
@@ -397,7 +434,10 @@ static bool has_former_address(const struct planner *planner, const struct serve
 	       !parse_address_is(info->peer->address, info->member->address);
 }
 
-/* A live server that still lists the member as failed: the leader may have noticed earlier that it is back. */
+/*
+ * Returns a live server that still lists the member as failed, or NULL. The leader may notice that a member is back
+ * before the other servers do.
+ */
 static const struct server *find_doubter(const struct planner *planner, const struct member *member)
 {
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
@@ -420,7 +460,10 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
 	return plan_hint_health(planner, "all remaining servers must be able to write first");
 }
 
-/* A live voter, or a server that has no vote on purpose: whether all servers see it as stable. */
+/*
+ * Checks a live voter, or a server that is intentionally a non-voter. Returns true, and records a wait or a refusal,
+ * unless all servers see that server as stable.
+ */
 static bool is_unstable(struct planner *planner, const struct server_info *info)
 {
 	const char *role = info->reserve ? info->reserve : "a raft voter";
@@ -432,7 +475,7 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 	if (!info->member || info->member->status != MEMBER_ALIVE)
 		return plan_wait(planner, info, "%s: %s, but gossip reports it as %s", name, role,
 		                 member_status_name(status->member));
-	/* A server that leaves knows it first. */
+	/* A server that is leaving knows its status before the other servers do. */
 	own = agent_view_member_by_name(&info->server->view, info->member->name);
 	if (own && own->status != MEMBER_ALIVE)
 		return plan_wait(planner, info, "%s: %s, but it reports itself as %s", name, role,
@@ -444,18 +487,24 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 		return plan_wait(planner, info, "%s: raft still has its former address, %s", name, info->peer->address);
 	if (!info->server->view.self.leader_address)
 		return plan_wait(planner, info, "%s: %s, but it knows no leader", name, role);
-	/* Far behind, it may be loading a snapshot. */
+	/* A server that is far behind might be loading a snapshot, so wait for it. */
 	if (status->lag_known && status->lag > LAG_MAX_ENTRIES && !condition_is_sealed(planner->state, info->server))
 		return plan_wait(planner, info, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
 	if (!info->reserve && condition_stores_nothing(planner->state, info->server))
 		return refuse_not_storing(planner, info);
-	/* The probe is refused as well, and only a restart with a higher limit ends that. */
+	/*
+	 * A server at its connection limit also rejects the readiness probe. Do not wait for such a server, because
+	 * only a restart with a higher limit fixes this.
+	 */
 	if (!info->server->pod.ready && !info->server->view.at_connection_limit)
 		return plan_wait_for(planner, info);
 	return false;
 }
 
-/* A server believes that this one has left: it joins again, so that all servers know that it is there. */
+/*
+ * If another server lists this server as "left", plans a new join, so that all servers see it as alive. Returns true if
+ * it planned the join or a wait.
+ */
 static bool joins_again(struct planner *planner, const struct server_info *info)
 {
 	const struct server *believer = server_seen_left_by(&planner->diagnosis, info);

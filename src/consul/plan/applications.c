@@ -19,7 +19,10 @@ enum agent_fate goal_fate_of(const struct goal *goal, const struct cluster_state
 	return goal->old_claims || !data_volume_outlives_pod(&home) ? AGENT_ERASED : AGENT_RESTARTS;
 }
 
-/* Registrations without a file are in the agent's configuration. */
+/*
+ * Returns true if the server's registrations will exist again afterward. A registration without a file in the data
+ * directory needs no copy, because it comes from the agent's configuration.
+ */
 static bool returns(const struct server *server, enum agent_fate fate)
 {
 	return fate != AGENT_REMOVED && !(fate == AGENT_ERASED && err_is_set(&server->registrations.copy_err));
@@ -27,7 +30,7 @@ static bool returns(const struct server *server, enum agent_fate fate)
 
 /* ----------------------------------------------------------------------------------------------- notes */
 
-/* Adds "the services a and b". */
+/* Adds a phrase such as "the services a and b" to parts, unless names is empty. */
 static void add_part(struct strv *parts, const char *noun, const struct strv *names)
 {
 	_cleanup_free_ char *list = list_names(names);
@@ -103,7 +106,10 @@ void applications_note_locks_gap(const struct registrations *own, struct strv *n
 	strv_add_once(notes, note);
 }
 
-/* A server that does not leave may be back before gossip finds that it has failed. */
+/*
+ * Returns true if the server's sessions might survive. A server that stops without leaving might be back before gossip
+ * detects the failure.
+ */
 static bool may_keep_sessions(const struct server *server, enum agent_fate fate)
 {
 	return fate == AGENT_CRASHES || (fate == AGENT_RESTARTS && server->view.self.leave_on_terminate != 1);
@@ -129,7 +135,7 @@ static void note_only_server(const struct cluster_state *state, const struct ser
 		                "agents that `client agent` did not make may need a restart afterwards");
 }
 
-/* One note for each reason. */
+/* Adds one note for each distinct error that prevented reading a server's registrations. */
 static void note_unchecked(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes)
 {
 	_cleanup_strv_ struct strv reasons = STRV_INIT;
@@ -211,7 +217,10 @@ const struct server *applications_erased_by(const struct cluster_state *state, c
 	return goal_fate_of(goal, state, server) == AGENT_ERASED ? server : NULL;
 }
 
-/* The server need not vote yet, but only with a leader does it know the token for the reload. */
+/*
+ * The server does not have to be a voter yet. However, it must have a leader, because otherwise it cannot resolve the
+ * ACL token for the reload.
+ */
 bool plan_registers_again(struct planner *planner)
 {
 	const struct quorum *quorum = &planner->assessment.quorum;

@@ -6,7 +6,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* ------------------------------------------------------------------------------------- what there is */
+/* --------------------------------------------------------------------------------- servers without data */
 
 static bool has_never_run(const struct kube_container *container)
 {
@@ -14,7 +14,7 @@ static bool has_never_run(const struct kube_container *container)
 	       container->restarts == 0;
 }
 
-/* The server says so itself; one that does not answer may have data. */
+/* Returns true only if the server itself reports that it is empty. A server that does not respond might have data. */
 static bool says_it_is_empty(const struct agent_view *view)
 {
 	return view->self_known && view->self.last_log_index == 0 && view->peers_known && view->peer_count == 0;
@@ -85,7 +85,7 @@ int data_guard_crash(const struct cluster_state *state, const struct server *ser
 	return refuse(state, server, &home, err);
 }
 
-/* A request that failed may succeed the next time; a missing permission stays missing. */
+/* Returns true if the failed request might succeed on a retry. A permission error is permanent. */
 static bool may_be_told_later(const struct err *reason)
 {
 	return err_is_set(reason) && reason->kind != ERR_FORBIDDEN;
@@ -122,7 +122,10 @@ static bool share_an_id(const struct agent_view *a, const struct agent_view *b)
 	return false;
 }
 
-/* The server started after the other one: its data can only be a copy of the other's. */
+/*
+ * Returns true if the server has no persistent volume and started after the other server. Its data can then only be a
+ * copy of the other server's data.
+ */
 static bool is_younger(const struct cluster_state *state, const struct server *server, const struct server *other)
 {
 	struct data_volume home = data_volume_of(state, server);
@@ -132,7 +135,10 @@ static bool is_younger(const struct cluster_state *state, const struct server *s
 	return home.kind != DATA_VOLUME_VOLUME && other->pod.created_at < server->pod.created_at;
 }
 
-/* A server that has left has given its place in raft back to the others. */
+/*
+ * Returns true if the view lists the server as "left". Such a server was part of this cluster, and has since been
+ * removed from Raft.
+ */
 static bool knows_it_left(const struct agent_view *view, const struct server *server)
 {
 	const struct member *member = server_member_in(view, server);
@@ -140,7 +146,10 @@ static bool knows_it_left(const struct agent_view *view, const struct server *se
 	return member && member->status == MEMBER_LEFT;
 }
 
-/* Both servers belong to one cluster: servers that lost their data may have started a new one. */
+/*
+ * Returns true if both servers belong to the same cluster. Servers that lost their data might have bootstrapped a new
+ * cluster.
+ */
 static bool is_of_one_cluster(const struct cluster_state *state, const struct server *server,
                               const struct server *other)
 {
@@ -163,7 +172,7 @@ static bool others_have_it(const struct cluster_state *state, const struct step 
 	return false;
 }
 
-/* The servers whose replicas the step takes away. */
+/* Checks the data of each server that the step removes by reducing the number of replicas. */
 static int check_replicas(const struct cluster_state *state, const struct step *step, struct err *err)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -174,7 +183,10 @@ static int check_replicas(const struct cluster_state *state, const struct step *
 	return 0;
 }
 
-/* A server that leaves keeps its pod, unless the pod is replaced next. */
+/*
+ * Returns true if the server's data survives the step. A server that leaves keeps its pod, unless the plan replaces the
+ * pod next.
+ */
 static bool outlives_step(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                           const struct server *server, const struct data_volume *home)
 {
@@ -186,7 +198,10 @@ static bool outlives_step(const struct cluster_state *state, const struct goal *
 	       !(is_claim_unseen(state, home) && may_be_told_later(&state->claims_err));
 }
 
-/* Other servers have its data, so that it may restart without: but not if it would then bootstrap alone. */
+/*
+ * The server may restart without its data, because other servers have a copy. This function refuses the step if the
+ * empty server would then bootstrap a cluster of its own.
+ */
 static int check_return(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                         const struct server *server, struct err *err)
 {
@@ -209,7 +224,7 @@ static int check_return(const struct cluster_state *state, const struct goal *go
 	                expect->place ? " in " : "", expect->place ? expect->place : "");
 }
 
-/* One of two servers is to be replaced: it must not return empty. */
+/* In a cluster of two servers, refuses to replace a server that would restart without its data. */
 static int check_pair(const struct cluster_state *state, const struct goal *goal, const struct server *server,
                       struct err *err)
 {
@@ -221,7 +236,10 @@ static int check_pair(const struct cluster_state *state, const struct goal *goal
 	return refuse(state, server, &home, err);
 }
 
-/* The server that the step restarts, or whose claim it deletes; NULL: none. */
+/*
+ * Returns the server that the step stops or restarts, or whose PVC the step deletes. Returns NULL if there is no such
+ * server.
+ */
 static const struct server *subject_of(const struct cluster_state *state, const struct step *step)
 {
 	if (step->kind == STEP_DELETE_CLAIM)
@@ -233,12 +251,17 @@ static const struct server *subject_of(const struct cluster_state *state, const 
 	return cluster_state_server_by_name(state, step->kind == STEP_LEAVE ? step->through : step->object);
 }
 
-/* The first step that leads to the loss of a server's data: all that its end will need must hold already. */
+/*
+ * Checks a step that leads to the deletion of a server's data. All conditions for the deletion must already hold at the
+ * first such step.
+ */
 static int check_erasing(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                          const struct server *server, struct err *err)
 {
-	/* Consul has forgotten a server that was away for days; the planner has checked that the others are one
-	 * cluster. */
+	/*
+	 * Consul forgets a server that has been down for days, so others_have_it cannot recognize that server. The
+	 * planner has already checked that the other servers form one cluster.
+	 */
 	bool is_forgotten = !agent_view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
 	                    step->after.live_voters >= step->after.quorum;
 

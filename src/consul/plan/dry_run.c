@@ -1,6 +1,6 @@
 /*
- * The cluster as it is expected to be, for plans that are only shown: see plan_predict and plan_predict_settled in
- * include/consul/plan/plan.h.
+ * This file predicts the cluster's state after a step, for plans that are shown but not executed. See plan_predict and
+ * plan_predict_settled in include/consul/plan/plan.h.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -12,20 +12,23 @@
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
-/* RFC 5737: no server has them. The second is for servers without an ordinal. */
+/*
+ * Predicted pods get addresses from these documentation ranges (RFC 5737), which no real server uses. The second range
+ * is for servers without an ordinal.
+ */
 #define PREDICTED_NET       "192.0.2."
 #define PREDICTED_OTHER_NET "198.51.100."
 
 /*
- * The member list and the peer set that count, as they will be. They are changed once, and every server that answers
- * gets a copy: after a step that has had its effect all servers agree.
+ * This struct holds the predicted member list and Raft peers. A step changes them once, and every responding server
+ * then gets a copy, because all servers agree after a step has taken effect.
  */
 struct future {
-	struct agent_view view; /* members, peers, and of self what a new server has from the others */
-	char *leader;           /* address; NULL: none */
+	struct agent_view view; /* the members, the peers, and the fields of `self` that a new server inherits */
+	char *leader;           /* the leader's address, or NULL if there is no leader */
 };
 
-/* ------------------------------------------------------------------------------------- the planes */
+/* ---------------------------------------------------------------------------- member and peer lists */
 
 static struct member copy_member(const struct member *member)
 {
@@ -68,7 +71,10 @@ static void copy_peers(struct agent_view *to, const struct agent_view *from)
 	to->peers_source = PEERS_RAFT;
 }
 
-/* Servers that are gone, and that only this server still lists, need their steps as well. */
+/*
+ * Adds the failed or left servers that have no pod and that only this view still lists, because the plan also needs
+ * steps to remove them.
+ */
 static void add_remains(const struct diagnosis *diagnosis, const struct agent_view *own, struct agent_view *to)
 {
 	for (size_t i = 0; i < own->member_count; i++) {
@@ -80,7 +86,7 @@ static void add_remains(const struct diagnosis *diagnosis, const struct agent_vi
 	}
 }
 
-/* From the planes that count now. */
+/* Initializes the prediction from the member list and the peer list that the diagnosis uses. */
 static void future_begin(const struct diagnosis *diagnosis, struct future *ret_future)
 {
 	*ret_future = (struct future){ .view = AGENT_VIEW_INIT, .leader = xstrdup_null(diagnosis->leader_address) };
@@ -136,7 +142,7 @@ static void future_drop_peer(struct agent_view *view, const char *id_or_address)
 	}
 }
 
-/* This peer leads; id NULL: the first voter with another address than not_address does. */
+/* Makes the peer with this ID the leader. If id is NULL, chooses the first voter whose address is not not_address. */
 static void future_elect(struct future *future, const char *id, const char *not_address)
 {
 	replace_string(&future->leader, NULL);
@@ -150,7 +156,7 @@ static void future_elect(struct future *future, const char *id, const char *not_
 	}
 }
 
-/* This server learns what will be. */
+/* Copies the predicted members, peers and leader into the server's view. */
 static void future_send(const struct future *future, struct server *server)
 {
 	struct agent_view *view = &server->view;
@@ -162,7 +168,7 @@ static void future_send(const struct future *future, struct server *server)
 		view->self.role = server_has_address(server, future->leader) ? RAFT_LEADER : RAFT_FOLLOWER;
 }
 
-/* Every server that answers and is in raft learns it. */
+/* Copies the prediction to every server that responded, except for servers whose peer list is empty. */
 static void future_apply(const struct future *future, struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++) {
@@ -195,7 +201,7 @@ static char *predicted_ip(const struct cluster_state *state, const struct server
 	return xasprintf(PREDICTED_OTHER_NET "%td", server - state->servers);
 }
 
-/* Later than goal.created_before, which is at most the second after the state's. */
+/* Returns a time that is not before goal.created_before, which is at most one second after the state was read. */
 static int64_t creation_of_next_pod(const struct cluster_state *state)
 {
 	return state->taken_at + 1;
@@ -236,7 +242,7 @@ static void future_add_self(const struct future *future, struct server *server)
 	copy_peers(view, &future->view);
 }
 
-/* A running server tells its id. */
+/* Returns the ID that a running server has reported, or else a placeholder ID, as a new string. */
 static char *predicted_id(const struct server *server)
 {
 	return server->view.self.id ? xstrdup(server->view.self.id) : xasprintf("predicted-%s", server->name);
@@ -284,7 +290,7 @@ static void predicted_no_claim(struct cluster_state *state, const char *name)
 	}
 }
 
-/* Kubernetes keeps a claim while a pod uses it. */
+/* Returns true if a pod uses the PVC. Kubernetes does not remove a PVC while it is in use. */
 static bool is_in_use(const struct cluster_state *state, const struct kube_claim *claim)
 {
 	const struct server *server = cluster_state_server_by_name(state, cluster_state_claim_pod(state, claim->name));
@@ -307,7 +313,10 @@ static void predict_deleted_claim(struct cluster_state *state, const char *name)
 static void leaves_raft(struct future *future, const struct server_info *info)
 {
 	_cleanup_free_ char *address = xstrdup(info->peer->address);
-	/* The only server keeps its former address in the peer set, and leads with its new one. */
+	/*
+	 * A single server keeps its previous address in the peer list, but is reported as the leader under its new
+	 * address.
+	 */
 	bool led = str_equal(future->leader, address) || server_has_address(info->server, future->leader);
 
 	future_drop_peer(&future->view, address);
@@ -357,7 +366,7 @@ static void add_server(struct cluster_state *state, struct future *future)
 	state->server_count++;
 }
 
-/* One server less. step->after tells whether it leaves raft. */
+/* Predicts the removal of one replica. step->after shows whether the server leaves Raft. */
 static void predict_down(struct future *future, const struct step *step, const struct server_info *info)
 {
 	if (info && info->peer && (!info->peer->voter || step->after.voters < step->before.voters))
@@ -366,7 +375,10 @@ static void predict_down(struct future *future, const struct step *step, const s
 		future_mark_member(&future->view, info->member->name, info->peer ? MEMBER_FAILED : MEMBER_LEFT);
 }
 
-/* Its pod is replaced: the others forget the old entry, and get one for the new pod. */
+/*
+ * Removes the member and peer entries of a server whose pod is replaced. predict_successor adds the entries for the new
+ * pod.
+ */
 static void predict_end(struct future *future, const struct server_info *info)
 {
 	if (info && info->peer)
@@ -445,7 +457,7 @@ static void predict_successor(struct cluster_state *state, const struct step *st
 	}
 }
 
-/* What all servers know after the step. */
+/* Predicts the members, the peers and the leader that all servers will report after the step. */
 static void predict(const struct cluster_state *state, const struct step *step, struct future *ret_future)
 {
 	struct diagnosis diagnosis;
@@ -489,7 +501,7 @@ void plan_predict_template(struct cluster_state *state)
 			state->servers[i].pod.revision = xstrdup("");
 }
 
-/* ----------------------------------------------------------------------------------- what comes by itself */
+/* ------------------------------------------------------------------------ changes that need no step */
 
 static bool comes_to_rest(const struct server_info *info)
 {
@@ -497,7 +509,7 @@ static bool comes_to_rest(const struct server_info *info)
 	bool broken;
 
 	if (info->server->pod.deleting)
-		return true; /* it is wanted: Kubernetes recreates the pod */
+		return true; /* the StatefulSet includes this server, so Kubernetes recreates the pod */
 	if (info->peer && info->peer->voter)
 		return info->live;
 	not_ready_explain(info->server, info->peer != NULL, false, &not_ready);
@@ -506,7 +518,7 @@ static bool comes_to_rest(const struct server_info *info)
 	return !broken;
 }
 
-/* It was told to leave, and is still in raft. */
+/* Returns true if the server is leaving or has left gossip, but is still a Raft peer. */
 static bool is_leaving(const struct server_info *info)
 {
 	const struct member *member = info->member;
@@ -540,7 +552,7 @@ static void settle_pod(const struct cluster_state *state, struct server *server)
 	pod->ready = true;
 }
 
-/* It becomes a voter, and alive in gossip. */
+/* Predicts that the server becomes a voter, and that gossip reports it as alive. */
 static void settle_vote(struct future *future, const struct server_info *info)
 {
 	if (!info->peer) {
@@ -563,7 +575,7 @@ static void settle_vote(struct future *future, const struct server_info *info)
 		future_mark_member(&future->view, info->member->name, MEMBER_ALIVE);
 }
 
-/* A server that does not leave on SIGTERM fails. */
+/* Predicts the end of a stopping server. A voter that does not leave on SIGTERM is marked as failed. */
 static void settle_end(struct future *future, const struct server_info *info)
 {
 	bool voter = info->peer && info->peer->voter;
@@ -574,7 +586,10 @@ static void settle_end(struct future *future, const struct server_info *info)
 		future_mark_member(&future->view, info->member->name, MEMBER_FAILED);
 }
 
-/* Servers that are starting or stopping finish. ret_settled: as many as servers. */
+/*
+ * Predicts that all servers finish starting or stopping. ret_settled has one entry for each server, which is set to
+ * true if that server will be running.
+ */
 static void settle_servers(struct cluster_state *state, const struct diagnosis *diagnosis, struct future *future,
                            bool *ret_settled)
 {
@@ -601,7 +616,10 @@ static void settle_servers(struct cluster_state *state, const struct diagnosis *
 	}
 }
 
-/* A server that has just started answers before it is in raft and hears a leader. */
+/*
+ * Updates the server's own view. A server that has just started can respond before it has joined Raft and has contact
+ * with a leader.
+ */
 static void settle_self(const struct future *future, struct server *server)
 {
 	struct self *self = &server->view.self;

@@ -1,4 +1,4 @@
-/* What the user should know of a plan before it begins. */
+/* This file builds the notes that the user should read before a plan starts. */
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
@@ -32,7 +32,7 @@ static void note_old_data(const struct cluster_state *state, const struct goal *
 		strv_add(list, "not checked: old data cannot join if the gossip key was changed by hand since then");
 }
 
-/* Claims of servers that are or will be scaled away. */
+/* Adds notes about the PVCs of servers that were or will be removed by scaling down. */
 static void note_claims_left(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	const struct kube_statefulset *set = &state->set;
@@ -45,7 +45,7 @@ static void note_claims_left(const struct cluster_state *state, const struct goa
 
 		if (ordinal < 0 || cluster_state_would_want(state, ordinal, goal->replicas) || claim->deleting)
 			continue;
-		/* Kubernetes deletes only the claims of servers that it scales away now. */
+		/* Kubernetes deletes only the PVCs of the servers that this scale-down removes. */
 		strv_add(set->claims_go && cluster_state_would_want(state, ordinal, set->replicas) ? &going : &kept,
 		         claim->name);
 	}
@@ -68,7 +68,10 @@ static bool goes(const struct cluster_state *state, const struct goal *goal, con
 	return !cluster_state_would_want(state, server->ordinal, goal->replicas);
 }
 
-/* The leader restarts or stops and cannot transfer leadership: the others notice it by a timeout. */
+/*
+ * Adds a note if the leader will restart or stop but cannot transfer leadership. The other servers then detect the loss
+ * of the leader only after a timeout.
+ */
 static void note_leader(const struct diagnosis *diagnosis, const struct goal *goal, struct strv *list)
 {
 	const struct server *leader = diagnosis->assessment->leader;
@@ -85,7 +88,7 @@ static void note_leader(const struct diagnosis *diagnosis, const struct goal *go
 	          version ? version : "", OPERATION_TRANSFER_MINOR);
 }
 
-/* What could not be read, and is therefore not checked. */
+/* Adds a note for each check that is skipped because its data could not be read. */
 static void note_unknown(const struct cluster_state *state, struct strv *list)
 {
 	if (!state->claims_known)
@@ -101,7 +104,10 @@ static void note_unknown(const struct cluster_state *state, struct strv *list)
 		          state->autopilot.err.message ? state->autopilot.err.message : "unknown reason");
 }
 
-/* Dead servers outside this StatefulSet are removed only if the user names them. */
+/*
+ * Adds a note for each failed server outside this StatefulSet. Such a server is removed only if the user specifies it
+ * by name.
+ */
 static void note_failed_strangers(const struct diagnosis *diagnosis, struct strv *list)
 {
 	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -131,7 +137,7 @@ static void note_size(const struct cluster_state *state, const struct goal *goal
 		strv_addf(list, "%" PRId64 " servers tolerate no more failures than %" PRId64, size, size - 1);
 }
 
-/* Members that have left do no harm, and Consul forgets them itself. */
+/* Members that have left are only mentioned in a note, because they do no harm and Consul eventually removes them. */
 static void note_left(const struct diagnosis *diagnosis, const struct goal *goal, struct strv *list)
 {
 	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
@@ -151,7 +157,7 @@ static void note_left(const struct diagnosis *diagnosis, const struct goal *goal
 	          names.count == 1 ? "it" : "them");
 }
 
-/* No other server can take over from the only one. */
+/* A single server has no other server that could take over while it restarts. */
 static void note_alone(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	for (size_t i = 0; i < state->server_count && cluster_state_size(state) == 1; i++)
@@ -159,7 +165,7 @@ static void note_alone(const struct cluster_state *state, const struct goal *goa
 			strv_add(list, "there is only one server: writes stop while it restarts");
 }
 
-/* Servers of deploy have their tokens in their configuration. */
+/* The note does not apply to servers created by deploy, because their tokens are in their configuration. */
 static void note_agent_token(const struct cluster_state *state, struct strv *list)
 {
 	bool has_acls = false;
@@ -172,7 +178,7 @@ static void note_agent_token(const struct cluster_state *state, struct strv *lis
 		         "HashiCorp's chart does; to set it again: kubectl consul explain volumes");
 }
 
-/* Servers that lose their data when their pod is replaced. */
+/* Adds notes about servers that lose their data when their pods are replaced. */
 static void note_data(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	_cleanup_free_ char *warning = data_volume_warning(state), *names = NULL;

@@ -1,4 +1,4 @@
-/* The order of the checks, and what all of them need. */
+/* This file defines the order of the planner's checks, and the helper functions that all checks use. */
 #include "consul/plan/plan.h"
 
 #include <inttypes.h>
@@ -14,9 +14,9 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* Each step brings the goal nearer; a plan without an end is a programming mistake. */
+/* Each step gets closer to the goal, so a plan can reach this limit only because of a bug. */
 #define STEPS_MAX 100000
-/* Pods and claims are listed at different moments: a younger pod may have a claim that the list lacks. */
+/* Pods and PVCs are listed at different times, so the PVC of a pod younger than this might be missing from the list. */
 #define CLAIM_SHOWS_S 20
 
 /* ------------------------------------------------------------------------------------------ names */
@@ -66,7 +66,7 @@ int decision_refusal(const struct decision *decision, struct err *err)
 
 /* --------------------------------------------------------------------------------------- deciding */
 
-/* Takes text. */
+/* This function takes ownership of text. */
 static void set_text(struct planner *planner, enum decision_kind kind, const struct server_info *info, char *text)
 {
 	struct decision *decision = planner->decision;
@@ -124,7 +124,10 @@ bool plan_hint_health(struct planner *planner, const char *what)
 	return plan_hint(planner, "%s; details: kubectl consul health {set}", what);
 }
 
-/* Before Kubernetes 1.27 a pod that was created while its old claim still existed never gets a new one. */
+/*
+ * Returns true if the server's PVC is one of goal->old_claims. Also returns true for an unscheduled pod without a PVC:
+ * before Kubernetes 1.27, a pod that was created while its old PVC still existed never gets a new PVC.
+ */
 static bool has_old_volume(const struct goal *goal, const struct cluster_state *state, const struct server *server)
 {
 	const struct kube_claim *claim = data_volume_claim(state, server);
@@ -146,7 +149,10 @@ bool goal_replaces(const struct goal *goal, const struct cluster_state *state, c
 		return has_old_volume(goal, state, server);
 	if (goal->sealed_only)
 		return condition_is_sealed(state, server);
-	/* Otherwise Kubernetes and this run would each stop a server. */
+	/*
+	 * During a Kubernetes rolling update, select only outdated pods. Otherwise, Kubernetes and this run would each
+	 * stop a server.
+	 */
 	if (!goal->created_before || cluster_state_is_rolling(state))
 		return is_old;
 	if (goal->servers && !strv_contains(goal->servers, server->name))
@@ -213,7 +219,7 @@ char *plan_claim_age(const struct cluster_state *state, const struct kube_claim 
 
 /* --------------------------------------------------------------------------------------- the plan */
 
-/* The size of the cluster counts: the servers of all its StatefulSets. */
+/* Refuses an even size or a size below 3. The size includes the servers of all of the cluster's StatefulSets. */
 static bool is_wrong_size(struct planner *planner)
 {
 	const struct goal *goal = planner->goal;
@@ -236,7 +242,10 @@ static bool is_wrong_size(struct planner *planner)
 	return true;
 }
 
-/* The step costs no voter, or restarts the only server, which cannot be avoided. */
+/*
+ * Returns true if the step is a restart that removes no live voter, or that restarts the only server, in which case an
+ * outage is unavoidable.
+ */
 static bool costs_nothing(const struct step *step)
 {
 	return step->kind == STEP_RESTART &&
@@ -244,7 +253,7 @@ static bool costs_nothing(const struct step *step)
 	        (step->after.voters == step->before.voters && step->after.live_voters == step->before.live_voters));
 }
 
-/* Rule 1 for every step: also where dead voters are not part of this StatefulSet. */
+/* Refuses any step that would lose the quorum (rule 1). The figures include dead voters outside this StatefulSet. */
 static void check_arithmetic(struct planner *planner)
 {
 	struct decision *decision = planner->decision;
@@ -262,7 +271,10 @@ static void check_arithmetic(struct planner *planner)
 	step_release(&step);
 }
 
-/* Rules 9 and 10 for every step that leads to the stop or the start of a server. */
+/*
+ * For every step that leads to stopping or starting a server, checks that writes are committed and that a starting
+ * server could connect (rules 9 and 10).
+ */
 static void check_symptoms(struct planner *planner)
 {
 	struct decision *decision = planner->decision;
@@ -282,7 +294,10 @@ static void check_symptoms(struct planner *planner)
 typedef int step_guard(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                        struct err *err);
 
-/* Rules 7 and 8 for every step. */
+/*
+ * Replaces the planned step with a refusal if the guard rejects it. The guards check that no data is lost (rule 7) and
+ * that new pods can start (rule 8).
+ */
 static void check_guard(struct planner *planner, step_guard *guard, enum rule rule)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -298,8 +313,8 @@ static void check_guard(struct planner *planner, step_guard *guard, enum rule ru
 }
 
 /*
- * Reap removes dead servers while other pods are still stopping, since these may be stuck with their node: it waits for
- * them at the end. Scale waits until nothing else changes.
+ * `reap` removes dead servers even while other pods are still terminating, because those pods might be stuck on a
+ * failed node. It waits for those pods at the end. `scale` first waits until no other change is in progress.
  */
 static bool decides(struct planner *planner)
 {
@@ -352,7 +367,10 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			plan_predict_settled(state);
 			continue;
 		}
-		/* How the awaited server comes back is a guess, and no reason to refuse: the run will see it. */
+		/*
+		 * The predicted state of the awaited server is only a guess, so it is no reason to refuse. The real run
+		 * will observe the actual state.
+		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {
 			decision_release(ret_last);
@@ -360,7 +378,10 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			ret_last->text = TAKE(ret_steps->waits_for);
 			ret_last->subject = TAKE(awaited);
 		}
-		/* The same for a cluster that begins to write again. */
+		/*
+		 * The prediction is also only a guess after the restart of a server that could not store data, when the
+		 * cluster starts to commit writes again.
+		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && has_cured)
 			ret_last->kind = DECISION_WAIT;
 		if (ret_last->kind != DECISION_STEP || ret_steps->count == STEPS_MAX)

@@ -1,8 +1,10 @@
 /*
- * Removes what is left of servers that are gone: failed members, and raft peers without a server.
+ * This file plans the removal of the leftover entries of removed servers: failed gossip members, and Raft peers without
+ * a server.
  *
- * If the user names no server, only those of this StatefulSet are removed that have neither a replica nor a pod (rule
- * 4). To remove a dead server needs a quorum (plan_check_agreement), and never endangers it.
+ * Unless the user specifies servers by name, only servers of this StatefulSet that have neither a replica nor a pod are
+ * removed (rule 4). Removing a dead server requires a quorum (see plan_check_agreement), and never endangers the
+ * quorum.
  */
 
 #include "consul/plan/planner.h"
@@ -21,7 +23,7 @@ static bool is_named(const struct planner *planner, const char *name)
 
 /* ------------------------------------------------------------------------------------------ steps */
 
-/* through: the pod whose member list has it as failed. */
+/* `through` is the pod whose member list shows the member as failed. */
 static bool force_leave(struct planner *planner, const struct member *member, const char *through)
 {
 	const struct peer *peer = diagnosis_peer_of_member(&planner->diagnosis, member);
@@ -45,7 +47,10 @@ static bool prune(struct planner *planner, const struct member *member)
 	return true;
 }
 
-/* A member that is alive has this id, or this address and no other id: its peer is never removed. */
+/*
+ * Returns the alive server member that has this peer's ID, or that has the peer's address and no other ID. The peer of
+ * such a member is never removed.
+ */
 static const struct member *find_living(const struct planner *planner, const struct peer *peer)
 {
 	const struct agent_view *view = &planner->diagnosis.members_of->view;
@@ -64,7 +69,7 @@ static const struct member *find_living(const struct planner *planner, const str
 static bool remove_peer(struct planner *planner, const struct peer *peer)
 {
 	const struct member *living = find_living(planner, peer);
-	/* With raft protocol 2 the address is the id, and Consul removes peers by address only. */
+	/* With Raft protocol 2, the address is used as the ID, and Consul can remove peers only by address. */
 	bool by_address = str_is_empty(peer->id) || str_equal(peer->id, peer->address);
 	const char *name = peer->name ? peer->name : "(unknown)";
 	struct step *step;
@@ -93,7 +98,10 @@ static const struct server_info *server_of_peer(const struct planner *planner, c
 	return NULL;
 }
 
-/* Consul removes the peer with this id, even if a live server has it now. */
+/*
+ * Refuses if a live server has the same node ID as the member, because Consul would also remove that server's Raft
+ * peer.
+ */
 static bool refuses_shared_id(struct planner *planner, const struct member *member, const struct peer *peer)
 {
 	const struct server_info *info = peer ? server_of_peer(planner, peer) : NULL;
@@ -106,7 +114,7 @@ static bool refuses_shared_id(struct planner *planner, const struct member *memb
 	    member->name, info->server->name);
 }
 
-/* Removes this member. False: nothing is left to do. */
+/* Plans the next step to remove this member. Returns false if there is nothing left to do. */
 static bool clean_member(struct planner *planner, const struct member *member, bool own)
 {
 	const struct peer *peer = diagnosis_peer_of_member(&planner->diagnosis, member);
@@ -128,9 +136,9 @@ static bool clean_member(struct planner *planner, const struct member *member, b
 	return false;
 }
 
-/* ---------------------------------------------------------------------------------- without names */
+/* ------------------------------------------------------------------- servers selected automatically */
 
-/* Nodes may have the names of machines, such as consul-7: then the name says nothing about the ordinal. */
+/* A Consul node can be named after its machine. A name such as consul-7 then does not indicate the pod's ordinal. */
 bool plan_nodes_are_pods(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -141,7 +149,10 @@ bool plan_nodes_are_pods(const struct planner *planner)
 	return true;
 }
 
-/* A wanted server without a known member: any member may be this server. */
+/*
+ * Returns a server within the desired replicas whose gossip member is unknown, or NULL. While such a server exists, any
+ * member might be that server.
+ */
 static const struct server_info *find_memberless(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -152,7 +163,10 @@ static const struct server_info *find_memberless(const struct planner *planner)
 	return NULL;
 }
 
-/* A server of this StatefulSet without a replica: its name says so, or this run has scaled it away. */
+/*
+ * Returns true if the node was a server of this StatefulSet and no longer has a replica. This is known either from the
+ * ordinal in its name, or because this run removed the server.
+ */
 static bool is_gone(const struct planner *planner, const char *node)
 {
 	int64_t ordinal = kube_ordinal(planner->state->set.name, node);
@@ -179,7 +193,10 @@ static bool clean_members(struct planner *planner)
 	return false;
 }
 
-/* Gossip needs some seconds to notice. A member that stays alive is another server with this name. */
+/*
+ * Refuses if gossip reports a removed server as alive. Gossip needs a few seconds to detect a stopped server. A member
+ * that remains alive is a different server with the same name.
+ */
 static bool has_live_leftover(struct planner *planner)
 {
 	const struct agent_view *view = &planner->diagnosis.members_of->view;
@@ -202,7 +219,10 @@ static bool has_live_leftover(struct planner *planner)
 	return false;
 }
 
-/* A server that is wanted or still has a pod, without a known peer: a nameless peer may be this server. */
+/*
+ * Returns a server whose Raft peer is unknown, and which is within the desired replicas or still has a pod. Returns
+ * NULL if there is none. A peer without a name might belong to that server.
+ */
 static const struct server_info *find_peerless(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -213,7 +233,9 @@ static const struct server_info *find_peerless(const struct planner *planner)
 	return NULL;
 }
 
-/* No pod and no member has this peer, and its name, if it has one, is of a server that is gone. */
+/*
+ * Returns true if the peer belongs to no pod and no member, and either has no name or has the name of a removed server.
+ */
 static bool is_orphan(const struct planner *planner, size_t index)
 {
 	const struct peer *peer = &planner->diagnosis.peers_of->view.peers[index];
@@ -238,7 +260,7 @@ bool plan_reap_peers(struct planner *planner)
 		if (peer->name || !peerless)
 			return remove_peer(planner, peer);
 		if (planner->goal->kind != GOAL_REAP)
-			continue; /* the plan waits for that server next */
+			continue; /* the plan next waits for the server without a peer */
 		plan_refuse(planner, RULE_COULD_RETURN, true, peerless,
 		            "peer %s (unknown) may belong to %s, which does not answer or is not in raft",
 		            peer->address, peerless->server->name);
@@ -250,7 +272,7 @@ bool plan_reap_peers(struct planner *planner)
 
 /* ------------------------------------------------------------------------------ every server's own list */
 
-/* The member is one of the present servers, by name or by id. */
+/* Returns true if the member matches one of the current servers, by name or by ID. */
 static bool is_of_server(const struct planner *planner, const struct member *member)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -263,7 +285,7 @@ static bool is_of_server(const struct planner *planner, const struct member *mem
 	return false;
 }
 
-/* The leader has removed the member, but this server still lists it. */
+/* Handles a member that the leader has removed, but that the server `viewer` still lists. */
 static bool clean_member_of(struct planner *planner, const struct server_info *viewer, const struct member *member)
 {
 	const char *name = viewer->server->name;
@@ -291,10 +313,11 @@ static bool clean_member_of(struct planner *planner, const struct server_info *v
 }
 
 /*
- * The leader knows first that a server has left. A server that noticed the failure before it heard of the leave keeps
- * the member as failed, for up to 72 hours if the leader has forgotten it by then. Serf broadcasts a prune once, and a
- * server ignores it if its own Lamport time for the member is as high, which each push/pull raises. A server always
- * obeys the prune that it is told itself.
+ * Checks the member list of every live server, because the lists can differ. The leader is the first to know that a
+ * server has left. A server that detected the failure before it received the leave message keeps the member as failed,
+ * for up to 72 hours if the leader has already forgotten the member. Serf broadcasts a prune only once, and a server
+ * ignores the broadcast if its own Lamport time for the member is at least as high. Each push/pull raises that time.
+ * However, a server always performs a prune that is sent to it directly.
  */
 static bool clean_other_lists(struct planner *planner)
 {
@@ -316,7 +339,7 @@ static bool clean_other_lists(struct planner *planner)
 	return false;
 }
 
-/* ------------------------------------------------------------------------------------- with names */
+/* -------------------------------------------------------------------- servers specified by the user */
 
 static bool names_member(const struct planner *planner, const struct member *member)
 {
@@ -330,7 +353,7 @@ static bool names_member(const struct planner *planner, const struct member *mem
 	return false;
 }
 
-/* A live server is never reaped, even if the user names it. */
+/* A live server is never reaped, even if the user specifies it by name. */
 static bool lives(struct planner *planner, const struct server_info *info)
 {
 	if (!info || !info->live)
@@ -369,14 +392,14 @@ static bool clean_named_members(struct planner *planner)
 	return false;
 }
 
-/* The user may give the id, the address, the node name or the pod. */
+/* The user can specify a peer by its ID, its address, its node name or its pod. */
 static bool names_peer(const struct planner *planner, const struct peer *peer, const struct server_info *info)
 {
 	return is_named(planner, peer->id) || is_named(planner, peer->address) || is_named(planner, peer->name) ||
 	       (info && is_named(planner, info->server->name));
 }
 
-/* The user named a server, and several peers may belong to it. */
+/* Refuses if the user specified a pod, and it is unclear which of several peers belongs to that pod. */
 static bool refuses_guess(struct planner *planner, const struct peer *peer, const struct server_info *info)
 {
 	if (!info || !info->peer_is_guessed || names_peer(planner, peer, NULL))
@@ -409,7 +432,10 @@ static bool clean_named_peers(struct planner *planner)
 	return false;
 }
 
-/* The servers that answer may be a separate cluster, and the silent ones the real one. */
+/*
+ * Returns a running server that neither responds nor is a known peer, or NULL. In that situation, the responding
+ * servers might be a separate cluster, and the unresponsive servers might be the real cluster.
+ */
 static const struct server_info *find_unheard(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
@@ -424,7 +450,7 @@ bool plan_reap(struct planner *planner)
 {
 	const struct server_info *unheard = find_unheard(planner);
 
-	/* Scale and rollout wait for it next. */
+	/* The plans for scaling and for a rollout wait for that server in a later check. */
 	if (unheard && planner->goal->kind != GOAL_REAP)
 		return false;
 	if (unheard) {
@@ -436,7 +462,10 @@ bool plan_reap(struct planner *planner)
 	}
 	if (is_selective(planner))
 		return clean_named_members(planner) || clean_named_peers(planner) || clean_other_lists(planner);
-	/* First of all: a live member shows that other servers have these names, or that gossip has not noticed yet. */
+	/*
+	 * Check for a live member first. Such a member means that other servers use these names, or that gossip has not
+	 * detected the stop yet.
+	 */
 	return has_live_leftover(planner) || clean_members(planner) || plan_reap_peers(planner) ||
 	       clean_other_lists(planner);
 }

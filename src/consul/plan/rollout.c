@@ -1,4 +1,4 @@
-/* Replaces the pods of older revisions, or on old volumes, one after the other. */
+/* This file plans the replacement of pods that have an outdated revision or an old volume, one pod at a time. */
 #include <inttypes.h>
 
 #include "consul/health/evidence/acl_denial.h"
@@ -11,13 +11,16 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* A container that is not ready and has ended so often, the last time so recently, will hardly become ready. */
+/*
+ * An unready container is considered to be crash looping if it has restarted at least CRASHES_MIN times, and last
+ * exited within CRASHED_AGO_S.
+ */
 #define CRASHES_MIN   2
 #define CRASHED_AGO_S ((int64_t)5 * 60)
 
 /* ------------------------------------------------------------------------------------------ facts */
 
-/* This run deletes the pods, not Kubernetes. */
+/* Returns true if this run must delete the pods, and false if Kubernetes replaces them. */
 static bool is_ours_to_roll(const struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -44,7 +47,10 @@ static bool crashes(const struct planner *planner, const struct server_info *inf
 	       planner->state->taken_at - container->last_finished_at < CRASHED_AGO_S;
 }
 
-/* Nothing runs in its pod. A container that has ended only once does not count: Kubernetes restarts it. */
+/*
+ * Returns true if Consul is not running in the pod and is not about to restart. A container that has exited only once
+ * is excluded, because Kubernetes restarts it.
+ */
 static bool stays_down(const struct server_info *info)
 {
 	const struct kube_container *container = info->server->container;
@@ -53,7 +59,10 @@ static bool stays_down(const struct server_info *info)
 	                           !container->waiting_reason && container->restarts < CRASHES_MIN);
 }
 
-/* Nothing runs in its pod, and Kubernetes cannot start it. The kubelet may say CrashLoopBackOff only minutes later. */
+/*
+ * Returns true if Consul is not running in the pod, and Kubernetes cannot start it. The restart count is also checked,
+ * because the kubelet might report CrashLoopBackOff only minutes later.
+ */
 static bool is_hopeless(const struct server_info *info)
 {
 	const struct kube_container *container = info->server->container;
@@ -67,7 +76,10 @@ static bool is_hopeless(const struct server_info *info)
 	return broken && stays_down(info) && !info->server->pod.deleting;
 }
 
-/* With OrderedReady Kubernetes creates no pod while a lower one is down, and that one waits to be replaced. */
+/*
+ * Returns true if the server has no pod because a pod with a lower ordinal is down and has yet to be replaced. With the
+ * OrderedReady policy, Kubernetes creates no pod in that situation.
+ */
 static bool is_held_up(const struct planner *planner, const struct server_info *info)
 {
 	if (info->server->has_pod || str_equal(planner->state->set.pod_management, "Parallel"))
@@ -88,7 +100,7 @@ static bool restart(struct planner *planner, const struct stop_target *target, c
 	bool counts = target->voter && target->info->live;
 	struct step *step;
 
-	/* Kubernetes keeps the claim until the pod is gone. */
+	/* The PVC is deleted first. Kubernetes keeps it until the pod has been removed. */
 	if (claim && !claim->deleting)
 		return plan_deletes_claim(planner, claim, name);
 	step = plan_step(planner, STEP_RESTART, name, "replace %s: it %s", name, how);
@@ -98,7 +110,7 @@ static bool restart(struct planner *planner, const struct stop_target *target, c
 	return true;
 }
 
-/* No other server can take over from the only one. */
+/* Returns true if the cluster has a single server, so that no other server can take over. */
 static bool is_alone(const struct planner *planner)
 {
 	return planner->assessment.quorum.voters <= 1 && cluster_state_size(planner->state) == 1;
@@ -111,7 +123,10 @@ static bool restart_dead(struct planner *planner, const struct server_info *info
 	return restart(planner, &target, "does not run", false);
 }
 
-/* All servers that have been replaced must be healthy; dead servers with old pods are replaced next. */
+/*
+ * All servers that have already been replaced must be healthy. Dead servers with outdated pods are ignored, because
+ * they are replaced next.
+ */
 static bool are_new_ones_unsettled(struct planner *planner)
 {
 	FOR_EACH_SERVER (info, &planner->diagnosis)
@@ -136,9 +151,10 @@ static bool replaces(struct planner *planner, const struct server_info *info)
 }
 
 /*
- * First a server that is no live voter, or stores nothing: that costs nothing, and is how a bad template is rolled
- * back. The lowest ordinal first, since with OrderedReady Kubernetes creates no pod while a lower one is not ready.
- * Then the followers from the highest ordinal, and the leader last: so leadership moves only once.
+ * Returns the next server to replace, or NULL. Servers that are not live voters or that cannot store data come first.
+ * Replacing them does not affect the quorum, and is how a broken template is rolled back. Among them, the lowest
+ * ordinal comes first, because with OrderedReady, Kubernetes creates no pod while a lower pod is not ready. The
+ * followers are next, starting with the highest ordinal. The leader is last, so that leadership moves only once.
  */
 static const struct server_info *find_next(const struct planner *planner)
 {
@@ -159,7 +175,7 @@ static const struct server_info *find_next(const struct planner *planner)
 	return idle ? idle : follower ? follower : leader;
 }
 
-/* --------------------------------------------------------------------------------------- in between */
+/* ---------------------------------------------------------------------------- between replacements */
 
 static bool refuse_crashing(struct planner *planner, const struct server_info *info)
 {
@@ -177,7 +193,10 @@ static bool refuse_crashing(struct planner *planner, const struct server_info *i
 	return true;
 }
 
-/* A pod that stops, starts, or cannot start. The plan replaces old pods instead of waiting for them. */
+/*
+ * Waits for a pod that is stopping or starting, or refuses if the pod cannot start. The plan does not wait for outdated
+ * pods to start, because it replaces them.
+ */
 static bool waits_for_pod(struct planner *planner, const struct server_info *info)
 {
 	if (is_held_up(planner, info))
@@ -199,7 +218,10 @@ static bool waits_for_pods(struct planner *planner)
 	return false;
 }
 
-/* A server votes again although its pod is being deleted, and the quorum needs its vote. */
+/*
+ * Tells a server to leave if it has become a voter again while its pod is being deleted, and the quorum would not
+ * survive the loss of that voter.
+ */
 static bool saves_quorum(struct planner *planner)
 {
 	FOR_EACH_SERVER (info, &planner->diagnosis)
@@ -216,7 +238,10 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 	if (!is_ours_to_roll(planner) || set->observed_generation < set->generation || set->claim_templates.count == 0)
 		return NULL;
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
-		/* Kubernetes creates it when the pods below it are ready: they come first. */
+		/*
+		 * Kubernetes creates the missing pod when the lower pods are ready, so those pods must be handled
+		 * first.
+		 */
 		if (info->wanted && !info->server->has_pod)
 			return NULL;
 		if (is_old(planner, info) && is_hopeless(info))
@@ -226,9 +251,10 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 }
 
 /*
- * A lost answer, an election, or a peer change that has not reached all servers passes. A bad template does not. As
- * long as one server names a leader, or a quorum is alive, the rollout waits: the server that was replaced last may be
- * healthy, and the next one must not be restarted before that is known.
+ * Returns true if the lack of agreement might be temporary. A lost response, an election, or a peer change that has not
+ * reached all servers is temporary, but a broken template is not. The rollout waits as long as any server reports a
+ * leader, or a quorum is alive. The server that was replaced last might be healthy, and the next server must not be
+ * restarted before that is known.
  */
 static bool may_be_passing(const struct planner *planner)
 {
@@ -238,7 +264,10 @@ static bool may_be_passing(const struct planner *planner)
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct agent_view *view = &info->server->view;
 
-		/* It has had no leader since its start, and will not say more until there is one. */
+		/*
+		 * This server has had no leader since it started, so it cannot resolve ACL tokens, and denies queries
+		 * until there is a leader.
+		 */
 		if (tokens_need_leader && permission_error_is_acl(&view->self_err))
 			continue;
 		if (info->running && (!view->self_known || view->self.leader_address))
@@ -248,9 +277,10 @@ static bool may_be_passing(const struct planner *planner)
 }
 
 /*
- * There is no leader, or no server answers: perhaps because of the template. Pods that are starting are waited for, as
- * always. A pod in which nothing can run is replaced if its data is on a claim. This is an exception to rule 5:
- * without it there would be no way back from a template with which no server starts.
+ * Handles a cluster that has no leader or no responding server, possibly because of the pod template. The plan waits
+ * for starting pods, as usual. A pod in which Consul cannot run is replaced if its data is on a PVC. This is an
+ * exception to rule 5, which requires a leader. Without the exception, a template with which no server starts could not
+ * be rolled back.
  */
 static void replace_hopeless(struct planner *planner)
 {
@@ -272,8 +302,8 @@ static void replace_hopeless(struct planner *planner)
 }
 
 /*
- * With OrderedReady Kubernetes replaces no pod while another one is not ready, not even that one after the template was
- * repaired: the user has to delete it.
+ * With the OrderedReady policy, Kubernetes replaces no pod while any pod is not ready. It does not even replace the
+ * unready pod after the template has been fixed, so the user must delete that pod.
  */
 static bool wait_for_update(struct planner *planner, const struct server_info *next)
 {
@@ -303,8 +333,9 @@ static const struct server_info *find_sealed(const struct planner *planner)
 }
 
 /*
- * With OrderedReady Kubernetes creates no pod until those below it are ready, for which a quorum must write. So a
- * sealed server is then replaced by the usual rules, which need a healthy quorum.
+ * With the OrderedReady policy, Kubernetes creates no pod until all lower pods are ready, which requires a quorum that
+ * can commit writes. A server whose write-ahead log is sealed is then replaced under the usual rules, which require a
+ * healthy quorum. This function refuses if the other servers cannot form such a quorum.
  */
 static bool refuses_in_order(struct planner *planner, const struct server_info *sealed)
 {
@@ -319,7 +350,11 @@ static bool refuses_in_order(struct planner *planner, const struct server_info *
 	return plan_hint(planner, "restart the containers in their pods instead: kubectl consul explain store-sealed");
 }
 
-/* The second exception to rule 5. The next one follows when this one runs: without it there may be no quorum. */
+/*
+ * Restarts a server whose write-ahead log is sealed (it rejects all new entries), even if there is no leader. This is
+ * the second exception to rule 5. The next such server restarts as soon as this server is running, because there might
+ * be no quorum until the next server has also restarted.
+ */
 static bool restarts_sealed(struct planner *planner)
 {
 	const struct server_info *sealed = is_ours_to_roll(planner) ? find_sealed(planner) : NULL;
@@ -329,7 +364,10 @@ static bool restarts_sealed(struct planner *planner)
 
 	if (!sealed)
 		return false;
-	/* Some drivers expand a file system only for a new pod. */
+	/*
+	 * Restart the server anyway if its volume is being expanded, because some drivers expand the file system only
+	 * for a new pod.
+	 */
 	if (condition_lacks_segment(planner->state, sealed->server) && !(claim && volumes_is_growing(claim))) {
 		plan_refuse(planner, RULE_STORES, false, sealed,
 		            "a restart does not cure %s yet: its volume has no room for the %d MiB that its "
@@ -390,7 +428,10 @@ static bool are_too_few(struct planner *planner)
 	return true;
 }
 
-/* Rule 3: Kubernetes ends a pod only through its node. */
+/*
+ * Refuses if the pod's node is not ready. Kubernetes can stop a pod only through its node, and the plugin never
+ * force-deletes a pod (rule 3).
+ */
 static bool is_out_of_reach(struct planner *planner, const struct server_info *info)
 {
 	_cleanup_free_ char *node = NULL;
@@ -407,7 +448,10 @@ static bool is_out_of_reach(struct planner *planner, const struct server_info *i
 	    node);
 }
 
-/* The server would be down until the claim is gone. One that is down already has nothing to lose. */
+/*
+ * Refuses if another pod or a finalizer would block the deletion of the PVC, because the server would be down until the
+ * PVC is removed. A finalizer is ignored if the server is already down.
+ */
 static bool is_claim_held(struct planner *planner, const struct server_info *info)
 {
 	const struct kube_claim *claim = data_volume_claim(planner->state, info->server);
@@ -439,7 +483,7 @@ bool plan_replaces_volumes(struct planner *planner)
 		return true;
 	if (!next)
 		return plan_is_unsettled(planner, NULL);
-	/* A server that does not start holds the update up. */
+	/* Do not wait if the server cannot start, because that server blocks the rolling update. */
 	if (cluster_state_is_rolling(planner->state) && !stays_down(next))
 		return plan_wait(planner, NULL, "the end of a rolling update");
 	return replaces(planner, next);

@@ -1,4 +1,4 @@
-/* One server more or less, and its claims. */
+/* This file plans adding or removing one server, and the handling of that server's PVCs. */
 #include <inttypes.h>
 
 #include "consul/model/labels.h"
@@ -6,10 +6,10 @@
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
-/* bootstrap_expect of joining servers: any number above 1. */
+/* Joining servers get this bootstrap_expect. Any number above 1 would work. */
 #define EXPECT_OF_JOINING 3
 
-/* ----------------------------------------------------------------------------------------- claims */
+/* ------------------------------------------------------------------------------------------- PVCs */
 
 bool plan_lacks_claims(struct planner *planner)
 {
@@ -20,7 +20,7 @@ bool plan_lacks_claims(struct planner *planner)
 	                   state->claims_err.message ? state->claims_err.message : "unknown reason");
 }
 
-/* The claim may have the data of a voter that was scaled away a moment ago. */
+/* Refuses if the PVC might hold the data of a voter whose replica was just removed. */
 static bool may_be_of_a_voter(struct planner *planner, const struct kube_claim *claim)
 {
 	const struct agent_view *view = &planner->diagnosis.peers_of->view;
@@ -53,7 +53,7 @@ bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim,
 	return true;
 }
 
-/* The claim of a server that has no pod. */
+/* Plans the deletion of the PVC of a server that has no pod, or refuses if the PVC might still be needed. */
 static bool delete_claim(struct planner *planner, const struct kube_claim *claim, const char *server)
 {
 	if (claim->mounted_by)
@@ -72,7 +72,7 @@ static bool delete_claim(struct planner *planner, const struct kube_claim *claim
 	return may_be_of_a_voter(planner, claim) || plan_deletes_claim(planner, claim, server);
 }
 
-/* Of servers that were scaled away, if the user wants it. */
+/* With --delete-claims, plans the deletion of the PVCs of servers that were removed by scaling down. */
 static bool deletes_claims(struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -85,7 +85,10 @@ static bool deletes_claims(struct planner *planner)
 		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
 		_cleanup_free_ char *server = NULL;
 
-		/* No pod uses it: plan_check_in_progress waits for pods that the StatefulSet does not want. */
+		/*
+		 * No server pod uses a remaining PVC, because plan_check_in_progress has waited for the pods beyond the
+		 * desired replicas to be removed.
+		 */
 		if (ordinal < 0 || cluster_state_wants_ordinal(state, ordinal))
 			continue;
 		if (claim->deleting)
@@ -97,8 +100,9 @@ static bool deletes_claims(struct planner *planner)
 }
 
 /*
- * Kubernetes does not record when a claim was used last. But Consul forgets a server that has left or failed after 72
- * hours (reconnect_timeout): one that it remembers has not been away for longer.
+ * Returns true if the PVC's data might be too old for the server to rejoin. Kubernetes does not record when a PVC was
+ * last used. However, Consul forgets a left or failed server after 72 hours (reconnect_timeout), so a server that
+ * Consul still lists has been down for less than that.
  */
 static bool may_be_too_old(const struct planner *planner, const struct kube_claim *claim, const char *server)
 {
@@ -106,7 +110,7 @@ static bool may_be_too_old(const struct planner *planner, const struct kube_clai
 	       !agent_view_member_by_name(&planner->diagnosis.members_of->view, server);
 }
 
-/* A claim that a joining server would mount has data that is too old. */
+/* Refuses if a joining server would mount a PVC whose data might be too old. */
 static bool refuses_old_data(struct planner *planner)
 {
 	const struct kube_statefulset *set = &planner->state->set;
@@ -134,7 +138,10 @@ static bool refuses_old_data(struct planner *planner)
 	return false;
 }
 
-/* Consul prefers the keyring on its volume to the key in its configuration. */
+/*
+ * Refuses if a joining server's PVC contains an outdated gossip key. Consul prefers the keyring on its volume to the
+ * key in its configuration.
+ */
 static bool refuses_old_key(struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -161,14 +168,17 @@ static bool refuses_old_key(struct planner *planner)
 	return false;
 }
 
-/* Deletes what an earlier server of this ordinal has left, waits for its end, or refuses data that is too old. */
+/*
+ * Handles the PVCs left by an earlier server with this ordinal. Deletes them, waits for their deletion, or refuses if
+ * their data is too old.
+ */
 static bool prepares_claims(struct planner *planner, int64_t ordinal, const char *server)
 {
 	const struct kube_claim *claim;
 	bool must_know =
 	    planner->goal->delete_claims || (!planner->goal->force && planner->state->claims_err.kind != ERR_FORBIDDEN);
 
-	/* Without the permission to list claims plan_notes has told the user. */
+	/* If the user has no permission to list PVCs, continue, because plan_notes has already reported that. */
 	if ((must_know && plan_lacks_claims(planner)) || refuses_old_key(planner) || refuses_old_data(planner))
 		return true;
 	for (size_t i = 0; (claim = plan_claim(planner->state, ordinal, i)); i++) {
@@ -217,13 +227,19 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 	return xasprintf("bootstrap_expect is in %s: %s", place, rest);
 }
 
-/* With bootstrap_expect 1 the server would lead a separate cluster before it joins this one. */
+/*
+ * Raises bootstrap_expect if it is 1, or refuses if it cannot be changed. With that value, the new server would
+ * bootstrap a separate cluster before it joins this cluster.
+ */
 static bool settles_expect(struct planner *planner, const char *server)
 {
 	const struct expect_state *expect = &planner->state->expect;
 	struct step *step;
 
-	/* Without the permission to read it plan_notes has told the user; other errors may pass. */
+	/*
+	 * If the user has no permission to read the setting, plan_notes has already reported that. Other errors might
+	 * be temporary.
+	 */
 	if (!expect->known && err_is_set(&expect->err) && expect->err.kind != ERR_FORBIDDEN)
 		return plan_refuse(planner, RULE_UNKNOWN, true, NULL,
 		                   "cannot tell whether %s would bootstrap alone: %s", server, expect->err.message);
@@ -247,7 +263,10 @@ static bool scales_up(struct planner *planner)
 	_cleanup_free_ char *server = xasprintf("%s-%" PRId64, set->name, ordinal);
 	struct quorum after = planner->assessment.quorum;
 
-	/* The quorum must survive even if the new voter fails at once. A single server cannot have that. */
+	/*
+	 * The quorum must survive even if the new voter fails immediately. This is impossible when scaling up from a
+	 * single server, so that case is exempt.
+	 */
 	plan_arithmetic(&after, 1, 0);
 	if (after.live_voters < after.quorum && after.voters > 2) {
 		plan_refuse(planner, RULE_QUORUM, true, NULL,
@@ -312,7 +331,10 @@ static bool sets_min_quorum(struct planner *planner)
 	return true;
 }
 
-/* A render sets bootstrap_expect to the number of servers. With the same value, the next sync has nothing to change. */
+/*
+ * For a cluster that a GitOps tool syncs from rendered manifests, sets bootstrap_expect to the number of servers, as
+ * new manifests would. The next sync then has nothing to change.
+ */
 static bool matches_render(struct planner *planner)
 {
 	const struct expect_state *expect = &planner->state->expect;

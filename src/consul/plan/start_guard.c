@@ -38,11 +38,14 @@ static bool starts_empty(const struct cluster_state *state, const struct goal *g
 	return !data_volume_outlives_pod(&home);
 }
 
-/* server: the one that is replaced; NULL: servers are added. */
+/*
+ * Returns true if the blocker prevents the change. `server` is the server to be replaced, or NULL if servers are being
+ * added.
+ */
 static bool stands_in_way(const struct cluster_state *state, const struct start_blocker *blocker,
                           const struct goal *goal, const char *server)
 {
-	/* A new server that cannot join costs nothing, and a single server has no other server to join. */
+	/* A new server that cannot join does no harm, and a single server has no other server to join. */
 	if (blocker->kind == BLOCKER_NETWORK)
 		return server && cluster_state_size(state) > 1;
 	if (blocker->kind == BLOCKER_EMPTY)
@@ -75,7 +78,10 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 	return 0;
 }
 
-/* Without a leader, no server can show that the policies are not enforced, and they must not prevent a recovery. */
+/*
+ * A NetworkPolicy blocker applies only while there is a leader. Without a leader, no server can show that the policies
+ * are not enforced, and the policies must not prevent a recovery.
+ */
 static bool prevents_crash(const struct cluster_state *state, const struct start_blocker *blocker)
 {
 	if (blocker->kind == BLOCKER_NETWORK)
@@ -85,7 +91,7 @@ static bool prevents_crash(const struct cluster_state *state, const struct start
 
 int start_guard_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
 {
-	/* The blockers are those of the set's newest template. */
+	/* The blockers apply only to pods with the newest template of this StatefulSet. */
 	if (server->other || cluster_state_has_old_pod(state, server))
 		return 0;
 	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {

@@ -1,4 +1,4 @@
-/* One step of a plan. */
+/* This file compares and releases steps, and checks whether a step has taken effect. */
 #include <stdlib.h>
 
 #include "consul/plan/planner.h"
@@ -20,7 +20,7 @@ bool step_equal(const struct step *a, const struct step *b)
 		return false;
 	if (a->kind == STEP_LEAVE || a->kind == STEP_JOIN)
 		return str_equal(a->through, b->through);
-	/* Several servers may need this order. */
+	/* The same request might have to be sent to several servers, and each request is a separate step. */
 	if ((a->kind == STEP_FORCE_LEAVE || a->kind == STEP_PRUNE) && a->through && b->through &&
 	    !str_equal(a->through, b->through))
 		return false;
@@ -40,7 +40,10 @@ void steps_release(struct steps *steps)
 
 /* ------------------------------------------------------------------------------------------ effects */
 
-/* In the list of the server that got the order: the others may know earlier or later. */
+/*
+ * Checks the member list of the server that received the request, because the other servers might see the change
+ * earlier or later.
+ */
 static bool shows_removed(const struct diagnosis *diagnosis, const struct server_info *told, const struct step *step)
 {
 	const struct server *server = told && told->server->view.members_known ? told->server : diagnosis->members_of;
@@ -59,7 +62,7 @@ static bool has_peer(const struct diagnosis *diagnosis, const char *id_or_addres
 	return false;
 }
 
-/* Kubernetes may have made a new one of the same name already. */
+/* The UID is compared because Kubernetes might already have created a new PVC with the same name. */
 static bool has_claim(const struct cluster_state *state, const struct step *step)
 {
 	const struct kube_claim *claim = cluster_state_claim_by_name(state, step->object);
@@ -67,7 +70,10 @@ static bool has_claim(const struct cluster_state *state, const struct step *step
 	return claim && !claim->deleting && (!step->uid || str_equal(claim->uid, step->uid));
 }
 
-/* The new pod exists; the plan then waits until it is healthy. Nothing waits for one without a vote. */
+/*
+ * Returns true if the new pod exists. The plan then waits until that pod is healthy. For a server that is in no peer
+ * set, it is sufficient that the old pod is being deleted.
+ */
 static bool is_recreated(const struct cluster_state *state, const struct step *step)
 {
 	const struct server *server = cluster_state_server_by_name(state, step->object);
@@ -87,7 +93,7 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 		return state->set.replicas == step->number;
 	case STEP_TRANSFER_LEADER:
 		return !info || info->server != diagnosis->assessment->leader;
-	case STEP_LEAVE: /* the container restarts, and the server may be back without a vote */
+	case STEP_LEAVE: /* the container restarts, so the server might rejoin as a non-voter */
 		return diagnosis->peers_of && !has_peer(diagnosis, step->object, true) &&
 		       !(info && info->peer && info->peer->voter);
 	case STEP_REMOVE_PEER:

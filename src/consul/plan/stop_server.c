@@ -1,4 +1,4 @@
-/* How a server is stopped, to be removed or to be replaced. */
+/* This file decides how to stop a server that is being removed or replaced. */
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
@@ -7,7 +7,7 @@
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
-/* With a shorter grace period a server is killed before it has left. */
+/* With a shorter termination grace period, a server is killed before it has left the cluster. */
 #define LEAVE_GRACE_S 15
 
 struct stop_target plan_judge_stop(const struct planner *planner, const struct server_info *info)
@@ -20,7 +20,7 @@ struct stop_target plan_judge_stop(const struct planner *planner, const struct s
 	target.is_leader = info->server == planner->assessment.leader;
 	survivors = quorum->live_voters - (target.voter && info->live);
 	target.may_die_now = survivors >= quorum->quorum;
-	/* A running peer without a vote may get one at any time. */
+	/* A running non-voter can be promoted to a voter at any time. */
 	target.may_die = target.may_die_now;
 	if (!target.voter && info->peer && info->running)
 		target.may_die = survivors >= (quorum->voters + 1) / 2 + 1;
@@ -28,7 +28,10 @@ struct stop_target plan_judge_stop(const struct planner *planner, const struct s
 	return target;
 }
 
-/* The next leader: the live voter with the lowest ordinal. */
+/*
+ * Returns the ID of the next leader, which is the live voter with the lowest ordinal. Returns "" if no such voter has
+ * an ID.
+ */
 static const char *find_heir(const struct planner *planner, const struct server_info *except)
 {
 	FOR_EACH_SERVER (info, &planner->diagnosis)
@@ -93,7 +96,7 @@ static bool refuse_to_kill(struct planner *planner, const struct stop_target *ta
 	return plan_hint_health(planner, "the server must run and be able to leave");
 }
 
-/* A ready pod is a voter: perhaps in another peer set than that of the servers that answer. */
+/* A ready pod is a voter. If the responding servers do not list it, it might be a voter in a different cluster. */
 static bool refuse_unknown(struct planner *planner, const struct server_info *info)
 {
 	plan_refuse(planner, RULE_UNKNOWN, true, info,
@@ -106,14 +109,17 @@ bool plan_stop_server(struct planner *planner, const struct stop_target *target,
 {
 	const struct server_info *info = target->info;
 	bool cannot = str_equal(planner->goal->cannot_leave, info->server->name);
-	/* A lost answer does not mean that the server is dead: it is told to leave, and is stopped if that fails. */
+	/*
+	 * A missing response does not prove that the server is dead. The server is told to leave, and is stopped only
+	 * if that fails.
+	 */
 	bool silent = info->running && !info->answered && !info->server->pod.deleting;
 
 	if (!info->peer && silent && info->server->pod.ready)
 		return refuse_unknown(planner, info);
 	if (!info->peer)
 		return end(planner, target, "stops", false);
-	/* If raft has its former address, only the server's own state tells whether it is alive. */
+	/* If Raft still has the server's previous address, only the server's own state shows whether it is alive. */
 	if (!info->live && info->running && info->answered && !info->server->view.self_known)
 		return plan_wait(planner, info, "%s did not report its own state", info->server->name);
 	if (!target->live && !silent)

@@ -1,4 +1,7 @@
-/* What keeps new servers from forming a cluster: old pods that never ran, and servers that did not find each other. */
+/*
+ * This file detects what prevents new servers from forming a cluster: outdated pods that never ran, and servers that
+ * did not find each other.
+ */
 #include "consul/plan/unblock.h"
 
 #include "consul/model/errors/not_ready_reason.h"
@@ -15,7 +18,7 @@ static bool cannot_start(const char *reason)
 	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE || kind == NOT_READY_CONFIG;
 }
 
-/* In this pod. The raft peers show whether an earlier pod ran. */
+/* This covers only the current pod. The Raft peers show whether the server ran in an earlier pod. */
 static bool container_never_ran(const struct kube_container *container)
 {
 	return !container->running && !container->ready && container->restarts == 0 && container->started_at == 0 &&
@@ -55,7 +58,7 @@ static bool is_known_to_a_server(const struct cluster_state *state, const struct
 	return false;
 }
 
-/* A running server with unknown peers may have any server as a peer. */
+/* If the peers of a running server are unknown, any server might be one of its peers. */
 static bool all_running_report_peers(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -64,7 +67,10 @@ static bool all_running_report_peers(const struct cluster_state *state)
 	return true;
 }
 
-/* Pods that never ran need not wait for each other. */
+/*
+ * Returns true if a pod in which Consul has run is being deleted. Pods that never ran do not have to wait for each
+ * other.
+ */
 static bool a_server_is_stopping(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)

@@ -30,7 +30,7 @@ static int refuse_shrinking(const struct kube_claim *claim, const char *size, st
 	return err_hint(err, "give --storage-size %s, or more", claim->requested);
 }
 
-/* The claims of other claim templates, which users have added, have none of Consul's data. */
+/* Returns true if the PVC holds Consul's data. PVCs from additional PVC templates that users have added do not. */
 static bool is_for_data(const struct cluster_state *state, const struct kube_claim *claim)
 {
 	const char *pod = cluster_state_claim_pod(state, claim->name);
@@ -41,8 +41,9 @@ static bool is_for_data(const struct cluster_state *state, const struct kube_cla
 }
 
 /*
- * Users who may deploy need not see claims. For all others a right template says nothing: a run may have ended before
- * the claims had changed.
+ * Decides what to do if the PVCs could not be listed. A permission error is accepted if the template does not change,
+ * because users who may deploy do not need permission to list PVCs. After any other error, a correct template proves
+ * nothing, because an earlier run might have stopped before the PVCs were changed.
  */
 static int judge_without_servers(const struct err *why, bool template_changes, struct err *err)
 {

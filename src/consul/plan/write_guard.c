@@ -1,9 +1,12 @@
-/* Whether a cluster that has a leader can spare a server, and take it back. */
+/*
+ * This file checks that a cluster with a leader can still commit writes without a server, and that the server could
+ * then reconnect.
+ */
 #include "consul/health/conditions.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
-/* The live voters besides target that have room for writes. */
+/* Returns the number of live voters, other than target, that have free space for writes. */
 static int64_t count_writers(const struct planner *planner, const struct server_info *target)
 {
 	int64_t count = 0;
@@ -55,8 +58,10 @@ static bool refuses_certificates(struct planner *planner)
 
 bool plan_check_writes(struct planner *planner, const struct server_info *target)
 {
-	/* A server that is down costs nothing, and the only one has no others to connect to: its restart may be the
-	 * cure. */
+	/*
+	 * Stopping a server that is already down does no harm. A single server has no other servers to connect to, and
+	 * restarting it might fix the problem.
+	 */
 	if (target && (!target->live || cluster_state_size(planner->state) == 1))
 		return false;
 	return refuses_writes(planner, target) || refuses_certificates(planner);
