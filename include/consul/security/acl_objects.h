@@ -1,5 +1,5 @@
 /*
- * consul/security/acl_objects.h - copies of ACL objects that are read before a restore, and written again after it.
+ * consul/security/acl_objects.h - copies ACL objects before a snapshot is restored, and writes them back afterward.
  *
  * The functions block, and need a management token. Source: Consul's api-docs acl.
  */
@@ -10,10 +10,10 @@
 
 #define ACL_MANAGEMENT_POLICY "00000000-0000-0000-0000-000000000001"
 
-/* The objects have the form in which Consul returns them. Secret. */
+/* This struct holds ACL objects in the format that Consul returns. They contain secrets. */
 struct acl_objects {
 	cJSON *tokens, *methods, *rules; /* arrays; rules are the binding rules of auth methods */
-	cJSON *policies, *roles;         /* by name */
+	cJSON *policies, *roles;         /* objects whose keys are the names of the policies and roles */
 };
 
 void acl_objects_init(struct acl_objects *objects);
@@ -23,7 +23,7 @@ void acl_objects_release(struct acl_objects *objects);
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
 		    struct err *err) __attribute__((warn_unused_result));
 
-/* Adds the policies of a token or a role. holder may be NULL. */
+/* Reads the policies that `holder` links to, and adds them to objects. holder is a token or a role, and may be NULL. */
 int acl_objects_add_policies(const struct acl_caller *caller, const cJSON *holder, struct acl_objects *objects,
 			     struct err *err) __attribute__((warn_unused_result));
 
@@ -32,8 +32,8 @@ int acl_method_write(const struct acl_caller *caller, const cJSON *method, struc
 	__attribute__((warn_unused_result));
 
 /*
- * Writes all objects. Policies and roles that exist keep their rules. Adds a sentence to failures for each object that Consul
- * rejects, and fails only for other errors.
+ * Writes all objects to Consul. Existing policies and roles keep their rules. Adds a message to failures for each
+ * object that Consul rejects, and fails only for other errors.
  */
 int acl_objects_write(const struct acl_caller *caller, const struct acl_objects *objects, struct strv *failures,
 		      struct err *err) __attribute__((warn_unused_result));

@@ -1,7 +1,8 @@
 /*
- * consul/security/acl_token.h - ACL tokens and policies of clients, in any cluster that has ACLs.
+ * consul/security/acl_token.h - manages the ACL tokens and policies of clients, in any cluster that has ACLs enabled.
  *
- * All functions block, and need a management token in access: ERR_FORBIDDEN. Source: Consul's api-docs acl/tokens.
+ * All functions block. They need a management token in `access`, and otherwise fail with ERR_FORBIDDEN. Source:
+ * Consul's api-docs acl/tokens.
  */
 #ifndef CONSUL_SECURITY_ACL_TOKEN_H
 #define CONSUL_SECURITY_ACL_TOKEN_H
@@ -9,7 +10,7 @@
 #include "consul/run/progress.h"
 #include "util/str.h"
 
-/* Who is asked. Borrowed. */
+/* This struct specifies the server that receives the requests, and how to reach it. All pointers are borrowed. */
 struct acl_caller {
 	struct kube_client *client;
 	const struct server *server;
@@ -18,7 +19,10 @@ struct acl_caller {
 	struct lease_check lease;
 };
 
-/* What a token may do: that of a policy, or else of a service identity. A policy that exists keeps its rules. */
+/*
+ * This struct describes a token's permissions: a policy, or a service identity if `policy` is NULL. An existing policy
+ * keeps its rules.
+ */
 struct acl_grant {
 	const char *policy;
 	const char *rules;
@@ -29,42 +33,55 @@ struct acl_grant {
 int acl_token_create(const struct acl_caller *caller, const struct acl_grant *grant, const char *description,
 		     const char *token, struct err *err) __attribute__((warn_unused_result));
 
-/* *ret_accessor: the public id of the token, a new string; NULL: Consul does not know the token. */
+/* Sets *ret_accessor to the token's accessor ID, as a new string, or to NULL if Consul does not know the token. */
 int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The token as Consul has it, freed by json_free_secret; NULL: Consul does not know it. */
+/*
+ * Reads the token from Consul. Free *ret_json with json_free_secret. Leaves *ret_json unchanged if Consul does not know
+ * the token.
+ */
 int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Gives the token with the SecretID of wanted all policies, roles and identities of wanted, which has the form of
- * acl_token_read; what else it has stays. Creates it if it does not exist. Links go by name, and must exist.
+ * Adds all policies, roles and identities of `wanted` to the token with the same SecretID, and keeps the token's other
+ * permissions. `wanted` has the format that acl_token_read returns. Creates the token if it does not exist. Policies
+ * and roles are linked by name, and must already exist.
  */
 int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool *ret_changed, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds the public ids of all tokens with this description. */
+/* Adds the accessor IDs of all tokens that have this description to accessors. */
 int acl_token_list(const struct acl_caller *caller, const char *description, struct strv *accessors, struct err *err)
 	__attribute__((warn_unused_result));
 
 int acl_token_delete(const struct acl_caller *caller, const char *accessor, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Gives the policy of grant to the token of requests without one, or takes it away. All else that this token has stays. */
+/*
+ * Attaches the policy of grant to the anonymous token if `has` is true, and detaches it otherwise. The token's other
+ * permissions are kept. *ret_had reports whether the policy was attached before.
+ */
 int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *grant, bool has, bool dry_run, bool *ret_had,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* *ret_json stays NULL if there is no such policy. */
+/* Reads the policy with this name. Leaves *ret_json unchanged if the policy does not exist. */
 int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Creates a policy like this one of acl_policy_read, or that of grant, unless one has its name. */
+/*
+ * These functions create a policy, either from a result of acl_policy_read or from a grant. They do nothing if a policy
+ * with that name already exists.
+ */
 int acl_policy_copy(const struct acl_caller *caller, const cJSON *policy, struct err *err) __attribute__((warn_unused_result));
 int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* ERR_REFUSED if a policy of that name has other rules. A grant without rules is of the user's policy: ERR_NOT_FOUND. */
+/*
+ * Fails with ERR_REFUSED if a policy with the grant's name has different rules. A grant without rules refers to a
+ * policy that the user created, and the function fails with ERR_NOT_FOUND if that policy does not exist.
+ */
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,9 +1,10 @@
 /*
- * consul/security/auth_methods.h - keeps the logins of pods working through a restore.
+ * consul/security/auth_methods.h - ensures that pods can still log in to Consul after a snapshot is restored.
  *
- * An auth method of type "kubernetes" contains the JWT with which Consul asks the API server to review a login. The JWT in a
- * snapshot can be invalid by now, so the current address, CA and JWT are kept. A method that the snapshot lacks is kept
- * only if pods use it. The same applies to a role, with its policies and binding rules.
+ * An auth method of type "kubernetes" contains the reviewer JWT that Consul uses to ask the API server to verify a
+ * login. The JWT in a snapshot might no longer be valid, so the current address, CA and JWT are preserved. An auth
+ * method that is missing from the snapshot is preserved only if pods use it. The same applies to a role, together with
+ * its policies and binding rules.
  *
  * The functions block, and need a management token. Source: Consul's agent/consul/authmethod/kubeauth/k8s.go.
  */
@@ -14,33 +15,37 @@
 #include "consul/security/acl_objects.h"
 
 struct auth_methods {
-	struct strv names;          /* of all methods that are tested after the restore */
-	cJSON *configs;             /* by name: the current Config of the methods whose Config differs in the snapshot; secret */
-	struct acl_objects missing; /* the objects that logins need, and that the snapshot lacks */
+	struct strv names;          /* the names of all methods that are tested after the restore */
+	/* the current Config of each method that differs in the snapshot, by name; contains secrets */
+	cJSON *configs;
+	struct acl_objects missing; /* the objects that logins need, but that are missing from the snapshot */
 
-	/* After the restore; a sentence for each method or object. */
+	/* These lists are filled after the restore, with one message for each affected method or object. */
 	struct strv failures, unchecked;
 };
 
-/* What the snapshot has, and who logs in. Borrowed. */
+/* This struct describes the snapshot's contents, and the workloads that log in. All pointers are borrowed. */
 struct auth_methods_request {
-	const cJSON *saved_methods; /* the Config of each method, by name; may be NULL */
+	const cJSON *saved_methods; /* the Config of each method in the snapshot, by name; may be NULL */
 	const struct strv *saved_roles;
-	const struct login_tokens *logins; /* the current ones */
+	const struct login_tokens *logins; /* the login tokens that currently exist */
 	const struct inventory *inventory;
 };
 
-/* Before the restore. The caller releases ret_methods, also after a failure. */
+/*
+ * Reads the auth methods and related objects that must be preserved. Call this before the restore. The caller releases
+ * ret_methods, even after a failure.
+ */
 int auth_methods_read(const struct acl_caller *caller, const struct auth_methods_request *request,
 		      struct auth_methods *ret_methods, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds sentences for the plan. Pure. */
+/* Adds notes that describe what the restore will preserve. Pure. */
 void auth_methods_describe(const struct auth_methods *methods, struct strv *notes);
 
 /*
- * After the restore, writes what is kept, and tests each method with a login that must be rejected, so that no token is created.
- * If only the snapshot's settings of a method pass the test, they are used. Fails only when it is interrupted, or if the Lease is
- * lost.
+ * Writes the preserved objects back after the restore. Then tests each method with an invalid login, so that no token
+ * is created. If a method passes the test only with the settings from the snapshot, those settings are used. Fails only
+ * if it is interrupted or the Lease is lost.
  */
 int auth_methods_repair(const struct acl_caller *caller, struct auth_methods *methods, const struct progress *progress,
 			struct err *err) __attribute__((warn_unused_result));

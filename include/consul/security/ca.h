@@ -1,9 +1,10 @@
 /*
- * consul/security/ca.h - creates certificate authorities and server certificates, and checks an authority that
- * the user gives. OpenSSL; no socket, no file, no clock.
+ * consul/security/ca.h - creates CAs and server certificates, and validates a CA that the user provides. It uses
+ * OpenSSL, and does not access sockets, files or the clock.
  *
- * EC P-256, SHA-256. Times are seconds since 1970. PEM texts are NUL-terminated; private keys are PKCS#8 PEM ("BEGIN PRIVATE
- * KEY"), secret, and freed by free_secret. Serial numbers are random, 159 bits.
+ * Keys are EC P-256, and signatures use SHA-256. Times are in seconds since the Unix epoch. PEM strings are
+ * NUL-terminated. Private keys are in PKCS#8 PEM ("BEGIN PRIVATE KEY"), and must be freed with free_secret. Serial
+ * numbers have 159 random bits.
  *
  * Sources: RFC 5280; Consul's agent/tls configuration ("server.<datacenter>.<domain>" for verify_server_hostname).
  */
@@ -20,12 +21,14 @@
 #define CERTIFICATE_DOMAIN         "cluster.local"
 #define CERTIFICATE_AUTHORITY_DAYS 3650
 #define CERTIFICATE_SERVER_DAYS    365
-/* They are renewed when a third of that is left. */
+/* A server certificate is renewed when a third of its lifetime remains. */
 #define CERTIFICATE_RENEW_S        (CERTIFICATE_SERVER_DAYS * CERTIFICATE_DAY_S / 3)
-/* New certificates are valid from this long ago, for clocks that are behind. */
+/* New certificates are backdated by this many seconds, to allow for clocks that are behind. */
 #define CERTIFICATE_BACKDATE_S     ((int64_t)300)
 
-/* A certificate and its key, both PEM. The key is NULL if only the certificate is known. */
+/*
+ * This struct holds a certificate and its private key, both in PEM. The key is NULL if only the certificate is known.
+ */
 struct key_pair {
 	char *certificate;
 	char *key; /* secret */
@@ -34,11 +37,14 @@ struct key_pair {
 #define KEY_PAIR_INIT { 0 }
 void key_pair_release(struct key_pair *pair);
 
-/* A new authority named name ("consul.demo CA"), CA:TRUE pathlen 0, keyCertSign and cRLSign, valid from now_s for days. */
+/*
+ * Creates a self-signed CA with the given name, such as "consul.demo CA". The CA is valid for `days` days from now_s,
+ * and has CA:TRUE, pathlen 0, keyCertSign and cRLSign.
+ */
 int certificate_make_authority(const char *name, int64_t now_s, int64_t days, struct key_pair *ret, struct err *err)
     __attribute__((warn_unused_result));
 
-/* The content of a server certificate. Borrowed. */
+/* This struct describes the contents of a server certificate. All pointers are borrowed. */
 struct certificate_request {
 	const char *common_name;  /* "server.dc1.consul" */
 	const struct strv *names; /* DNS names */
@@ -47,42 +53,54 @@ struct certificate_request {
 };
 
 /*
- * Issues a certificate for serverAuth and clientAuth, which expires no later than the authority. authority must have a
- * key. The PEM contains only the leaf.
+ * Issues a certificate for serverAuth and clientAuth, which expires no later than the CA. `authority` is the CA, and
+ * must include its private key. The resulting PEM contains only the leaf certificate.
  */
 int certificate_issue(const struct key_pair *authority, const struct certificate_request *request, int64_t now_s,
                       struct key_pair *ret, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Adds the DNS names and addresses of a server certificate, which also fit pods that are added later: server.DC.consul,
- * *.server.DC.consul, localhost; NAME, *.NAME, NAME-client, and each of these with .NAMESPACE, .NAMESPACE.svc and
- * .NAMESPACE.svc.CLUSTER_DOMAIN (NULL: CERTIFICATE_DOMAIN); 127.0.0.1, ::1.
+ * Adds the DNS names and IP addresses for a server certificate. They also cover pods that are added later:
+ *  - server.DC.consul, *.server.DC.consul and localhost
+ *  - NAME, *.NAME and NAME-client, each also with the suffixes .NAMESPACE, .NAMESPACE.svc and
+ *    .NAMESPACE.svc.CLUSTER_DOMAIN
+ *  - 127.0.0.1 and ::1
+ * If cluster_domain is NULL, CERTIFICATE_DOMAIN is used.
  */
 void certificate_server_names(const char *datacenter, const char *name, const char *namespace_name,
                               const char *cluster_domain, struct strv *names, struct strv *addresses);
 
 /*
- * Adds what former, the names and addresses of an earlier certificate, has besides those in names and addresses; but not
- * the names that end in ".svc.DROPPED_DOMAIN" (NULL: none).
+ * Adds the names and addresses of an earlier certificate (former) to names and addresses, without duplicates. If
+ * dropped_domain is not NULL, names that end in ".svc.DROPPED_DOMAIN" are skipped.
  */
 void certificate_keep_names(const struct strv *former, const char *dropped_domain, struct strv *names,
                             struct strv *addresses);
 
-/* The datacenter in the names of a server certificate; a new string. NULL: they have none. */
+/*
+ * Returns the datacenter that appears in the names of a server certificate, as a new string, or NULL if there is none.
+ */
 char *certificate_datacenter(const struct strv *names) __attribute__((warn_unused_result));
 
-/* The cluster domain in them, borrowed; of several, preferred (may be NULL) or the first. NULL: they have none. */
+/*
+ * Returns the cluster domain that appears in the names of a server certificate, or NULL if there is none. If there are
+ * several domains, returns the domain that matches `preferred` (which may be NULL), or else the first. The result
+ * points into names.
+ */
 const char *certificate_domain(const struct strv *names, const char *name, const char *namespace_name,
                                const char *preferred);
 
-/* Without regard to case and to dots at the end. */
+/* Returns true if two domains are equal, ignoring case and trailing dots. */
 bool certificate_same_domain(const char *a, const char *b);
 
 /*
- * Checks an authority that the user gives: the first certificate in certificate_pem, and its key (key_pem may be NULL).
- * ERR_INVALID says what is wrong: no PEM, not CA:TRUE, may not sign, expired or not yet valid, an encrypted key, a key
- * that does not fit the certificate, or certificates that it signs would not be trusted. Messages call the files
- * certificate_name and key_name ("--tls-ca-cert ca.pem"). ret has the whole chain.
+ * Validates a CA that the user provides: the first certificate in certificate_pem, and its private key. key_pem may be
+ * NULL. On success, ret contains the whole chain.
+ *
+ * Fails with ERR_INVALID if the input is not PEM, if the certificate is not CA:TRUE, may not sign certificates, or is
+ * outside its validity period, if the key is encrypted or does not match the certificate, or if certificates signed by
+ * the CA would not be trusted. Error messages refer to the files as certificate_name and key_name, for example
+ * "--tls-ca-cert ca.pem".
  */
 int certificate_read_authority(const char *certificate_pem, const char *certificate_name, const char *key_pem,
                                const char *key_name, int64_t now_s, struct key_pair *ret, struct err *err)

@@ -1,8 +1,9 @@
 /*
- * consul/security/client_agents.h - keeps the running agents of `client agent` connected without a restart, which would end
- * the sessions of their applications.
+ * consul/security/client_agents.h - keeps the client agents created by `client agent` connected without restarting
+ * them. A restart would invalidate the sessions of their applications.
  *
- * RBAC: list on pods, pods/exec, get on the Secret NAME-agent; optional: patch on pods.
+ * Required RBAC permissions: list on pods, pods/exec, and get on the Secret NAME-agent. Permission to patch pods is
+ * optional.
  */
 #ifndef CONSUL_SECURITY_CLIENT_AGENTS_H
 #define CONSUL_SECURITY_CLIENT_AGENTS_H
@@ -10,16 +11,17 @@
 #include "consul/run/progress.h"
 
 /*
- * Waits until each agent's files have the authorities of bundle and the certificate of that Secret, and sends it SIGHUP. That
- * takes at most three minutes. Agents that were not reached are a warning to progress: this fails only when it is interrupted,
- * or the Lease is lost.
+ * Waits until each agent's mounted files contain the CAs in bundle and the certificate from the Secret NAME-agent, and
+ * then sends SIGHUP to the agent. This takes at most three minutes. Agents that could not be reloaded are reported as a
+ * warning to progress. Fails only if it is interrupted or the Lease is lost.
  */
 int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 			 const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After all servers have left: makes them join the agents that they do not list. An agent uses retry_join only at its
- * start, and a server that has left forgets all members. Warns and fails in the same way.
+ * Tells the servers to join the client agents that are missing from their member lists. This is needed after all
+ * servers have left the cluster, because an agent uses retry_join only at startup, and a server that has left forgets
+ * all members. Problems are reported as a warning to progress. Fails only if it is interrupted.
  */
 int client_agents_join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 	__attribute__((warn_unused_result));

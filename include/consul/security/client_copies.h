@@ -1,8 +1,8 @@
 /*
- * consul/security/client_copies.h - updates the copies of the CA in the Secrets that `client app` and `client prometheus`
- * have written, in all namespaces.
+ * consul/security/client_copies.h - updates the copies of the CA in the Secrets that `client app` and `client
+ * prometheus` have written, in all namespaces.
  *
- * RBAC, optional: list on secrets in all namespaces, and patch on these Secrets.
+ * Optional RBAC permissions: list on Secrets in all namespaces, and patch on the Secrets with a copy.
  */
 #ifndef CONSUL_SECURITY_CLIENT_COPIES_H
 #define CONSUL_SECURITY_CLIENT_COPIES_H
@@ -10,15 +10,17 @@
 #include "consul/run/progress.h"
 
 /*
- * Writes bundle to each Secret that has a copy of the CA. A copy that the user has edited keeps all its certificates. If a
- * Secret may not be changed, a warning goes to progress. Blocks.
+ * Writes bundle to each Secret that has a copy of the CA. A copy that the user has edited also keeps its existing
+ * certificates. If a Secret cannot be changed, for example because permission is denied, a warning is reported to
+ * progress. This function blocks.
  */
 int client_copies_publish(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 			  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Records on the ConfigMap NAME-ca that clients get a CA with a new key now, so that `health` can find the processes that are
- * older. Keeps an existing record of the same CA. A missing permission is a warning to progress. Blocks.
+ * Records on the ConfigMap NAME-ca that clients are now receiving a CA with a new key, so that `health` can find
+ * processes that started earlier. An existing record for the same CA is kept. A missing permission is reported as a
+ * warning to progress. This function blocks.
  */
 int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
 				const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

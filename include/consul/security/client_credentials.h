@@ -1,12 +1,13 @@
 /*
- * consul/security/client_credentials.h - certificate and ACL token of clients, in a Secret of their own.
+ * consul/security/client_credentials.h - creates the certificate and the ACL token for clients, in a separate Secret.
  *
- *   NAME-agent      agent.json  {"acl":{"tokens":{"agent":"UUID"}}}, a file of the client agents' configuration
- *                   tls.crt, tls.key: signed by the servers' authority, as client.DATACENTER.consul
- *   NAME-dataplane  token
+ *   NAME-agent      agent.json        a client agent configuration file: {"acl":{"tokens":{"agent":"UUID"}}}
+ *                   tls.crt, tls.key  a certificate for client.DATACENTER.consul, signed by the servers' CA
+ *   NAME-dataplane  token             the ACL token for consul-dataplane
  *
- * Their ACL policies: kubectl-consul-client (node_prefix "" write, service_prefix "" read), as Consul's documentation has it
- * for agents; kubectl-consul-dataplane (service_prefix "" write, node_prefix "" read). RBAC: get, create and patch on secrets.
+ * Agents use the ACL policy kubectl-consul-client (node_prefix "" write, service_prefix "" read, operator read), which
+ * is based on Consul's documentation. consul-dataplane uses kubectl-consul-dataplane (service_prefix "" write,
+ * node_prefix "" read). Required RBAC permissions: get, create and patch on Secrets.
  */
 #ifndef CONSUL_SECURITY_CLIENT_CREDENTIALS_H
 #define CONSUL_SECURITY_CLIENT_CREDENTIALS_H
@@ -23,18 +24,21 @@
 
 enum client_credentials_kind { CLIENT_CREDENTIALS_AGENT, CLIENT_CREDENTIALS_DATAPLANE };
 
-/* Borrowed. */
+/* All pointers in this struct are borrowed. */
 struct client_credentials_request {
 	enum client_credentials_kind kind;
 	const char *datacenter;
-	bool acls;                        /* they need a token */
-	const struct key_pair *authority; /* signs the certificate, and has a key; NULL: they need none */
-	const char *bundle;               /* the authorities that the servers trust */
-	const char *servers_chain;        /* the servers' tls.crt, for intermediates that authority lacks; may be NULL */
+	bool acls;                        /* the clients need an ACL token */
+	const struct key_pair *authority; /* the signing CA, with its key; NULL if the clients need no certificate */
+	const char *bundle;               /* the CAs that the servers trust */
+	const char *servers_chain;        /* the servers' tls.crt, as a source of missing intermediate CAs; may be NULL */
 	int64_t now_s;
 };
 
-/* Issues a certificate for a client agent, with the intermediates that lead to the bundle. Sends no request. */
+/*
+ * Issues a certificate for a client agent, including the intermediate CAs that chain it to the bundle. Sends no
+ * request.
+ */
 int client_credentials_issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -43,10 +47,12 @@ int client_credentials_check_authority(const struct client_credentials_request *
 	__attribute__((warn_unused_result));
 
 /*
- * Creates what is missing. Replaces a certificate that the servers do not trust, or that has less than CERTIFICATE_RENEW_S left
- * and can be extended. The certificate is stored with the intermediates that lead to the bundle. state must
- * be recent; access has a management token, if one is needed. ERR_FORBIDDEN, ERR_NOT_FOUND: it has none; ERR_UNAVAILABLE: the
- * servers have no leader. Blocks.
+ * Creates the Secret, the certificate and the token if they are missing. Replaces a certificate that the servers do not
+ * trust, or that expires within CERTIFICATE_RENEW_S and can be extended. The certificate is stored with the
+ * intermediate CAs that chain it to the bundle. state must be recent. This function blocks.
+ *
+ * Fails with ERR_FORBIDDEN or ERR_NOT_FOUND if a management token is needed but not available, and with ERR_UNAVAILABLE
+ * if the servers have no leader.
  */
 int client_credentials_make(struct kube_client *client, const struct cluster_state *state, struct access *access,
 			    const struct client_credentials_request *request, const struct progress *progress,

@@ -1,10 +1,12 @@
 /*
- * consul/security/client_tokens.h - keeps the tokens of clients working through a restore: those in the Secrets of
- * the inventory (OBSERVE_HOLDERS), and in NAME-agent, NAME-dataplane and NAME-snapshot; the tokens of machines; and the policy of
- * `client dns`.
+ * consul/security/client_tokens.h - ensures that the ACL tokens of clients still work after a snapshot is restored.
  *
- * Only a token that this program has made, and that works before the restore, is written again, with the same secret and
- * rights. A Secret alone proves nothing: any user may have written it, or its token may have been revoked. Functions block.
+ * This covers the tokens in the inventory's Secrets (OBSERVE_HOLDERS) and in the Secrets NAME-agent, NAME-dataplane and
+ * NAME-snapshot, the tokens of external machines, and the policy created by `client dns`.
+ *
+ * A token is written back only if the plugin created it and it worked before the restore. It gets the same secret ID
+ * and permissions. A Secret alone is not sufficient evidence, because any user might have written it, or its token
+ * might have been revoked. The functions block.
  */
 #ifndef CONSUL_SECURITY_CLIENT_TOKENS_H
 #define CONSUL_SECURITY_CLIENT_TOKENS_H
@@ -13,27 +15,28 @@
 
 struct client_token {
 	char *place;   /* "secret/consul-app-web in namespace shop" */
-	char *command; /* that gives it a new token */
-	char *namespace_name, *name; /* of the Secret; NULL for DNS */
+	char *command; /* the command that issues a new token for this client */
+	char *namespace_name, *name; /* the Secret's namespace and name; NULL if there is no Secret, as for DNS */
 	char *secret;
-	cJSON *json;   /* secret; as Consul had it; NULL: it is not to be written again */
+	cJSON *json;   /* the token as Consul stored it (secret), or NULL if it must not be written back */
 	bool needs_reissue; /* set by client_tokens_repair if the token may not work */
 };
 
 struct client_tokens {
 	struct client_token *items;
 	size_t count;
-	cJSON *policies;       /* that they have, by name */
-	struct strv unchecked; /* a sentence for each thing that could not be read */
+	cJSON *policies;       /* the policies of these tokens, by name */
+	struct strv unchecked; /* one message for each item that could not be read */
 };
 
-/* Before the restore. Fails only when interrupted. */
+/* Reads the clients' tokens before the restore. Fails only if it is interrupted. */
 int client_tokens_read(const struct acl_caller *caller, const struct cluster_state *state, struct client_tokens *ret_tokens,
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After it. A policy that the snapshot has keeps the snapshot's rules. Each token that does not work afterwards is a warning to
- * progress: this fails only when interrupted, or if the Lease is lost.
+ * Writes the tokens back after the restore. A policy that exists in the snapshot keeps the snapshot's rules. Each token
+ * that does not work afterward is reported as a warning to progress. Fails only if it is interrupted or the Lease is
+ * lost.
  */
 int client_tokens_repair(const struct acl_caller *caller, struct client_tokens *tokens, const struct progress *progress,
 			 struct err *err) __attribute__((warn_unused_result));

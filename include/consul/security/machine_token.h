@@ -1,22 +1,26 @@
 /*
- * consul/security/machine_token.h - the ACL token of a machine outside Kubernetes.
+ * consul/security/machine_token.h - manages the ACL token of a machine outside Kubernetes.
  *
- * The token has a node identity and a service identity with the machine's name. Kubernetes does not store it: the plugin
- * finds the token by its description, and reads the secret from Consul. The functions block, and need a token with
- * acl = "write". Source: Consul's api-docs acl/tokens; node identities exist from Consul 1.8.1.
+ * The token has a node identity and a service identity with the machine's name. Kubernetes does not store the token.
+ * The plugin finds it by its description, and reads the secret from Consul. The functions block, and need a token with
+ * acl = "write". Source: Consul's api-docs acl/tokens. Node identities are available since Consul 1.8.1.
  */
 #ifndef CONSUL_SECURITY_MACHINE_TOKEN_H
 #define CONSUL_SECURITY_MACHINE_TOKEN_H
 
 #include "consul/security/acl_token.h"
 
-/* Returns the secret of the machine's token, which free_secret frees. *ret_token stays NULL if the machine has no token. */
+/*
+ * Reads the secret of the machine's token into *ret_token. Free it with free_secret. Leaves *ret_token unchanged if the
+ * machine has no token.
+ */
 int machine_token_read(const struct acl_caller *caller, const char *name, char **ret_token, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Fail with ERR_REFUSED if the catalog has a node of this name, or if another node has an instance of a service that the
- * token could change. They see only what the caller's token may read.
+ * These functions fail with ERR_REFUSED if the catalog already has a node with this name, or if another node has an
+ * instance of a service that the machine's token could change. They see only the nodes and services that the caller's
+ * token can read.
  */
 int machine_token_check_node(const struct acl_caller *caller, const char *name, struct err *err)
 	__attribute__((warn_unused_result));

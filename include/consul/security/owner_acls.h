@@ -1,12 +1,14 @@
 /*
- * consul/security/owner_acls.h - keeps ACLs that another tool has set up, such as a chart, usable through a restore.
+ * consul/security/owner_acls.h - ensures that ACLs set up by another tool, such as a Helm chart, still work after a
+ * snapshot is restored.
  *
- * A restore replaces all ACLs. If the release was installed again since the snapshot, its Secrets and agents have tokens that
- * the file lacks, and the file's auth methods trust a lost ServiceAccount. So these are read before the restore, and written
- * again after it, with a management token of the file. No object of Kubernetes changes, and no agent restarts.
+ * A restore replaces all ACLs. If the Helm release was reinstalled after the snapshot was saved, its Secrets and agents
+ * use tokens that are not in the snapshot, and the snapshot's auth methods trust a ServiceAccount that no longer
+ * exists. The current tokens and auth methods are therefore read before the restore, and written back afterward using a
+ * management token from the snapshot. No Kubernetes object changes, and no agent restarts.
  *
- * With a snapshot of the same installation, only the user's own token and those of the chart's servers are kept.
- * Functions block. Source: Consul's api-docs acl.
+ * If the snapshot comes from the same installation, only the user's own token and the tokens of the chart's servers are
+ * preserved. The functions block. Source: Consul's api-docs acl.
  */
 #ifndef CONSUL_SECURITY_OWNER_ACLS_H
 #define CONSUL_SECURITY_OWNER_ACLS_H
@@ -14,40 +16,50 @@
 #include "consul/security/acl_objects.h"
 #include "util/msgpack.h"
 
-/* The tokens of a snapshot. */
+/* This struct describes the ACL tokens in a snapshot. */
 struct saved_tokens {
 	struct strv accessors;
-	struct strv management; /* secrets of some that have the policy global-management, and do not expire */
+	struct strv management; /* the secrets of up to five non-expiring tokens with the policy global-management */
 };
 
-/* A visitor for SNAPSHOT_TOKENS (consul/snapshot/save.h), whose context is a struct saved_tokens. Pure. */
+/*
+ * Adds one token record to context, which is a struct saved_tokens. Use this as the visitor for SNAPSHOT_TOKENS
+ * (consul/snapshot/save.h). Pure.
+ */
 int saved_tokens_collect(void *context, struct msgpack record, struct err *err);
 void saved_tokens_release(struct saved_tokens *saved);
 
-/* *ret_secret: a management token of the file that Consul knows now, borrowed; NULL: none. */
+/*
+ * Sets *ret_secret to a management token from the snapshot that Consul currently accepts, or to NULL if there is none.
+ * The string belongs to `saved`.
+ */
 int saved_tokens_find_working(const struct acl_caller *caller, const struct saved_tokens *saved, const char **ret_secret,
 			      struct err *err) __attribute__((warn_unused_result));
 
-/* For a cluster that an earlier restore has locked: makes the caller's token a management token, with one of the file. */
+/*
+ * Recreates the caller's token as a management token, using a management token from the snapshot. Use this if an
+ * earlier restore has locked the user out of the cluster.
+ */
 int saved_tokens_revive(const struct acl_caller *caller, const struct saved_tokens *saved, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* As Consul has them before the restore. Secret. */
+/* This struct holds the ACL objects as they were in Consul before the restore. It contains secrets. */
 struct owner_acls {
 	bool is_reinstalled;
-	struct acl_objects kept; /* the tokens are those that the file lacks, and the caller's own is the first */
+	struct acl_objects kept; /* its tokens are the ones missing from the snapshot; the caller's own token is first */
 };
 
-/* Sorts saved. */
+/* Reads the ACL objects that must be preserved, before the restore. As a side effect, sorts saved->accessors. */
 int owner_acls_read(const struct acl_caller *caller, struct saved_tokens *saved, struct owner_acls *ret, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds sentences for the plan. Pure. */
+/* Adds notes that describe what the restore will preserve. Pure. */
 void owner_acls_describe(const struct owner_acls *acls, const struct saved_tokens *saved, struct strv *notes);
 
 /*
- * After the restore. Policies and roles that the file has keep the file's rules. Fails if the caller's token does not work
- * afterwards; each other object that cannot be written is a warning to progress.
+ * Writes the preserved objects back after the restore. Policies and roles that exist in the snapshot keep the
+ * snapshot's rules. Fails if the caller's token does not work afterward. Any other object that cannot be written is
+ * reported as a warning to progress.
  */
 int owner_acls_write(const struct acl_caller *caller, const struct owner_acls *acls, const struct saved_tokens *saved,
 		     const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

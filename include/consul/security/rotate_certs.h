@@ -1,22 +1,25 @@
 /*
- * consul/security/rotate_certs.h - renews the certificates of a running cluster, without restarts: it changes the Secret, the
- * kubelet updates the files in the pods (within two minutes), and each server is told to reload until its HTTPS port
- * presents the new certificate.
+ * consul/security/rotate_certs.h - renews the certificates of a running cluster without restarts.
  *
- * ca.crt, tls.crt and tls.key are in one Secret, NAME-tls: a server that presents the new certificate has also loaded
- * the new ca.crt. So a new authority takes three turns, each with another certificate:
- *   1. bundle old+new, certificate by the old one      all servers trust both
- *   2. bundle old+new, certificate by the new one
- *   3. bundle new,     certificate by the new one      no server trusts the old one
- * An authority that has expired gets only turn 3.
- * Secret NAME-ca has the authority in use (tls.crt, tls.key), and the next one during such a change (next.crt,
- * next.key). The two Secrets show the state of a change: after an interruption the next run continues.
- * The ConfigMap NAME-ca and the Secrets of consul/security/client_copies.h get ca.crt before the next step. Client agents get
- * it, and a certificate by the new authority, when all servers trust that.
+ * The plugin updates the Secret, and the kubelet updates the files in the pods within two minutes. Each server is then
+ * told to reload until its HTTPS port presents the new certificate.
  *
- * A Secret that another tool renews is not written: the servers only load its certificate.
+ * ca.crt, tls.crt and tls.key are in one Secret, NAME-tls, so a server that presents the new certificate has also
+ * loaded the new ca.crt. Changing the CA takes three steps, each with a new server certificate:
+ *   1. The bundle has both CAs, and the old CA signs the certificate. Afterward, all servers trust both CAs.
+ *   2. The bundle has both CAs, and the new CA signs the certificate.
+ *   3. The bundle has only the new CA, which signs the certificate. Afterward, no server trusts the old CA.
+ * If the old CA has expired, only step 3 is performed.
  *
- * ACL: agent:write (reload). Servers reload one at a time; if one does not present the new certificate, the run stops.
+ * The Secret NAME-ca holds the current CA (tls.crt, tls.key), and during a change also the next CA (next.crt,
+ * next.key). The two Secrets record the progress of a change, so the next run continues after an interruption. Before
+ * each step, ca.crt is copied to the ConfigMap NAME-ca and to the Secrets described in consul/security/client_copies.h.
+ * When all servers trust the new CA, client agents get ca.crt and a certificate signed by the new CA.
+ *
+ * A Secret that another tool renews is not written. In that case, the servers only load its certificate.
+ *
+ * Reloading requires the ACL permission agent:write. Servers reload one at a time, and the run stops if a server does
+ * not present the new certificate.
  */
 #ifndef CONSUL_SECURITY_ROTATE_CERTS_H
 #define CONSUL_SECURITY_ROTATE_CERTS_H
@@ -35,105 +38,115 @@
 
 struct renew_request {
 	const char *datacenter;
-	const char *cluster_domain;         /* NULL: as in the certificate in use, whose other names always stay */
-	const struct key_pair *authority;   /* the user's, with key; NULL: that of the Secret, or a new one */
-	const char *key_in_use;             /* secret; of the authority in use, if its Secret has no key */
-	bool new_authority;                 /* replace the authority in use by authority, or (NULL) by a new one */
-	const struct strv *added, *dropped; /* names and addresses that change; both NULL: none */
-	bool only_loads;                    /* no new certificate: the servers load that of the Secret */
-	bool overwrites;                    /* also a Secret that another tool has taken over */
-	bool pauses;                        /* stop when all servers have finished turn 1 */
-	bool prefers_pause;                 /* the same, but no refusal if the change cannot stop there */
+	const char *cluster_domain;         /* NULL keeps the current certificate's domain; its other names are always kept */
+	const struct key_pair *authority;   /* the user's CA, with its key; NULL uses the CA in the Secret, or a new CA */
+	const char *key_in_use;             /* the private key of the current CA, if the Secret does not contain it */
+	bool new_authority;                 /* replaces the current CA with `authority`, or with a new CA if that is NULL */
+	const struct strv *added, *dropped; /* names and addresses to add and to remove; both NULL if there are none */
+	bool only_loads;                    /* issues no certificate; the servers only load the certificate in the Secret */
+	bool overwrites;                    /* writes the Secret even if another tool has taken it over */
+	bool pauses;                        /* stops when all servers have finished step 1 */
+	bool prefers_pause;                 /* like `pauses`, but does not refuse if the change cannot stop there */
 };
 
 struct renew_result {
-	char *bundle;   /* owned: ca.crt at the end, if the run has worked on a change of the authority; else NULL */
-	bool is_paused; /* that change has not ended */
+	char *bundle;   /* the final ca.crt if the run worked on a CA change, or else NULL; the caller frees it */
+	bool is_paused; /* the CA change is not finished */
 };
 
 /*
- * Renews the certificates. state must be recent. ERR_REFUSED: a server is missing, TLS is off, deploy did not create
- * the Secret, or the key of the authority in use is missing (the user keeps it) and was not given. ERR_TIMEOUT: a
- * server still presents the old certificate; run it again to continue. Errors of progress are passed on.
- * ret_result may be NULL.
+ * Renews the certificates. state must be recent, and ret_result may be NULL.
+ *
+ * Fails with ERR_REFUSED if a server is missing, TLS is disabled, deploy did not create the Secret, or the current CA's
+ * key is neither in the Secret nor in the request. Fails with ERR_TIMEOUT if a server still presents the old
+ * certificate, in which case another run continues the renewal. Errors from progress are returned unchanged.
  */
 int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
 		 struct renew_result *ret_result, struct err *err) __attribute__((warn_unused_result));
 
-/* ---------------------------------------------------------------------------------------------- next */
+/* ------------------------------------------------------------------------------------- the next step */
 
-/* The content of the two Secrets. */
+/* This struct holds the contents of the Secrets NAME-tls and NAME-ca. */
 struct renew_state {
-	char *bundle, *certificate; /* NAME-tls: ca.crt, tls.crt */
-	struct err unusable;        /* why a server could not use them */
-	const char *renewer;        /* static: the other tool that renews them; NULL: none */
-	struct key_pair authority;  /* NAME-ca: tls.crt, tls.key (NULL: the user keeps it) */
-	struct key_pair next;       /* next.crt, next.key; without a certificate the authority is not being changed */
+	char *bundle, *certificate; /* ca.crt and tls.crt from NAME-tls */
+	struct err unusable;        /* if set, the reason why a server could not use NAME-tls */
+	const char *renewer;        /* the other tool that renews NAME-tls (a static string), or NULL */
+	struct key_pair authority;  /* tls.crt and tls.key from NAME-ca; the key is NULL if the user keeps it */
+	struct key_pair next;       /* next.crt and next.key; the certificate is NULL unless the CA is being changed */
 };
 
 void renew_state_release(struct renew_state *state);
 
 enum renew_kind {
 	RENEW_DONE,
-	RENEW_SETTLE,      /* wait until every server presents the certificate of NAME-tls */
-	RENEW_CERTIFICATE, /* a new certificate by the same authority */
-	RENEW_PREPARE,     /* write the next authority to NAME-ca */
-	RENEW_TRUST_BOTH,  /* turn 1 */
-	RENEW_USE_NEW,     /* turn 2 */
-	RENEW_TRUST_NEW,   /* turn 3 */
-	RENEW_REPLACE,     /* the only turn, if the authority in use has expired */
-	RENEW_ADOPT,       /* make the next authority the one in use, in NAME-ca */
+	RENEW_SETTLE,      /* wait until every server presents the certificate in NAME-tls */
+	RENEW_CERTIFICATE, /* issue a new certificate from the same CA */
+	RENEW_PREPARE,     /* write the next CA to NAME-ca */
+	RENEW_TRUST_BOTH,  /* step 1 of a CA change */
+	RENEW_USE_NEW,     /* step 2 of a CA change */
+	RENEW_TRUST_NEW,   /* step 3 of a CA change */
+	RENEW_REPLACE,     /* the only step of a CA change if the current CA has expired */
+	RENEW_ADOPT,       /* make the next CA the current CA in NAME-ca */
 };
 
-/* The next step, and the values that it writes to a Secret (NULL: not changed). Owned. */
+/*
+ * This struct holds the next step, and owns the values that the step writes to a Secret. Values that the step does not
+ * write are NULL.
+ */
 struct renew_step {
 	enum renew_kind kind;
-	char *bundle;              /* of NAME-tls, with */
+	char *bundle;              /* written to NAME-tls, together with `server` */
 	struct key_pair server;
-	struct key_pair authority; /* of NAME-ca: after RENEW_ADOPT */
-	struct key_pair next;      /* of NAME-ca: after RENEW_PREPARE */
+	struct key_pair authority; /* written to NAME-ca by RENEW_ADOPT */
+	struct key_pair next;      /* written to NAME-ca by RENEW_PREPARE */
 };
 
 #define RENEW_STEP_INIT { 0 }
 void renew_step_release(struct renew_step *step);
 
-/* The cluster and the user's request. Borrowed. */
+/* This struct describes the cluster and the user's request. All pointers are borrowed. */
 struct renew_order {
 	const struct renew_request *request;
 	const char *name;
-	const char *secret; /* NULL: NAME-tls */
+	const char *secret; /* the Secret with the server certificate, or NULL for NAME-tls */
 	const char *namespace_name;
-	const struct connection_flags *connection; /* for hints; NULL: none */
+	const struct connection_flags *connection; /* used for the commands in hints; may be NULL */
 	int64_t now_s;
-	bool settled; /* every server presents the certificate of NAME-tls */
-	bool begun;   /* the requested change has begun, in this run or an earlier one: do not begin another */
+	bool settled; /* every server presents the certificate in NAME-tls */
+	bool begun;   /* this run or an earlier run has started the requested change, so no new change starts */
 };
 
-/* ERR_REFUSED as in consul/security/rotate_certs.h; ERR_INVALID: the Secrets do not match. */
+/*
+ * Computes the next step. Fails with ERR_REFUSED as described for rotate_certs, or if the two Secrets do not match.
+ * Fails with ERR_INVALID if a certificate or a key is invalid.
+ */
 int renew_next(const struct renew_state *state, const struct renew_order *order, struct renew_step *ret_step,
                struct err *err) __attribute__((warn_unused_result));
 
-/* --------------------------------------------------------------------------------------------- doing */
+/* ------------------------------------------------------------------------------------------ the loop */
 
-/* What the loop needs of the outside. Each function has its own time limit. */
+/* The renewal loop accesses the cluster only through these callbacks. Each callback has its own timeout. */
 struct renew_ops {
 	void *context;
-	size_t count; /* of servers */
+	size_t count; /* the number of servers */
 	const char *(*server_name)(void *context, size_t server);
 
 	int (*read)(void *context, struct renew_state *ret_state, struct err *err);
 
-	/* Changes a Secret. ERR_CONFLICT: another user changed it since it was read. */
+	/*
+	 * Writes the step's values to a Secret. Fails with ERR_CONFLICT if someone else has changed the Secret since it
+	 * was read.
+	 */
 	int (*write)(void *context, const struct renew_step *step, struct err *err);
 
-	/* Gives clients the authorities. May be NULL. */
+	/* Distributes the CA bundle to clients. This callback may be NULL. */
 	int (*publish)(void *context, const char *bundle, struct err *err);
 
-	/* The certificate that the server presents; NULL: it has no HTTPS. */
+	/* Reads the certificate that the server presents. *ret_pem is NULL if the server has no HTTPS port. */
 	int (*present)(void *context, size_t server, char **ret_pem, struct err *err);
 
-	/* Tells the server to read its files again. */
+	/* Tells the server to reload its certificate files. */
 	int (*reload)(void *context, size_t server, struct err *err);
 
 	/* Makes the kubelet update the pod's files now. A missing permission is not an error. */
@@ -143,7 +156,7 @@ struct renew_ops {
 	struct poller_clock clock;
 };
 
-/* Sets order's now_s, settled and begun itself. */
+/* Runs the renewal loop until it is done. This function sets order->now_s, order->settled and order->begun. */
 int renew_run(const struct renew_ops *ops, struct renew_order *order, const struct progress *progress, int64_t deadline_ms,
 	      struct err *err) __attribute__((warn_unused_result));
 

@@ -1,27 +1,28 @@
 /*
- * consul/security/rotate_gossip_key.h - replaces the gossip key of a running cluster, without restarts.
+ * consul/security/rotate_gossip_key.h - replaces the gossip key of a running cluster without restarts.
  *
- * In Secret NAME-gossip, gossip.json {"encrypt": KEY} is the key of servers that start without data, and "next" the new
- * key during a rotation. Each step is derived from the Secret and Consul's keyring, so that after an interruption the
- * next run continues:
- *   1. write a new key to the Secret as "next"
- *   2. install it on all agents, until the keyring shows it
- *   3. make all agents use it
- *   4. write it to gossip.json, and remove "next"
- *   5. remove the old keys from the keyring
- * Before each step all servers must see each other alive: a server that is down would return with only the old key, and
- * could not join.
+ * In the Secret NAME-gossip, gossip.json ({"encrypt": KEY}) contains the key for servers that start without data.
+ * During a rotation, the entry "next" contains the new key. Each step is derived from the Secret and from Consul's
+ * keyring, so the next run continues after an interruption:
+ *   1. Write a new key to the Secret as "next".
+ *   2. Install the key on all agents, until the keyring lists it.
+ *   3. Make all agents use the key.
+ *   4. Write the key to gossip.json, and remove "next".
+ *   5. Remove the old keys from the keyring.
+ * Before each step, all servers must see each other as alive. A server that is down would return with only the old key,
+ * and could not join.
  *
- * A server that starts without data between steps 3 and 4 gets the old key and cannot join; its serf/local.keyring
- * keeps that key whatever gossip.json says later (tried on 1.8.7). So step 4 follows step 3 at once; the remedy is to
- * delete /consul/data/serf in the pod, then the pod. Data left from scaling down has the same problem: the last message
- * names its claims.
+ * A server that starts without data between steps 3 and 4 gets the old key and cannot join. Its serf/local.keyring
+ * keeps that key even after gossip.json changes (tested on 1.8.7). Step 4 therefore immediately follows step 3. To fix
+ * such a server, delete /consul/data/serf in its pod, and then delete the pod. PVCs left over from scaling down have
+ * the same problem, so the final message lists them.
  *
- * If all agents use the Secret's key and the keyring has others, an earlier rotation was interrupted: this run only
- * removes the others. A run that only finishes an earlier rotation says so, for users who replace a leaked key.
+ * If all agents use the Secret's key but the keyring also has other keys, an earlier rotation was interrupted, and this
+ * run only removes the other keys. A run that only finishes an earlier rotation reports this, because a user who is
+ * replacing a leaked key must know that no new key was generated.
  *
- * Source: Consul's api-docs operator/keyring; serf's keymanager (a key in use is not removed). ACL: keyring:write,
- * and node:read for the state.
+ * The required ACL permissions are keyring:write, and node:read for reading the state. Sources: Consul's api-docs
+ * operator/keyring; Serf's keymanager (a key in use cannot be removed).
  */
 #ifndef CONSUL_SECURITY_ROTATE_GOSSIP_KEY_H
 #define CONSUL_SECURITY_ROTATE_GOSSIP_KEY_H
@@ -36,8 +37,9 @@
 #include "util/err.h"
 
 /*
- * Rotates the gossip key. state must be recent. ERR_REFUSED: a server is missing, gossip is not encrypted, or deploy
- * did not create the Secret. ERR_FORBIDDEN names the missing RBAC or ACL permission. Errors of progress are passed on.
+ * Rotates the gossip key. state must be recent. Fails with ERR_REFUSED if a server is missing, gossip is not encrypted,
+ * or deploy did not create the Secret. Fails with ERR_FORBIDDEN, and reports the permission, if an RBAC or ACL
+ * permission is missing. Errors from progress are returned unchanged.
  */
 int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		      const struct progress *progress, int64_t deadline_ms, struct err *err)
@@ -45,13 +47,13 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 
 /* ----------------------------------------------------------------------------------------------------- pure */
 
-/* The text of gossip.json; freed by free_secret. */
+/* Returns the contents of gossip.json for this key. Free the result with free_secret. */
 char *keyring_gossip_file(const char *key) __attribute__((warn_unused_result));
 
-/* ERR_REFUSED: gossip is not encrypted, or a server does not see another one alive. */
+/* Fails with ERR_REFUSED if gossip is not encrypted, or if any server does not see another server as alive. */
 int keyring_check(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
-/* The number of agents alive in the LAN gossip, clients included. */
+/* Returns the number of alive agents in the LAN gossip pool, including client agents. */
 int64_t keyring_alive(const struct cluster_state *state);
 
 #endif

@@ -1,4 +1,4 @@
-/* Carries the steps out. acl_next.c decides which one is next. */
+/* This file performs the steps of the ACL setup. acl_next.c decides which step is next. */
 #include "acl_setup.h"
 
 #include <inttypes.h>
@@ -15,9 +15,15 @@
 #include "util/random.h"
 #include "util/str.h"
 
-/* How often one run resets the bootstrapping: the leader may change between the reset and the request. */
+/*
+ * One run resets the ACL bootstrap at most this many times. Retries are needed because the leader can change between
+ * the reset and the bootstrap request.
+ */
 enum { RESETS_MAX = 3 };
-/* How often the new token is written while another user changes its Secret: it must not be lost. */
+/*
+ * The plugin tries this many times to save a new management token if its Secret is changed concurrently, because the
+ * token must not be lost.
+ */
 enum { KEEP_TRIES = 5 };
 
 #define KEY_TOKEN "token"
@@ -30,19 +36,19 @@ struct acl_setup {
 	int64_t deadline_ms;
 
 	const struct server *leader;
-	cJSON *servers;     /* Secret NAME-acl */
-	char *name;         /* NAME-acl-bootstrap */
-	cJSON *secret;      /* that Secret */
-	struct err missing; /* why there is none */
-	char *management;   /* secret, as the next two */
-	char *former;       /* what the Secret has, if Consul chose another */
+	cJSON *servers;     /* the Secret NAME-acl */
+	char *name;         /* the name of the Secret NAME-acl-bootstrap */
+	cJSON *secret;      /* the Secret NAME-acl-bootstrap */
+	struct err missing; /* the reason why that Secret could not be read */
+	char *management;   /* the management token; secret, like `former` and `tokens` */
+	char *former;       /* the token in the Secret, if Consul generated a different token */
 	char *tokens[ACL_TOKENS];
-	char *chosen_path; /* of the token that bootstrapping made */
+	char *chosen_path; /* the API path of the token that the bootstrap created */
 	int64_t reset_index;
 	int resets;
-	bool *reset; /* of acl_setup; NULL: it is not bootstrapped */
+	bool *reset; /* the argument of acl_setup, or NULL if this run does not bootstrap */
 	struct acl_state acls;
-	int which; /* of the current step */
+	int which; /* the policy or token that the current step applies to */
 };
 
 /* ---------------------------------------------------------------------------------------- Secrets */
@@ -74,7 +80,7 @@ static int read_server_tokens(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
-/* Reads the Secret NAME-acl-bootstrap, also again. */
+/* Reads the Secret NAME-acl-bootstrap, replacing any copy that was read earlier. */
 static int acl_read_secret(struct acl_setup *setup, struct err *err)
 {
 	json_free_secret(TAKE(setup->secret));
@@ -107,9 +113,9 @@ static int read_management(struct acl_setup *setup, struct err *err)
 	return access_check_token(setup->management, err) < 0 ? err_wrap(err, "secret/%s", setup->name) : 0;
 }
 
-/* ------------------------------------------------------------- the token that servers know without a leader */
+/* ------------------------------------------------------------------------------- the recovery token */
 
-/* All versions know the first name; from 1.11 on they log a warning about it. */
+/* All Consul versions accept KEY_MASTER, but 1.11 and later log a deprecation warning for it. */
 #define KEY_MASTER   "agent_master"
 #define KEY_RECOVERY "agent_recovery"
 
@@ -120,11 +126,13 @@ static char *usable(const char *token)
 	return token && access_check_token(token, &cause) == 0 ? xstrdup(token) : NULL;
 }
 
-/* The recovery token in "agent.json", freed by free_secret; NULL: there is none. */
+/*
+ * Returns the recovery token in the text of "agent.json", or NULL if there is none. Free the result with free_secret.
+ */
 static char *acl_decode_recovery(const char *text)
 {
 	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
-	/* The newer name wins, as in Consul. */
+	/* The newer key takes precedence, as it does in Consul. */
 	char *token = usable(json_string_at(json, "acl.tokens." KEY_RECOVERY));
 
 	return token ? token : usable(json_string_at(json, "acl.tokens." KEY_MASTER));
@@ -135,7 +143,10 @@ static cJSON *tokens_of(cJSON *json)
 	return json_member(json_member(json, "acl"), "tokens");
 }
 
-/* "agent.json" with this recovery token; text must have passed acl_decode_agent. Freed by free_secret. */
+/*
+ * Returns the text of "agent.json" with this recovery token added. text must have passed acl_decode_agent. Free the
+ * result with free_secret.
+ */
 static char *acl_agent_text(const char *text, const char *recovery)
 {
 	cJSON *json = cJSON_Parse(text);
@@ -144,7 +155,10 @@ static char *acl_agent_text(const char *text, const char *recovery)
 	return json_text_take(json);
 }
 
-/* The same for Consul from 1.11 on, which renamed that key; NULL: text is not JSON. Freed by free_secret. */
+/*
+ * Converts the text of "agent.json" for Consul 1.11 and later, which renamed the key of the recovery token. Returns
+ * NULL if text is not JSON. Free the result with free_secret.
+ */
 static char *acl_agent_text_1_11(const char *text)
 {
 	_cleanup_json_secret_ cJSON *json = cJSON_Parse(text);
@@ -193,7 +207,7 @@ static int change_kept(struct acl_setup *setup, const char *recovery, struct err
 	                    err);
 }
 
-/* Both files of the servers. */
+/* Writes the recovery token to both of the servers' configuration files in the Secret NAME-acl. */
 static int change_served(struct acl_setup *setup, const char *agent, const char *recovery, struct err *err)
 {
 	_cleanup_secret_ char *oldest = acl_agent_text(agent, recovery), *newer = acl_agent_text_1_11(oldest);
@@ -206,8 +220,9 @@ static int change_served(struct acl_setup *setup, const char *agent, const char 
 }
 
 /*
- * Uses the token that servers start with, else the saved one, else a new one. It is saved before servers get it, so
- * that after an interruption the next run uses the same.
+ * Chooses the recovery token: the token in the servers' configuration, or else the saved token, or else a new token.
+ * The token is saved before it is added to the servers' configuration, so that the next run uses the same token after
+ * an interruption.
  */
 static int write_recovery(struct acl_setup *setup, const char *agent, char **kept, struct err *err)
 {
@@ -244,9 +259,9 @@ static int read_and_store(struct acl_setup *setup, struct err *err)
 }
 
 /*
- * Writes the same recovery token to both Secrets, and gives it to access; creates one if the cluster has none. Does
- * nothing if the Secret NAME-acl-bootstrap does not exist. Other failures are only reported to progress. Fails when
- * interrupted.
+ * Writes the same recovery token to both Secrets, and stores it in setup->access. Creates the token if the cluster has
+ * none. Does nothing if the Secret NAME-acl-bootstrap cannot be read. Fails only if it is interrupted. Other failures
+ * are reported as progress messages.
  */
 static int acl_store_recovery(struct acl_setup *setup, struct err *err)
 {
@@ -264,7 +279,10 @@ static int acl_store_recovery(struct acl_setup *setup, struct err *err)
 
 /* ----------------------------------------------------------------------------------------- the leader */
 
-/* address: "10.244.0.7:8300" as JSON. */
+/*
+ * Returns the server with this address, or NULL. The address is a JSON string, such as "10.244.0.7:8300", including the
+ * quotes.
+ */
 static const struct server *server_at(const struct cluster_state *state, const char *address)
 {
 	_cleanup_free_ char *plain = xstrndup(address + (*address == '"'), strcspn(address + (*address == '"'), "\""));
@@ -275,7 +293,10 @@ static const struct server *server_at(const struct cluster_state *state, const c
 	return NULL;
 }
 
-/* The leader that server names; NULL: none, or one without a pod here. Needs no token. */
+/*
+ * Sets setup->leader to the leader that this server reports. Sets it to NULL if there is no leader, or if the leader is
+ * not one of the observed pods. The request needs no token.
+ */
 static int ask_leader(struct acl_setup *setup, const struct server *server, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call =
@@ -287,7 +308,7 @@ static int ask_leader(struct acl_setup *setup, const struct server *server, stru
 	return 0;
 }
 
-/* All requests go to the leader, because bootstrapping is reset by a file there. */
+/* All requests are sent to the leader, because the ACL bootstrap is reset by writing a file on the leader. */
 static int find_leader(struct acl_setup *setup, struct err *err)
 {
 	const struct cluster_state *state = setup->state;
@@ -324,8 +345,9 @@ static int refused(const struct acl_setup *setup, const struct agent_call *call,
 }
 
 /*
- * Sends call to the leader, with the management token unless call has one. Fails unless the answer is a success or
- * *word, which becomes the answer. what is for errors: "list ACL policies".
+ * Sends call to the leader, using the management token unless call has its own token. On entry, *word is a response
+ * that is accepted in addition to success, and any other response is an error. On return, *word is the actual response.
+ * `what` describes the request in error messages, for example "list ACL policies".
  */
 static int ask(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_response *word,
                struct err *err)
@@ -340,14 +362,14 @@ static int ask(struct acl_setup *setup, struct agent_call *call, const char *wha
 	return *word == ACL_RESPONSE_FINE || *word == allowed ? 0 : refused(setup, call, *word, what, err);
 }
 
-/* The same for a request that changes something: only while the Lease is held. */
+/* Like ask, but for a request that changes something. The request is sent only while the Lease is held. */
 static int write_acl(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_response *word,
                      struct err *err)
 {
 	return lease_check(&setup->progress.lease, err) < 0 ? -1 : ask(setup, call, what, word, err);
 }
 
-/* Whether Consul knows token; NULL: the management token. */
+/* Checks whether Consul knows the token. If token is NULL, checks the management token. */
 static int ask_known(struct acl_setup *setup, const char *token, const char *what, enum acl_known *ret_known,
                      struct err *err)
 {
@@ -397,7 +419,10 @@ static int take_bootstrap(struct acl_setup *setup, const struct agent_call *call
 	return 0;
 }
 
-/* Consul may have created a token that this program never sees. With these two answers it has created none. */
+/*
+ * Returns true if Consul might have created a token that the plugin never received. The errors "No cluster leader" and
+ * "legacy mode" mean that no token was created.
+ */
 static bool is_lost(const struct agent_call *call)
 {
 	const char *text = buf_text(&call->answer);
@@ -407,7 +432,7 @@ static bool is_lost(const struct agent_call *call)
 	return call->http_status >= 500 && !strstr(text, "No cluster leader") && !strstr(text, "legacy mode");
 }
 
-/* Consul before 1.15 ignores the body and chooses the token itself. */
+/* Before 1.15, Consul ignores the request body and generates the token itself. */
 static int bootstrap(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change same = { KEY_TOKEN, setup->management ? setup->management : "" };
@@ -416,7 +441,7 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	enum acl_response word = ACL_RESPONSE_BOOTSTRAPPED;
 	_cleanup_secret_ char *body = NULL;
 
-	/* If the Secret cannot be written, the token would be lost. */
+	/* First test with a dry run that the Secret can be written, because the token would otherwise be lost. */
 	if (secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->secret, &same, 1, true, setup->deadline_ms, err) <
 	        0 ||
 	    lease_check(&setup->progress.lease, err) < 0)
@@ -466,9 +491,10 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 }
 
 /*
- * Creates the Secret's token in Consul, because a rendered file or a user may have a copy of that token. If this fails,
- * the token that Consul chose is stored instead, so that it is not lost. A run that may reset the bootstrapping can try
- * again, unless Consul rejects the token itself, for example because it is not a UUID.
+ * Creates the Secret's token in Consul, because a rendered manifest or a user might have a copy of that token. If this
+ * fails, the token that Consul generated is stored instead, so that it is not lost. However, a run that is allowed to
+ * reset the bootstrap fails and can be retried, unless Consul rejects the token itself, for example because it is not a
+ * UUID.
  */
 static int recreate_token(struct acl_setup *setup, struct err *err)
 {
@@ -498,7 +524,7 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
-/* Also without the Lease: the token would be lost. */
+/* Saves the management token to its Secret. The Lease is not checked, because the token would otherwise be lost. */
 static int store(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change change = { KEY_TOKEN, setup->management };
@@ -548,7 +574,7 @@ static int add_policy(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
-/* A policy that does not exist, or that this token may not read, needs no update. */
+/* A policy is skipped if it does not exist, or if this token has no permission to read it. */
 static int update_policy(struct acl_setup *setup, int which, struct err *err)
 {
 	_cleanup_free_ char *by_name = xasprintf("/v1/acl/policy/name/%s", acl_policy_name(which));
@@ -568,7 +594,10 @@ static int update_policy(struct acl_setup *setup, int which, struct err *err)
 	return 0;
 }
 
-/* The servers work without it: a failure is only reported. Fails when interrupted. */
+/*
+ * Updates policies that have the rules of an earlier release. The servers work without this update, so a failure is
+ * only reported. Fails only if it is interrupted.
+ */
 static int update_policies(struct acl_setup *setup, struct err *err)
 {
 	for (int which = 0; which < ACL_POLICIES && setup->management; which++) {

@@ -1,4 +1,4 @@
-/* What Secrets and Consul's answers say, and which step is next. */
+/* This file parses the Secrets and Consul's responses, and chooses the next step of the ACL setup. */
 #include "acl_setup.h"
 
 #include <string.h>
@@ -10,14 +10,15 @@
 
 #define RESET_INDEX  "reset index: "
 #define PROBE_HEADER "X-Consul-Token:"
-#define GLOBAL_ID    "00000000-0000-0000-0000-000000000001" /* of the policy global-management, which can be renamed */
-#define AGENT_RULES  "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }"
+/* the ID of the policy global-management, which can be renamed */
+#define GLOBAL_ID   "00000000-0000-0000-0000-000000000001"
+#define AGENT_RULES "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }"
 
 static const struct {
 	const char *name;
 	const char *description;
 	const char *rules;
-	const char *former; /* the rules that earlier releases wrote; NULL: the same */
+	const char *former; /* the rules that earlier releases wrote, or NULL if they have not changed */
 } rows[ACL_POLICIES] = {
 	[ACL_PROBE] = {
 	    .name = "kubectl-consul-probe",
@@ -32,7 +33,7 @@ static const struct {
 	[ACL_CLIENT] = {
 	    .name = "kubectl-consul-client",
 	    .description = "client agents, made by kubectl-consul",
-	    /* From Consul 2.1 on, client agents watch the feature gates (documentation, "Feature gates"). */
+	    /* Since Consul 2.1, client agents watch the feature gates (documentation, "Feature gates"). */
 	    .rules = AGENT_RULES "\noperator = \"read\"",
 	    .former = AGENT_RULES,
 	},
@@ -43,9 +44,9 @@ static const struct {
 	},
 };
 
-/* -------------------------------------------------------------------------------- Consul's answers */
+/* ------------------------------------------------------------------------------ Consul's responses */
 
-/* "…(specified 5, reset index: 11)" -> 11; -1: there is none. */
+/* Returns the index in a message such as "…(specified 5, reset index: 11)", or -1 if the text has no reset index. */
 static int64_t reset_index_in(const char *text)
 {
 	const char *at = strstr(text, RESET_INDEX);
@@ -59,7 +60,10 @@ static int64_t reset_index_in(const char *text)
 	return str_to_int64(digits, &index) == 0 ? index : -1;
 }
 
-/* There is no leader, or it changes: the same request works a moment later. What it was to create may exist by then. */
+/*
+ * Returns true for a temporary error, such as a missing or changing leader, after which the request can be retried. The
+ * first request might nevertheless have created its object.
+ */
 static bool passes(long http_status, const char *text)
 {
 	static const char *const words[] = { "legacy mode",
@@ -73,7 +77,10 @@ static bool passes(long http_status, const char *text)
 	return str_has_any(text, words) || http_status == 429 || http_status == 503;
 }
 
-/* Reads the message, since status 500 can mean anything. The messages are those of 1.8.7 to 1.22. */
+/*
+ * The message text must be inspected, because Consul returns status 500 for many different errors. The messages match
+ * Consul 1.8.7 to 1.22.
+ */
 enum acl_response acl_read(long http_status, const char *text, int64_t *ret_reset_index)
 {
 	int64_t index;
@@ -105,7 +112,7 @@ int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char
 	_cleanup_err_ struct err cause = ERR_INIT;
 	struct buf path = BUF_TEXT;
 
-	/* The error shows no part of the answer. */
+	/* The error must not quote the response, which contains a secret. */
 	if (!json)
 		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping is not JSON");
 	if (!token || !accessor || access_check_token(token, &cause) < 0)
@@ -219,7 +226,7 @@ static struct acl_step step(enum acl_step_kind kind, int which)
 	return (struct acl_step){ kind, which };
 }
 
-/* While Consul does not know the management token. */
+/* Returns the next step while the management token has not been confirmed as valid. */
 static struct acl_step next_management(const struct acl_state *state)
 {
 	if (state->missing)
@@ -234,8 +241,9 @@ static struct acl_step next_management(const struct acl_state *state)
 }
 
 /*
- * The first token that was not asked for; ACL_TOKENS: Consul knows all; -1: it does not know one. Tokens are created
- * last, so if Consul knows them nothing is missing, and the user needs no management token.
+ * Returns the index of the first token that has not been checked yet. Returns ACL_TOKENS if Consul knows all tokens,
+ * and -1 if a token is unknown to Consul. Tokens are created last, so if Consul knows them all, the setup is complete
+ * and no management token is needed.
  */
 static int next_to_ask(const struct acl_state *state)
 {

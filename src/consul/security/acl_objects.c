@@ -25,7 +25,10 @@ void acl_objects_release(struct acl_objects *objects)
 
 /* --------------------------------------------------------------------------------------------- reading */
 
-/* A token can be deleted after it was listed. Passing the caller's token makes acl_get accept that. */
+/*
+ * A token can be deleted after it was listed. Passing the caller's token explicitly makes acl_get treat "ACL not found"
+ * as an empty result.
+ */
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
                     struct err *err)
 {

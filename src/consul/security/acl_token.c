@@ -1,4 +1,4 @@
-/* The ACL tokens of clients, and that of scheduled snapshots (consul/security/acl.h). */
+/* This file manages the ACL tokens of clients, and the token for scheduled snapshots (consul/security/acl.h). */
 #include "consul/security/acl_token.h"
 
 #include "acl_setup.h"
@@ -12,7 +12,7 @@
 #define POLICY_PATH    "/v1/acl/policy/name/"
 #define ANONYMOUS_PATH "/v1/acl/token/00000000-0000-0000-0000-000000000002"
 
-/* Fails unless the answer is a success or allowed. */
+/* Sends the request. Fails unless the response is a success, or is the response in `allowed`. */
 static int ask(const struct acl_caller *caller, struct agent_call *call, enum acl_response allowed, const char *what,
                struct err *err)
 {
@@ -40,7 +40,7 @@ int acl_get(const struct acl_caller *caller, const char *path, const char *token
 
 	if (ask(caller, &call, may_lack ? ACL_RESPONSE_UNKNOWN_TOKEN : ACL_RESPONSE_FINE, "read ACL tokens", err) < 0)
 		return -1;
-	/* The error shows no part of the answer. */
+	/* The error must not quote the response, which might contain a secret. */
 	if (call.http_status == 200 && json_parse(buf_text(&call.answer), call.answer.len, ret_json, &cause) < 0)
 		return err_set(err, ERR_PROTOCOL, "the answer of %s to %s is not JSON", caller->server->name, path);
 	return 0;
@@ -62,7 +62,7 @@ int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *g
 	               "create an ACL policy", err);
 }
 
-/* The members of json with these names, which end with NULL. */
+/* Returns a new object with copies of the listed members of json. The list of names is terminated by NULL. */
 static cJSON *copy_members(const cJSON *json, const char *const *names)
 {
 	cJSON *copy = cJSON_CreateObject();
@@ -125,7 +125,10 @@ int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **r
 	return acl_get(caller, "/v1/acl/token/self", token, ret_json, err);
 }
 
-/* The id of a policy or role may be another one by now. True: token lacked the link. */
+/*
+ * Adds the link to the token, and returns true if it was missing. Policies and roles are linked by name, because their
+ * IDs might have changed.
+ */
 static bool add_link(cJSON *token, const char *kind, const cJSON *link)
 {
 	const char *name = json_string_at(link, "Name");
@@ -232,7 +235,10 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 
 /* ------------------------------------------------------------------------------------ scheduled snapshots */
 
-/* Both stay NULL if there is no such Secret. The token is freed by free_secret. */
+/*
+ * Reads the token for scheduled snapshots, and looks up its accessor ID. Leaves both results unchanged if the Secret
+ * does not exist. Free the token with free_secret.
+ */
 static int find_scheduled(const struct acl_caller *caller, const struct cluster_state *state, char **ret_token,
                           char **ret_accessor, struct err *err)
 {
@@ -250,7 +256,10 @@ static int find_scheduled(const struct acl_caller *caller, const struct cluster_
 	return *ret_token ? acl_token_find(caller, *ret_token, ret_accessor, err) : 0;
 }
 
-/* Earlier releases gave it only the first rule. One that the user has edited stays. */
+/*
+ * Updates the policy if it has only the rule acl = "write", as written by earlier releases. A policy that the user has
+ * edited is preserved.
+ */
 static int renew_policy(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
 	_cleanup_free_ char *path = NULL;

@@ -8,12 +8,12 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* A JWT that Consul can parse, with the header {"alg":"RS256"}, no claims, and no valid signature. */
+/* Consul can parse this JWT. It has the header {"alg":"RS256"}, no claims, and no valid signature. */
 #define INVALID_JWT "eyJhbGciOiJSUzI1NiJ9.e30.AAAA"
 
 #define AGAIN_MS ((int64_t)1000)
 #define TEST_MS  ((int64_t)15 * 1000)
-/* An election may follow a restore. */
+/* Requests are retried for this long, because a restore can be followed by a leader election. */
 #define ELECTION_MS ((int64_t)60 * 1000)
 
 void auth_methods_release(struct auth_methods *methods)
@@ -28,7 +28,10 @@ void auth_methods_release(struct auth_methods *methods)
 
 /* ---------------------------------------------------------------------------------- before the restore */
 
-/* The injector logs in with one method, and has the name of the mesh pods' method among its arguments. */
+/*
+ * The pod template is also searched, because the injector logs in with one method, but its arguments contain the name
+ * of another method that the mesh pods use.
+ */
 static bool is_in_use(const struct auth_methods_request *request, const char *name)
 {
 	if (strv_contains(&request->logins->methods, name))
@@ -84,7 +87,9 @@ static bool is_needed_rule(const struct auth_methods_request *request, const str
 	       !strv_contains(request->saved_roles, role);
 }
 
-/* A rule can also build the name of a role from variables, so the roles of the current tokens count too. */
+/*
+ * A binding rule can also build a role's name from variables, so the roles of the current login tokens are also needed.
+ */
 static bool is_needed_role(const struct auth_methods_request *request, const struct auth_methods *methods,
                            const char *name)
 {
@@ -137,7 +142,10 @@ int auth_methods_read(const struct acl_caller *caller, const struct auth_methods
 	return ret_methods->names.count > 0 ? read_rules_and_roles(caller, request, ret_methods, err) : 0;
 }
 
-/* The items of an array are named by their member Name, and the members of an object by their key. */
+/*
+ * Adds a note that lists the objects by name. For an array, the names come from each item's member Name. For an object,
+ * they are the keys.
+ */
 static void add_note(struct strv *notes, const char *text, const cJSON *objects)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -171,7 +179,7 @@ enum test_result { TEST_PASSED, TEST_FAILED, TEST_UNCLEAR };
 
 struct method_test {
 	enum test_result result;
-	char *answer; /* safe to print */
+	char *answer; /* Consul's response, which is safe to print */
 };
 
 static void method_test_release(struct method_test *test)
@@ -217,7 +225,10 @@ static int write_and_test(const struct acl_caller *caller, const cJSON *method, 
 	return acl_method_write(caller, method, err) < 0 ? -1 : test_method(caller, name, test, err);
 }
 
-/* If neither version passes, the API server may be the cause, so the method keeps the settings that it had last. */
+/*
+ * Writes the method's pre-restore settings, and falls back to the snapshot's settings if only those pass the test. If
+ * neither version passes, the API server might be the cause, so the method keeps its pre-restore settings.
+ */
 static int keep_settings(const struct acl_caller *caller, const char *name, const cJSON *config,
                          const struct progress *progress, struct method_test *test, struct err *err)
 {

@@ -10,7 +10,10 @@
 #include "util/clock.h"
 
 #define SERIAL_BITS 159
-/* The longest common name that X.520 allows (ub-common-name). It is for people only: longer names are cut. */
+/*
+ * This is the longest common name that X.520 allows (ub-common-name). The name is only informational, so longer names
+ * are truncated.
+ */
 #define COMMON_NAME_MAX ((size_t)64)
 
 DEFINE_POINTER_CLEANUP(GENERAL_NAMES *, GENERAL_NAMES_free)
@@ -24,7 +27,7 @@ void key_pair_release(struct key_pair *pair)
 	*pair = (struct key_pair)KEY_PAIR_INIT;
 }
 
-/* An authority; certificate is NULL when a new authority signs itself. */
+/* This struct holds the signing CA. certificate is NULL when a new CA signs its own certificate. */
 struct signer {
 	X509 *certificate;
 	EVP_PKEY *key;
@@ -54,7 +57,9 @@ static bool set_common_name(X509 *certificate, const char *common_name)
 	_cleanup_free_ char *text = str_utf8(cut);
 	X509_NAME *subject = X509_get_subject_name(certificate);
 
-	/* Half a character became U+FFFD, which may be longer. */
+	/*
+	 * If the truncation split a UTF-8 character, its bytes became U+FFFD, which can make the name too long again.
+	 */
 	while (strlen(text) > COMMON_NAME_MAX)
 		text[strlen(text) - strlen("\xef\xbf\xbd")] = '\0';
 	return X509_NAME_add_entry_by_NID(subject, NID_commonName, MBSTRING_UTF8, (const unsigned char *)text, -1, -1,
@@ -79,7 +84,7 @@ static bool add_key_identifiers(X509 *certificate, const struct signer *signer)
 {
 	if (!add_extension(certificate, signer, NID_subject_key_identifier, "hash"))
 		return false;
-	/* An authority from another tool may have no identifier. */
+	/* A CA created by another tool might have no subject key identifier. */
 	if (signer->certificate && !X509_get0_subject_key_id(signer->certificate))
 		return true;
 	return add_extension(certificate, signer, NID_authority_key_identifier, "keyid");
@@ -150,7 +155,10 @@ static int add_names(X509 *certificate, const struct certificate_request *reques
 	return 0;
 }
 
-/* "cluster.local." is the same domain; names in certificates have no dot at the end. */
+/*
+ * Returns a copy of the domain without trailing dots. "cluster.local." is the same domain as "cluster.local", but names
+ * in certificates have no trailing dot.
+ */
 static char *without_dots(const char *domain)
 {
 	size_t length = strlen(domain);
@@ -230,9 +238,12 @@ const char *certificate_domain(const struct strv *names, const char *name, const
 	return found;
 }
 
-/* --------------------------------------------------------------------------------------------- making */
+/* ------------------------------------------------------------------------------------------- creation */
 
-/* The fields that both kinds of certificate have, without the signature. */
+/*
+ * Returns a new, unsigned certificate with the fields that CA certificates and leaf certificates share, or NULL on
+ * failure.
+ */
 static X509 *begin(const char *common_name, EVP_PKEY *key, const struct signer *signer, int64_t from_s, int64_t until_s)
 {
 	X509 *certificate = X509_new();
@@ -247,7 +258,7 @@ static X509 *begin(const char *common_name, EVP_PKEY *key, const struct signer *
 	return NULL;
 }
 
-/* Signs it, and returns both as PEM. */
+/* Signs the certificate, and stores the certificate and its key in ret as PEM. */
 static int finish(X509 *certificate, EVP_PKEY *key, const struct signer *signer, struct key_pair *ret, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_TEXT;
@@ -323,7 +334,7 @@ int certificate_issue(const struct key_pair *authority, const struct certificate
 	             until_s < authority_until_s ? until_s : authority_until_s, ret, err);
 }
 
-/* ------------------------------------------------------------------------------ the user's authority */
+/* ------------------------------------------------------------------------------------- the user's CA */
 
 static int check_lifetime(const X509 *certificate, int64_t now_s, struct err *err)
 {
@@ -345,7 +356,10 @@ static int check_lifetime(const X509 *certificate, int64_t now_s, struct err *er
 	return 0;
 }
 
-/* Other values of X509_check_ca and X509_check_purpose than 1 mean old certificates without basicConstraints. */
+/*
+ * Only the result 1 from X509_check_ca and X509_check_purpose is accepted. Other nonzero results indicate old
+ * certificates without basicConstraints.
+ */
 static int check_authority(X509 *certificate, int64_t now_s, struct err *err)
 {
 	uint32_t flags = X509_get_extension_flags(certificate);
@@ -380,7 +394,9 @@ static int read_key(X509 *certificate, const char *key_pem, const char *certific
 	return certificate_key_pem(key, ret_key, err);
 }
 
-/* Signs a certificate and verifies it, which finds other faults (name constraints, an unusual name). */
+/*
+ * Signs a test certificate and verifies it. This detects further problems, such as name constraints or an unusual name.
+ */
 static int try_authority(const struct key_pair *authority, int64_t now_s, struct err *err)
 {
 	struct certificate_request request = { .common_name = "server.dc1.consul", .days = 1 };

@@ -47,8 +47,9 @@ static void advise_restart(struct command_target target, const struct progress *
 /* ---------------------------------------------------------------------------------------------- gossip */
 
 /*
- * The agent tells that the servers have left, at a later time of gossip's clock than their new start. Each server
- * corrects that for itself by a join, with the clock that it has learned from the join before.
+ * Tells every server to join the agent twice. The agent reports that the servers have left, with a gossip (Lamport)
+ * time that is later than their restart. Each server refutes this with the second join, using the time that it learned
+ * from the first join.
  */
 static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state, const char *ip, int port,
                     struct err *err)
@@ -75,7 +76,10 @@ static int gossip_host_port(const cJSON *pod)
 	return port > 0 && port <= UINT16_MAX ? (int)port : 0;
 }
 
-/* A server may have the same node address as the agent. An agent that has left may have had it, too. */
+/*
+ * Returns true if the view lists the agent. With host ports, the address alone is not sufficient, because a server or
+ * an agent that has left can have the same node address.
+ */
 static bool lists_agent(const struct agent_view *view, const cJSON *pod)
 {
 	if (gossip_host_port(pod) == 0)
@@ -87,7 +91,7 @@ static bool lists_agent(const struct agent_view *view, const cJSON *pod)
 	return false;
 }
 
-/* The agents still know each other, so one of them is enough. */
+/* The agents still know each other, so it is sufficient to join one of them. */
 static int join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
@@ -132,7 +136,9 @@ int client_agents_join(struct consul_cluster *cluster, const struct progress *pr
 
 /* ---------------------------------------------------------------------------------------- certificates */
 
-/* Its arguments are certificates, and no secrets. An agent that gets its certificate from the servers has no tls.crt.
+/*
+ * The script's arguments are certificates, which are not secret. An agent that gets its certificate from the servers
+ * has no tls.crt.
  */
 static const char reload_script[] = "cd /consul/tls && [ \"$(cat /proc/1/comm)\" = consul ] || exit 1\n"
                                     "has() { [ \"$(cat \"$1\")\" = \"$(printf %s \"$2\")\" ]; }\n"
@@ -144,9 +150,9 @@ struct reload {
 	const struct cluster_state *state;
 	const char *bundle;
 	char *certificate;
-	struct strv waiting, hurried, failed; /* pods */
+	struct strv waiting, hurried, failed; /* names of pods */
 	size_t done;
-	struct err reason; /* of the first failure */
+	struct err reason; /* the error of the first failure */
 };
 
 static void reload_release(struct reload *reload)
@@ -158,7 +164,7 @@ static void reload_release(struct reload *reload)
 	err_release(&reload->reason);
 }
 
-/* An agent that does not run reads the files at its start. */
+/* Only running agents need a reload. Any other agent reads the files when it starts. */
 static int find_agents(struct reload *reload, struct err *err)
 {
 	const struct cluster_state *state = reload->state;
@@ -179,7 +185,10 @@ static int find_agents(struct reload *reload, struct err *err)
 	return secret_text(secret, MANIFEST_KEY_CERTIFICATE, &reload->certificate, err);
 }
 
-/* Without the permission it only takes longer. */
+/*
+ * Annotates the pod, which makes the kubelet update the mounted files sooner. Without permission to patch pods, the
+ * update only takes longer.
+ */
 static int hurry(struct reload *reload, const char *pod, struct err *err)
 {
 	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, reload->state->namespace_name, pod);
@@ -207,7 +216,7 @@ static int take_result(struct reload *reload, struct kube_exec *exec, bool is_la
 		reload->done += exec->exit_code == 0;
 		return 0;
 	}
-	/* A node that is lost gets a second try, and no more. */
+	/* After a transient error, such as an unreachable node, a pod is retried only once. */
 	if (!is_last && (exec->exit_code == EXIT_OLD_FILES ||
 	                 (err_is_transient(&exec->err) && !strv_contains(&reload->hurried, exec->pod)))) {
 		strv_add(&reload->waiting, exec->pod);

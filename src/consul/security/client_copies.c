@@ -9,7 +9,7 @@
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 
-/* The API server reads all Secrets of the cluster to select some. */
+/* The timeout is long, because the API server reads all Secrets in the cluster in order to apply a selector. */
 #define REQUEST_MS ((int64_t)60 * 1000)
 
 static int64_t request_deadline(void)
@@ -17,7 +17,7 @@ static int64_t request_deadline(void)
 	return clock_monotonic_ms() + REQUEST_MS;
 }
 
-/* With another field manager, an edited key still counts as edited. */
+/* An edited copy is patched under a different field manager, so that it is still recognized as edited afterward. */
 static int publish(struct kube_client *client, const cJSON *secret, const char *bundle, const struct progress *progress,
                    struct err *err)
 {

@@ -20,7 +20,7 @@ static const struct {
 	[CLIENT_CREDENTIALS_DATAPLANE] = { "-dataplane", MANIFEST_KEY_TOKEN, ACL_DATAPLANE },
 };
 
-/* One run. */
+/* This struct holds the state of one call to client_credentials_make. */
 struct making {
 	struct kube_client *client;
 	const struct cluster_state *state;
@@ -75,7 +75,10 @@ static int change(struct making *making, const struct secret_change *changes, si
 
 /* ------------------------------------------------------------------------------------------- the token */
 
-/* The token in the text of its key; NULL: there is none that can be used. */
+/*
+ * Returns the token in text, which is the value of the Secret's token key. Returns NULL if text contains no valid
+ * token.
+ */
 static char *token_in(enum client_credentials_kind kind, const char *text)
 {
 	_cleanup_err_ struct err unusable = ERR_INIT;
@@ -88,7 +91,7 @@ static char *token_in(enum client_credentials_kind kind, const char *text)
 	return access_check_token(text, &unusable) == 0 ? xstrdup(text) : NULL;
 }
 
-/* The Secret first: a token that Consul knows and that was not saved would be lost. */
+/* The token is saved in the Secret before it is created in Consul, because an unsaved token would be lost. */
 static int store_token(struct making *making, struct err *err)
 {
 	const char *key = kinds[making->request->kind].token_key;
@@ -109,7 +112,10 @@ static int store_token(struct making *making, struct err *err)
 
 /* -------------------------------------------------------------------------------------- the certificate */
 
-/* No certificate outlives its CA, so replacing one that expires with the CA gains nothing. */
+/*
+ * Returns true if the certificate is trusted and does not need renewal. A certificate cannot outlive its CA, so there
+ * is no benefit in replacing a certificate that expires together with the CA.
+ */
 static bool is_good(const struct client_credentials_request *request, const char *pem)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT, authority = CERTIFICATE_INIT;
@@ -123,7 +129,7 @@ static bool is_good(const struct client_credentials_request *request, const char
 	       certificate.not_after >= authority.not_after;
 }
 
-/* The servers know only their bundle, so an agent must present the intermediates that lead to it. */
+/* The servers know only the CAs in their bundle, so an agent must also present the intermediate CAs. */
 static int add_intermediates(const struct client_credentials_request *request, struct key_pair *pair, struct err *err)
 {
 	_cleanup_free_ char *issuers = NULL, *candidates = NULL;

@@ -11,11 +11,11 @@
 #include "util/base64.h"
 #include "util/random.h"
 
-/* What exists. */
+/* This struct holds the client's existing Secret and tokens. */
 struct found {
 	struct apply_list list; /* the Secret */
 	char *description;
-	struct strv accessors; /* of the tokens with that description */
+	struct strv accessors; /* the accessor IDs of the tokens with that description */
 };
 
 static void found_release(struct found *found)
@@ -70,7 +70,7 @@ static int find(const struct client_secret *secret, struct found *found, struct 
 	return secret->has_token ? acl_token_list(caller, found->description, &found->accessors, err) : 0;
 }
 
-/* The token in the Secret if it is still this client's, else a new one. */
+/* Returns the token in the Secret if it is still this client's token in Consul. Otherwise generates a new token. */
 static int choose_token(const struct client_secret *secret, const struct found *found, char **ret_token,
                         bool *ret_is_new, struct err *err)
 {
@@ -131,7 +131,10 @@ static int add_policies(const struct client_secret *secret, const char *token, s
 static int apply(const struct client_secret *secret, struct apply_object *object, const cJSON *texts, const char *token,
                  struct err *err)
 {
-	/* What `rotate ca` has patched conflicts with an apply, although both have the same field manager. */
+	/*
+	 * A key that `rotate ca` has patched conflicts with an apply, although both use the same field manager. The
+	 * apply is therefore forced, unless the user has edited the CA or the token.
+	 */
 	const struct apply_options options = {
 		.mode = secret->dry_run ? APPLY_ON_SERVER : APPLY_FOR_REAL,
 		.force_conflicts = object->live && !client_secret_is_edited(object->live, MANIFEST_KEY_AUTHORITY) &&
@@ -161,7 +164,7 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 	return -1;
 }
 
-/* The Secret first: a token that Consul knows and that was not saved would be lost. */
+/* The Secret is written before the token is created in Consul, because an unsaved token would be lost. */
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
                         struct err *err)
 {
@@ -220,7 +223,10 @@ int client_secret_remove(const struct client_secret *secret, struct err *err)
 	return 0;
 }
 
-/* Other clusters keep the authority in a Secret, a ConfigMap or Vault: the leader has it in a file. */
+/*
+ * Clusters that deploy did not create can keep the CA in a Secret, a ConfigMap or Vault. For those clusters, the CA is
+ * read from the file in the leader's pod.
+ */
 static int read_authority(const struct acl_caller *caller, const struct cluster_state *state, struct buf *pem,
                           struct err *err)
 {
@@ -244,7 +250,7 @@ static int read_authority(const struct acl_caller *caller, const struct cluster_
 	return 0;
 }
 
-/* The file may have a private key, too: only certificates are taken. */
+/* Only the certificates are extracted, because the file might also contain a private key. */
 int client_read_authority(const struct acl_caller *caller, const struct cluster_state *state, char **ret_pem,
                           struct err *err)
 {

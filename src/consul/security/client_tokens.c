@@ -12,7 +12,7 @@
 
 #define DESCRIPTION_END "made by kubectl-consul"
 #define AGAIN_MS        ((int64_t)1000)
-/* A restore may be followed by an election. */
+/* Requests are retried for this long, because a restore can be followed by a leader election. */
 #define ELECTION_MS ((int64_t)20 * 1000)
 
 void client_tokens_release(struct client_tokens *tokens)
@@ -31,9 +31,9 @@ void client_tokens_release(struct client_tokens *tokens)
 	*tokens = (struct client_tokens){ 0 };
 }
 
-/* ---------------------------------------------------------------------------------------------- before */
+/* ---------------------------------------------------------------------------------- before the restore */
 
-/* Takes command. */
+/* Adds the token in the Secret, if the Secret has one. Takes ownership of command. */
 static void add_token(struct client_tokens *tokens, const cJSON *secret, char *command)
 {
 	char *token = token_holders_secret_token(secret);
@@ -75,7 +75,7 @@ static int read_rights(const struct acl_caller *caller, struct client_tokens *to
 	return 0;
 }
 
-/* Of the anonymous token's rights, only that policy is kept. */
+/* The policy for DNS is the only permission of the anonymous token that is preserved. */
 static int read_dns(const struct acl_caller *caller, const struct cluster_state *state, struct client_tokens *tokens,
                     struct err *err)
 {
@@ -98,7 +98,7 @@ static int read_dns(const struct acl_caller *caller, const struct cluster_state 
 	return 0;
 }
 
-/* Keeps err as a note, unless the run was interrupted. */
+/* Records err as a note and returns 0, unless the run was interrupted. ERR_NOT_FOUND is ignored. */
 static int note_unread(struct client_tokens *tokens, struct err *err)
 {
 	if (err->kind == ERR_INTERRUPTED)
@@ -170,9 +170,12 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 	return read_dns(caller, state, ret_tokens, err) < 0 ? note_unread(ret_tokens, err) : 0;
 }
 
-/* ----------------------------------------------------------------------------------------------- after */
+/* ----------------------------------------------------------------------------------- after the restore */
 
-/* Roles come last and are not copied: the token works with its other rights even if the snapshot lacks one. */
+/*
+ * Roles are not copied from before the restore, and are attached last. The token then has its other permissions even if
+ * a role is missing from the snapshot.
+ */
 static int repair(const struct acl_caller *caller, const cJSON *policies, const struct client_token *token,
                   const struct progress *progress, struct err *err)
 {

@@ -86,7 +86,10 @@ static int check_service(const struct acl_caller *caller, const char *name, cons
 	return 0;
 }
 
-/* A service identity grants write access to the service and to its sidecar proxy. */
+/*
+ * Two service names are checked, because a service identity grants write access to the service and to its sidecar
+ * proxy.
+ */
 int machine_token_check_services(const struct acl_caller *caller, const char *name, struct err *err)
 {
 	return check_service(caller, name, "", err) < 0 ? -1 : check_service(caller, name, "-sidecar-proxy", err);

@@ -8,16 +8,19 @@
 #include "util/json.h"
 
 #define ANONYMOUS "00000000-0000-0000-0000-000000000002"
-/* How the description begins that the job of HashiCorp's chart gives the token of a server. */
+/* The ACL job of HashiCorp's chart gives each server's token a description with this prefix. */
 #define OF_CHART_SERVER "Server Token for "
 
 #define AGAIN_MS ((int64_t)1000)
-/* After a restore the leader sets up its ACLs again, and an election may follow. */
+/*
+ * Requests are retried for this long, because the leader reinitializes its ACLs after a restore, and an election might
+ * follow.
+ */
 #define ELECTION_MS ((int64_t)60 * 1000)
 
 enum { MANAGEMENT_TOKENS_MAX = 5 };
 
-/* -------------------------------------------------------------------------------------------- the file */
+/* ---------------------------------------------------------------------------------------- the snapshot */
 
 static bool is_management(struct msgpack token)
 {
@@ -76,9 +79,12 @@ int saved_tokens_revive(const struct acl_caller *caller, const struct saved_toke
 	return acl_put(&manager, "/v1/acl/token", cJSON_Parse(body), "create the management token", err);
 }
 
-/* ---------------------------------------------------------------------------------------------- before */
+/* ---------------------------------------------------------------------------------- before the restore */
 
-/* Before Consul 1.10 the list has no secrets. A token may have gone since it was listed. */
+/*
+ * Before Consul 1.10, the token list contains no secrets, so each token is read separately. A token might have been
+ * deleted since it was listed.
+ */
 static int read_token(const struct acl_caller *caller, const cJSON *listed, struct owner_acls *acls, struct err *err)
 {
 	cJSON *token = json_string_at(listed, "SecretID") ? cJSON_Duplicate(listed, true) : NULL;
@@ -99,7 +105,7 @@ static bool is_linked(const cJSON *tokens, const char *role)
 	return false;
 }
 
-/* A binding rule may name any role. */
+/* After a reinstallation, all roles are kept, because a binding rule can refer to any role. */
 static int read_roles(const struct acl_caller *caller, struct owner_acls *acls, struct err *err)
 {
 	_cleanup_json_ cJSON *roles = NULL;
@@ -140,8 +146,11 @@ static bool is_saved(const struct saved_tokens *saved, const cJSON *token)
 	return strv_search(&saved->accessors, json_string_at(token, "AccessorID"));
 }
 
-/* The token in a release's Secret is as old as its installation. One that the user gives may only be newer than the
- * file. */
+/*
+ * Returns true if the snapshot comes from another installation. The token in a release's Secret is as old as the
+ * installation, so it is sufficient that the snapshot does not contain it. A token that the user passed might simply be
+ * newer than the snapshot, so in that case all other current tokens must be missing as well.
+ */
 static bool is_reinstalled(const struct saved_tokens *saved, const cJSON *own, const cJSON *listed, bool is_given)
 {
 	JSON_FOR_EACH (token, is_given ? listed : NULL)
@@ -205,9 +214,12 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 		                "This may need pods/exec on the leader.");
 }
 
-/* ----------------------------------------------------------------------------------------------- after */
+/* ----------------------------------------------------------------------------------- after the restore */
 
-/* The new token, and its path in the API. */
+/*
+ * Bootstraps ACLs, and returns the new management token and its API path. If ACLs are already bootstrapped, writes the
+ * reset file and fails with ERR_UNAVAILABLE, so that the caller retries.
+ */
 static int bootstrap(const struct acl_caller *caller, char **ret_secret, char **ret_path, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call =
@@ -226,9 +238,9 @@ static int bootstrap(const struct acl_caller *caller, char **ret_secret, char **
 	return -1;
 }
 
-/* What one try leaves to the next. */
+/* This struct holds the state that is kept between attempts. */
 struct writing {
-	char *bootstrapped, *path; /* a token that was created only for this */
+	char *bootstrapped, *path; /* a temporary management token and its API path */
 	struct strv failures;
 };
 

@@ -1,4 +1,7 @@
-/* Renews certificates, or changes their authority. It continues from every state in which a run may be interrupted. */
+/*
+ * This file renews certificates, or changes their CA. It can resume from every state in which a run might be
+ * interrupted.
+ */
 #include "consul/security/rotate_certs.h"
 
 #include <stdlib.h>
@@ -21,10 +24,13 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* How often a server is told to reload. */
+/* This is the interval at which a server is told to reload. */
 #define AGAIN_MS   ((int64_t)3000)
 #define REQUEST_MS ((int64_t)10000)
-/* A reload reads files, and may wait for a lock. After this time it is repeated; a Lease lasts 20 s. */
+/*
+ * A reload reads files, and might wait for a lock. After this timeout, the request is repeated. The timeout must be
+ * shorter than the Lease duration of 20 s.
+ */
 #define RELOAD_MS ((int64_t)10000)
 
 void renew_state_release(struct renew_state *state)
@@ -48,14 +54,15 @@ void renew_step_release(struct renew_step *step)
 
 /* ------------------------------------------------------------------------------------- the facts */
 
-/* The content of the Secrets, decoded. */
+/* This struct holds the decoded contents of the Secrets. */
 struct facts {
 	struct certificate server, authority, next, given;
-	bool trusts_authority, trusts_next; /* the bundle has all certificates of it */
-	const char *domain;                 /* the cluster domain in server; NULL: none */
-	bool changes_domain;                /* the request has another one */
-	bool by_next;                       /* signed the server's certificate */
-	bool has_expired;                   /* the authority in use */
+	/* the bundle contains all certificates of the current CA, or of the next CA */
+	bool trusts_authority, trusts_next;
+	const char *domain;  /* the cluster domain in the server certificate, or NULL */
+	bool changes_domain; /* the request specifies a different domain */
+	bool by_next;        /* the next CA signed the server certificate */
+	bool has_expired;    /* the current CA has expired */
 };
 
 static void facts_release(struct facts *facts)
@@ -66,7 +73,7 @@ static void facts_release(struct facts *facts)
 	certificate_release(&facts->given);
 }
 
-/* Verified for the time when it was issued: it may have expired since. */
+/* The certificate is verified as of the start of its validity, because it might have expired since. */
 static bool is_signed_by(const struct certificate *certificate, const char *pem, const char *authority)
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
@@ -110,7 +117,10 @@ static bool is_same(const struct certificate *a, const struct certificate *b)
 	return a->known && b->known && str_equal(a->fingerprint, b->fingerprint);
 }
 
-/* The key in the Secret, or the user's; borrowed. */
+/*
+ * Sets *ret to the stored CA with its private key, which comes from the Secret or else from the user. The result
+ * borrows its strings.
+ */
 static int find_key(const struct key_pair *stored, const struct certificate *is, const struct facts *facts,
                     const struct renew_request *request, const char *which, struct key_pair *ret, struct err *err)
 {
@@ -129,7 +139,7 @@ static int find_key(const struct key_pair *stored, const struct certificate *is,
 	return err_hint(err, "give both: --tls-ca-cert and --tls-ca-key");
 }
 
-/* With a key that does not fit the authority, no server would trust the certificates. */
+/* Checks that the key from the user matches the current CA. Otherwise, no server would trust the new certificates. */
 static int check_key_in_use(const struct renew_state *state, const struct renew_order *order, struct err *err)
 {
 	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
@@ -163,7 +173,10 @@ static int issue(const struct key_pair *authority, const struct renew_order *ord
 	return certificate_issue(authority, &request, order->now_s, ret, err);
 }
 
-/* New values for NAME-tls: a bundle of these two, and a certificate by signer. */
+/*
+ * Fills the step with new values for NAME-tls: a bundle that combines `bundle` and `more`, and a certificate issued by
+ * signer.
+ */
 static int make(enum renew_kind kind, const char *bundle, const char *more, const struct key_pair *signer,
                 const struct renew_order *order, const struct facts *facts, struct renew_step *step, struct err *err)
 {
@@ -173,7 +186,7 @@ static int make(enum renew_kind kind, const char *bundle, const char *more, cons
 	return issue(signer, order, facts, &step->server, err);
 }
 
-/* A key that the user gave is not saved. */
+/* If the user passed the next CA, its private key is not saved in the Secret. */
 static int prepare(const struct renew_order *order, struct renew_step *step, struct err *err)
 {
 	const struct key_pair *given = order->request->authority;
@@ -188,7 +201,7 @@ static int prepare(const struct renew_order *order, struct renew_step *step, str
 
 /* ------------------------------------------------------------------------------------ the next step */
 
-/* Keeps all authorities that servers trust. */
+/* Adds the next CA to the bundle, and keeps all CAs that the servers already trust. */
 static int trust_both(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                       struct renew_step *step, struct err *err)
 {
@@ -202,7 +215,7 @@ static int trust_both(const struct renew_state *state, const struct renew_order 
 	return make(RENEW_TRUST_BOTH, state->bundle, both, &signer, order, facts, step, err);
 }
 
-/* Before turn 2 the change can be given up: the authority in use signed all certificates. */
+/* Before step 2, the change can be abandoned, because all certificates are still signed by the current CA. */
 static int hint_to_give_up(const struct renew_order *order, struct err *err)
 {
 	_cleanup_free_ char *usual = TAKE(err->hint);
@@ -215,8 +228,9 @@ static int hint_to_give_up(const struct renew_order *order, struct err *err)
 }
 
 /*
- * Continues a change of authority. The bundle shows which authorities all servers trust once they are settled, the
- * certificate shows the last turn. No server may present a certificate that not all servers trust.
+ * Continues a CA change. The bundle shows which CAs all servers trust once they have reloaded, and the server
+ * certificate shows which step was performed last. A server must never present a certificate that any other server does
+ * not trust.
  */
 static int go_on(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                  struct renew_step *step, struct err *err)
@@ -224,7 +238,10 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	const struct renew_request *request = order->request;
 	struct key_pair signer;
 
-	/* It may be paused for clients that do not have the next authority yet. */
+	/*
+	 * Do not finish the change implicitly, because it might have been paused for clients that do not have the next
+	 * CA yet.
+	 */
 	if (request->added) {
 		err_set(err, ERR_REFUSED, "a change of the authority is under way");
 		return printed_hint_command(
@@ -236,7 +253,7 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 		        facts->next.subject, facts->next.fingerprint);
 		return err_hint(err, "finish that change first: run this without an authority, or with that one");
 	}
-	/* An expired authority can sign nothing, and no connection depends on it any more. */
+	/* An expired CA cannot sign anything, and no connection depends on it anymore. */
 	if (facts->has_expired && (facts->trusts_authority || !facts->trusts_next || !facts->by_next)) {
 		if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
 			return -1;
@@ -265,7 +282,10 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	return make(RENEW_TRUST_NEW, state->next.certificate, NULL, &signer, order, facts, step, err);
 }
 
-/* A certificate from an interrupted run is used, not replaced. */
+/*
+ * Returns true if the certificate in the Secret is recent and usable. Such a certificate from an interrupted run is
+ * reused instead of being replaced.
+ */
 static bool is_fresh(const struct renew_state *state, const struct facts *facts, const struct renew_order *order)
 {
 	return facts->server.not_after - order->now_s >= CERTIFICATE_WARN_S && !err_is_set(&state->unusable) &&
@@ -314,7 +334,7 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 		    err, (struct command_target){ order->connection, order->namespace_name, order->name },
 		    "to change to a new one", "rotate ca");
 	}
-	/* Turn 1 needs it, too: check this before anything is written. */
+	/* Step 1 of a CA change also needs the current CA's key, so check for it before anything is written. */
 	if (find_key(&state->authority, &facts->authority, facts, request, "the authority in use", &signer, err) < 0)
 		return -1;
 	if (request->new_authority && !order->begun && !is_same(&facts->given, &facts->authority))
@@ -390,14 +410,17 @@ struct run {
 
 /* ---------------------------------------------------------------------------------------- the servers */
 
-/* Whether waiting cannot help. */
+/* Returns true if the error is permanent, so that retrying cannot help. */
 static bool is_final(const struct err *err)
 {
 	return err->kind == ERR_INTERRUPTED || err->kind == ERR_FORBIDDEN || err->kind == ERR_UNAUTHORIZED ||
 	       err->kind == ERR_REFUSED;
 }
 
-/* Whether the server presents that certificate. False with err if it cannot be asked. */
+/*
+ * Returns true if the server presents the certificate with this fingerprint. Returns false, and sets err, if the server
+ * cannot be queried.
+ */
 static bool presents(const struct run *run, size_t server, const char *fingerprint, struct err *err)
 {
 	_cleanup_free_ char *pem = NULL, *presented = NULL;
@@ -427,7 +450,7 @@ static int observe_once(const struct run *run, const char *fingerprint, bool *re
 	return 0;
 }
 
-/* cause: why the last request failed; may be empty. */
+/* Reports a timeout. `cause` is the error of the last request, and may be unset. */
 static int late(const struct run *run, size_t server, const struct err *cause, struct err *err)
 {
 	const char *name = run->ops->server_name(run->ops->context, server);
@@ -454,7 +477,7 @@ static int settle_one(const struct run *run, size_t server, const char *fingerpr
 
 		if (presents(run, server, fingerprint, &failure))
 			return 0;
-		/* Each request may take long. */
+		/* Check the Lease between requests, because each request can be slow. */
 		if (lease_check(&run->progress->lease, err) < 0)
 			return -1;
 		if (!err_is_set(&failure) && ops->reload(ops->context, server, &failure) == 0 &&
@@ -470,7 +493,10 @@ static int settle_one(const struct run *run, size_t server, const char *fingerpr
 	return -1;
 }
 
-/* One server after the other: if one does not present the certificate, the others stay as they are. */
+/*
+ * The servers reload one at a time. If a server does not present the certificate, the remaining servers are not
+ * changed.
+ */
 static int settle(const struct run *run, const char *fingerprint, struct err *err)
 {
 	const struct renew_ops *ops = run->ops;
@@ -506,7 +532,7 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 		progress_notify(run->progress, "secret/%s-%s %s", run->order->name, rows[kind].secret, rows[kind].has);
 }
 
-/* Reads the Secrets and what the servers present, and sets the time. */
+/* Reads the Secrets and the certificates that the servers present, and updates the time in run->order. */
 static int read_state(const struct run *run, struct renew_state *state, char **ret_fingerprint, struct err *err)
 {
 	_cleanup_free_ char *secret = secret_name(run->order);
@@ -565,15 +591,15 @@ struct kube_ops {
 	struct kube_client *client;
 	const struct cluster_state *state;
 	const struct access *access;
-	const struct server **servers; /* the wanted ones */
+	const struct server **servers; /* the servers within the desired replicas */
 	size_t count;
 	char *tls_name, *ca_name;
 	cJSON *tls, *ca; /* the Secrets as they were last read */
 	bool slow;       /* RBAC does not allow patching pods */
 	const struct progress *progress;
-	bool skips_config_map; /* it is another tool's, or may not be read */
+	bool skips_config_map; /* the ConfigMap is missing, belongs to another tool, or cannot be read */
 	const struct renew_order *order;
-	char *clients_have, *agents_have; /* the bundle that this run has last given them */
+	char *clients_have, *agents_have; /* the bundle that this run last sent to the clients, and to the agents */
 	struct renew_result result;
 };
 
@@ -606,7 +632,7 @@ static int read_secret(const struct kube_ops *ops, const char *name, cJSON **sec
 	return 0;
 }
 
-/* A key that must exist. */
+/* Reads a required key from the Secret, and fails if the key is missing. */
 static int take_text(const cJSON *secret, const char *name, const char *key, char **ret, struct err *err)
 {
 	if (secret_text(secret, key, ret, err) < 0)
@@ -634,7 +660,7 @@ static int read_servers_secret(struct kube_ops *ops, struct renew_state *state, 
 	return 0;
 }
 
-/* Only a Secret that deploy has made belongs to the CA in NAME-ca. */
+/* NAME-ca is read only if deploy created the servers' Secret, because any other Secret is unrelated to that CA. */
 static int ops_read(void *context, struct renew_state *ret_state, struct err *err)
 {
 	struct kube_ops *ops = context;
@@ -685,7 +711,10 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 	return change_secret(ops, &ops->tls, tls, ARRAY_SIZE(tls), err);
 }
 
-/* Returns whether clients with the published CAs need the next CA. They do not if that CA has kept its key. */
+/*
+ * Returns true if clients that have the published CAs also need the next CA. They do not need it if the next CA has the
+ * same key as a published CA.
+ */
 static bool needs_next(const struct kube_ops *ops, const char *published, const char *next)
 {
 	_cleanup_free_ char *certificate = NULL;
@@ -701,8 +730,10 @@ static bool needs_next(const struct kube_ops *ops, const char *published, const 
 	       certificate_verify(certificate, published, ops->order->now_s, &reason) < 0;
 }
 
-/* next is the new CA if bundle contains it, or else NULL. A cluster of an earlier release has no ConfigMap until its
- * next deploy. */
+/*
+ * Writes the bundle to the ConfigMap NAME-ca. `next` is the new CA if the bundle contains it, and NULL otherwise. A
+ * cluster created by an earlier release has no such ConfigMap until its next deploy.
+ */
 static int publish_config_map(struct kube_ops *ops, const char *bundle, const char *next, struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, ops->state->set.name);
@@ -740,7 +771,7 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, const ch
 	return 0;
 }
 
-/* Agents that get their certificates from the servers have none in their Secret. */
+/* Agents that get their certificates from the servers have no certificate in their Secret, and need no renewal here. */
 static int renew_agents(const struct kube_ops *ops, const struct key_pair *next, struct err *err)
 {
 	const struct renew_request *request = ops->order->request;
@@ -814,8 +845,8 @@ static int ops_reload(void *context, size_t server, struct err *err)
 }
 
 /*
- * The kubelet updates a changed Secret's files up to 90 s later, or when the pod changes. Without the permission to
- * patch pods the run just takes these 90 s longer.
+ * The kubelet updates the files of a changed Secret within 90 s, or as soon as the pod changes, so this function
+ * annotates the pod. Without permission to patch pods, the run only takes up to 90 s longer.
  */
 static int ops_hurry(void *context, size_t server, const char *fingerprint, struct err *err)
 {
@@ -845,7 +876,10 @@ static int64_t ops_now_s(void *context)
 
 /* --------------------------------------------------------------------------------------------- all */
 
-/* A server that is down now would return with an old certificate, or trust no other server. */
+/*
+ * Collects the servers, and refuses unless all of them respond. A server that is down now would return with an old
+ * certificate, or would not trust the other servers.
+ */
 static int take_servers(struct kube_ops *ops, struct err *err)
 {
 	const struct cluster_state *state = ops->state;

@@ -1,4 +1,7 @@
-/* Changes the gossip key: chooses each step from the Secret and the keyring, and carries it out. */
+/*
+ * This file rotates the gossip key. It chooses each step based on the Secret and the keyring, and then performs the
+ * step.
+ */
 #include "consul/security/rotate_gossip_key.h"
 
 #include <inttypes.h>
@@ -29,17 +32,17 @@ char *keyring_gossip_file(const char *key)
 
 enum keyring_step_kind {
 	KEYRING_STEP_PREPARE, /* write a new key to the Secret, as "next" */
-	KEYRING_STEP_INSTALL, /* on all agents */
-	KEYRING_STEP_USE,     /* on all agents */
-	KEYRING_STEP_STORE,   /* write it to gossip.json, and remove "next" */
-	KEYRING_STEP_REMOVE,  /* an old key */
+	KEYRING_STEP_INSTALL, /* install the new key on all agents */
+	KEYRING_STEP_USE,     /* make all agents use the new key */
+	KEYRING_STEP_STORE,   /* write the new key to gossip.json, and remove "next" */
+	KEYRING_STEP_REMOVE,  /* remove an old key from all agents */
 	KEYRING_STEP_DONE,
-	KEYRING_STEP_CONFLICT, /* not all agents use the Secret's key: another user changes it */
+	KEYRING_STEP_CONFLICT, /* not all agents use the Secret's key, because someone else changed the keyring */
 };
 
 struct keyring_step {
 	enum keyring_step_kind kind;
-	const char *key; /* of INSTALL, USE, STORE, REMOVE; borrowed from what keyring_next was given */
+	const char *key; /* for INSTALL, USE, STORE and REMOVE; borrowed from the arguments of keyring_next */
 };
 
 static const struct keyring_entry *entry_of(const struct keyring *ring, size_t pool, const char *key)
@@ -85,7 +88,7 @@ static struct keyring_step step_of(enum keyring_step_kind kind, const char *key)
 	return (struct keyring_step){ kind, key };
 }
 
-/* A rotation is under way. */
+/* Returns the next step of a rotation that is in progress. */
 static struct keyring_step next_of_rotation(const struct keyring *ring, const char *next, bool used)
 {
 	if (!held_by_all(ring, next))
@@ -95,7 +98,10 @@ static struct keyring_step next_of_rotation(const struct keyring *ring, const ch
 	return step_of(KEYRING_STEP_STORE, next);
 }
 
-/* All agents have one key, and the Secret has another: `consul keyring` replaced it. */
+/*
+ * Returns true if all agents have a single key that differs from the Secret's key. This happens if the key was replaced
+ * using `consul keyring`.
+ */
 static bool is_replaced(const struct keyring *ring, const char *current)
 {
 	const char *only = other_key(ring, current);
@@ -107,8 +113,9 @@ static bool is_replaced(const struct keyring *ring, const char *current)
 }
 
 /*
- * current: the key in the Secret; next: the new one, or NULL. begun: a rotation has begun: do not begin another. used:
- * all agents were told to use next, for Consul before 1.8, which does not report it.
+ * Returns the next step. `current` is the key in the Secret, and `next` is the new key, or NULL. `begun` is true if a
+ * rotation has already started, so that no second rotation starts. `used` is true if all agents were told to use
+ * `next`, which is needed because Consul before 1.8 does not report the key in use.
  */
 static struct keyring_step keyring_next(const struct keyring *ring, const char *current, const char *next, bool begun,
                                         bool used)
@@ -119,7 +126,7 @@ static struct keyring_step keyring_next(const struct keyring *ring, const char *
 		return next_of_rotation(ring, next, used);
 	if (is_replaced(ring, current))
 		return step_of(KEYRING_STEP_PREPARE, NULL);
-	/* Another user changed the keyring but not the Secret: the key in use might be removed. */
+	/* Someone changed the keyring but not the Secret. Continuing might remove the key that is in use. */
 	if (!held_by_all(ring, current) || !used_by_all(ring, current, true))
 		return step_of(KEYRING_STEP_CONFLICT, NULL);
 	if (other)
@@ -138,7 +145,7 @@ static int check_encrypted(const struct cluster_state *state, struct err *err)
 	return 0;
 }
 
-/* All agents that viewer knows, clients too, must be alive or have left. */
+/* All agents in the viewer's member list, including client agents, must be alive or have left. */
 static int check_members(const struct server *viewer, struct err *err)
 {
 	ARRAY_FOR_EACH (member, viewer->view.members, viewer->view.member_count)
@@ -150,7 +157,7 @@ static int check_members(const struct server *viewer, struct err *err)
 	return 0;
 }
 
-/* The server does not list its members, or not for this token. */
+/* Reports that the server's member list could not be read, for example because the token has no permission. */
 static int check_silent(const struct server *server, struct err *err)
 {
 	const struct err *cause = &server->view.members_err;
@@ -205,7 +212,7 @@ int64_t keyring_alive(const struct cluster_state *state)
 	return most;
 }
 
-/* Claims left from scaling down: their data has the old key. */
+/* Adds the names of the PVCs that are left over from scaling down. Their data still contains the old key. */
 static void keyring_leftovers(const struct cluster_state *state, struct strv *ret_claims)
 {
 	for (size_t i = 0; state->claims_known && i < state->claim_count; i++) {
@@ -219,16 +226,18 @@ static void keyring_leftovers(const struct cluster_state *state, struct strv *re
 
 /* ---------------------------------------------------------------------------------------------- a rotation */
 
-/* How often the keyring is read until it shows the last change. */
+/* The keyring is polled at this interval until it shows the latest change. */
 enum { LOOK_MS = 1000 };
 /*
- * A request asks all agents, and waits for those that do not answer: 3 s in the LAN, 8 s in the WAN (serf's query
- * timeout). Shorter than the Lease.
+ * A keyring request queries all agents, and waits for unresponsive agents for 3 s in the LAN pool and 8 s in the WAN
+ * pool (Serf's query timeout). This timeout is longer than that, but shorter than the Lease duration.
  */
 enum { REQUEST_MS = 15000 };
-/* How often a step is repeated while the keyring does not show it. */
+/* A step is attempted at most this many times while the keyring does not show its effect. */
 enum { SAME_MAX = 5 };
-/* Agents answer by UDP: if an answer is lost, Consul says "4/5 nodes reported success". All requests can be repeated.
+/*
+ * Agents respond over UDP. If a response is lost, Consul reports an error such as "4/5 nodes reported success". All
+ * keyring requests are safe to repeat, so each is sent up to this many times.
  */
 enum { SENDS_MAX = 3 };
 
@@ -239,14 +248,14 @@ struct rotation {
 	const struct progress *progress;
 	int64_t deadline_ms;
 
-	const struct server *server; /* gets the requests, and passes them on to the others */
-	int64_t alive;               /* agents that are alive: all of them must answer before each step */
-	char *name;                  /* of the Secret */
-	cJSON *secret;               /* that Secret */
-	char *current, *next;        /* secret */
+	const struct server *server; /* receives the requests, and forwards them to the other agents */
+	int64_t alive;               /* the number of alive agents, all of which must respond before each step */
+	char *name;                  /* the name of the Secret NAME-gossip */
+	cJSON *secret;               /* the Secret NAME-gossip */
+	char *current, *next;        /* the current and the new gossip key; both are secret */
 	struct keyring ring;
 	bool begun, used;
-	bool resumed; /* an earlier run made the new key */
+	bool resumed; /* an earlier run generated the new key */
 };
 
 static void rotation_release(struct rotation *rotation)
@@ -310,7 +319,10 @@ static int change_secret(struct rotation *rotation, const struct secret_change *
 
 /* ------------------------------------------------------------------------------------------- ring */
 
-/* key: in the body; NULL: no body. On success call has the answer. */
+/*
+ * Sends a keyring request. `key` is sent in the body, or is NULL for a request without a body. On success, call
+ * contains the response.
+ */
 static int request(struct rotation *rotation, enum kube_method method, const char *key, const char *what,
                    struct agent_call *call, struct err *err)
 {
@@ -345,7 +357,7 @@ static int observe_once(struct rotation *rotation, struct err *err)
 	return 0;
 }
 
-/* An agent that does not answer now would keep only the old key. */
+/* Refuses unless all agents responded. An agent that does not respond now would keep only the old key. */
 static int check_complete(const struct rotation *rotation, struct err *err)
 {
 	ARRAY_FOR_EACH (pool, rotation->ring.pools, rotation->ring.pool_count) {
@@ -380,7 +392,7 @@ static int prepare(struct rotation *rotation, struct err *err)
 	return 0;
 }
 
-/* A step that is one request, which Consul passes on to all agents. */
+/* Performs a step that consists of one request, which Consul forwards to all agents. */
 static int order(struct rotation *rotation, const struct keyring_step *step, struct err *err)
 {
 	static const struct {
@@ -441,7 +453,10 @@ static int do_step(struct rotation *rotation, const struct keyring_step *step, s
 
 /* ---------------------------------------------------------------------------------------------- all */
 
-/* The same step again: the keyring does not show it yet. */
+/*
+ * Waits before a step is repeated because the keyring does not show its effect yet. `same` is the number of repetitions
+ * so far.
+ */
 static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 {
 	struct poller poller = poller_on_client(rotation->client, LOOK_MS, rotation->deadline_ms);
@@ -458,7 +473,10 @@ static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 	return poller_next(&poller, err) ? 0 : -1;
 }
 
-/* So that `scale` knows. The rotation must go on without a mark: the user is told of these claims at the end. */
+/*
+ * Annotates the leftover PVCs, so that `scale` knows that they contain the old key. A failure does not stop the
+ * rotation, because these PVCs are also reported to the user at the end.
+ */
 static int mark_leftovers(const struct rotation *rotation, struct err *err)
 {
 	_cleanup_strv_ struct strv claims = STRV_INIT;
@@ -525,7 +543,10 @@ static void notify_leftovers(const struct rotation *rotation)
 	                names, command);
 }
 
-/* An agent prefers the keyring in its data directory to the key in its configuration. */
+/*
+ * Reports which external machines need new files. An agent prefers the keyring in its data directory to the key in its
+ * configuration, so a machine that missed the rotation must delete that keyring.
+ */
 static void notify_machines(const struct rotation *rotation)
 {
 	const struct cluster_state *state = rotation->state;
