@@ -1,12 +1,14 @@
 /*
- * consul/manifest/clients.h - what clients of a cluster need: client agents, consul-dataplane, HashiCorp's chart. Pure.
+ * consul/manifest/clients.h - renders the configuration for a cluster's clients: client agents, consul-dataplane and
+ * HashiCorp's Helm chart. Pure.
  *
- * Each result refers to Secrets, and contains none: NAME-gossip and NAME-tls (ca.crt) of the servers, and those that
- * consul/security/client_credentials.h creates. All of it belongs in the namespace of the servers.
+ * The results refer to Secrets, but contain no secret values. They refer to the servers' Secrets NAME-gossip and
+ * NAME-tls (ca.crt), and to the Secrets that consul/security/client_credentials.h creates. All results must be used in
+ * the servers' namespace.
  *
  * Sources: Consul's "Configuration reference"; consul-dataplane's CLI reference; "Helm chart reference" (values.yaml of
- * consul-k8s 1.0 to 2.1) and "Join external servers to Consul on Kubernetes". Client agents were tried on Consul 1.14.11; the
- * other two follow the documentation.
+ * consul-k8s 1.0 to 2.1) and "Join external servers to Consul on Kubernetes". Client agents were tested on Consul
+ * 1.14.11. The output for consul-dataplane and the chart follows the documentation.
  */
 #ifndef CONSUL_MANIFEST_CLIENTS_H
 #define CONSUL_MANIFEST_CLIENTS_H
@@ -16,33 +18,42 @@
 #include "consul/manifest/manifest.h"
 
 /*
- * Of settings these count: namespace_name, name, image, datacenter, names, tls, acls, mesh. With mesh and TLS client agents get
- * their certificates from the servers (auto_encrypt); without mesh from the Secret NAME-agent.
+ * The functions below use these members of settings: namespace_name, name, image, datacenter, names, tls, acls, mesh
+ * and values. If both the service mesh and TLS are enabled, client agents get their certificates from the servers
+ * (auto_encrypt). Without the mesh, they get their certificates from the Secret NAME-agent.
  */
 
-/* Whether client agents need a certificate from the Secret NAME-agent. */
+/* Returns true if client agents need a certificate from the Secret NAME-agent. */
 bool clients_have_certificate(const struct manifest_settings *settings);
 
 /*
- * A ConfigMap, a Service and a DaemonSet, all named NAME-agent: one client agent for each node. A JSON array. The pods have the
- * security contexts of the servers' StatefulSet, which the namespace is known to admit.
+ * Returns a JSON array with the objects that run one client agent on each node: a ConfigMap, a Service and a DaemonSet,
+ * all named NAME-agent. The pods use the security contexts of set, the servers' StatefulSet, because the namespace is
+ * known to admit those.
  */
 cJSON *clients_agent(const struct manifest_settings *settings, const cJSON *set) __attribute__((warn_unused_result));
 
-/* The name of a volume that only agents with clients_keep_registrations have. */
+/* This volume exists only in agent pods that were changed by clients_keep_registrations. */
 #define CLIENTS_SERVICES_VOLUME "services"
 
-/* The directory of each node for the agents' registrations. New string. */
+/*
+ * Returns the path of the directory on each node in which the agents store their registrations. The caller frees the
+ * string.
+ */
 char *clients_host_path(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * Changes the DaemonSet of clients_agent: services and checks are kept in that directory, which an init container gives to the
- * agent's user, as root. The rest of an agent's data still ends with its pod, since an old gossip key in it would keep the
- * agent out. Returns false without a change if the pods have no runAsUser.
+ * Changes the DaemonSet from clients_agent so that agents store their services and checks in the directory
+ * clients_host_path. An init container, running as root, makes the agent's user the owner of that directory. The rest
+ * of an agent's data is still deleted with its pod, because an old gossip key in that data would prevent the agent from
+ * joining. Returns false, and changes nothing, if the pods have no runAsUser.
  */
 bool clients_keep_registrations(const struct manifest_settings *settings, cJSON *daemon_set);
 
-/* Returns the entry for the HTTP port in the agent container of a DaemonSet, or NULL. daemon_set may be NULL. Borrowed. */
+/*
+ * Returns the entry for the HTTP port in the agent container of a DaemonSet, or NULL. daemon_set may be NULL, and owns
+ * the result.
+ */
 const cJSON *clients_http_port(const cJSON *daemon_set);
 
 /*
@@ -51,7 +62,10 @@ const cJSON *clients_http_port(const cJSON *daemon_set);
  */
 void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip);
 
-/* The paths of an agent's TLS files. Without a certificate and a key, the agent uses auto_encrypt. Borrowed. */
+/*
+ * This struct holds the paths of an agent's TLS files, as borrowed strings. Without a certificate and a key, the agent
+ * uses auto_encrypt.
+ */
 struct clients_tls_files {
 	const char *ca, *certificate, *key;
 };
@@ -60,15 +74,22 @@ struct clients_tls_files {
 cJSON *clients_machine(const struct manifest_settings *settings, const char *name, const struct strv *join_addresses,
 		       const struct clients_tls_files *tls) __attribute__((warn_unused_result));
 
-/* Returns the secret part of that configuration, which json_free_secret frees. token may be NULL. */
+/*
+ * Returns the secret part of the configuration from clients_machine. token may be NULL. Free the result with
+ * json_free_secret.
+ */
 cJSON *clients_machine_secrets(const char *gossip_key, const char *token) __attribute__((warn_unused_result));
 
-/* A part of a pod template: the environment of the container consul-dataplane, and its volume. Needs mesh. */
+/*
+ * Returns a partial pod template with the environment and the volume of the container consul-dataplane. The service
+ * mesh must be enabled.
+ */
 cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * Values for HashiCorp's chart, with the servers as externalServers. Needs mesh. With excludes_namespace, the injector's
- * webhook gets no pod of the servers' namespace (consul/model/owners/injector.h).
+ * Returns the values for HashiCorp's Helm chart, with the servers as externalServers. The service mesh must be enabled.
+ * If excludes_namespace is true, the injector's webhook is not called for pods in the servers' namespace (see
+ * consul/model/owners/injector.h).
  */
 cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_namespace) __attribute__((warn_unused_result));
 

@@ -1,12 +1,12 @@
 /*
- * consul/manifest/cronjob.h - the Kubernetes objects that save snapshots of a cluster NAME on a schedule. Pure.
+ * consul/manifest/cronjob.h - renders the Kubernetes objects that save scheduled snapshots of the cluster NAME. Pure.
  *
- *   Secret                 NAME-snapshot    token: may read snapshots, which Consul allows only with acl = "write"  (ACLs)
- *   PersistentVolumeClaim  NAME-snapshots   the newest ones (consul/backup/stored.h); optional with a remote
- *   CronJob                NAME-snapshot    its pods: consul/manifest/snapshot_pod.h
- *   ConfigMap              NAME-snapshot    after `uninstall`: the CronJob as it was (consul/backup/schedule.h)
+ *   Secret                 NAME-snapshot    with ACLs: a token that can read snapshots, which requires acl = "write"
+ *   PersistentVolumeClaim  NAME-snapshots   the newest snapshots (consul/backup/stored.h); optional with remote storage
+ *   CronJob                NAME-snapshot    for its pods, see consul/manifest/snapshot_pod.h
+ *   ConfigMap              NAME-snapshot    after `uninstall`: a copy of the CronJob (consul/backup/schedule.h)
  *
- * CronJobs are in batch/v1 from Kubernetes 1.21 on.
+ * CronJobs are available in batch/v1 since Kubernetes 1.21.
  */
 #ifndef CONSUL_MANIFEST_CRONJOB_H
 #define CONSUL_MANIFEST_CRONJOB_H
@@ -20,7 +20,7 @@
 #define SCHEDULE_MAX_HOLDS    4
 #define SCHEDULE_STORAGE_SIZE "5Gi"
 
-/* The objects, a JSON array; wiped by json_free_secret. */
+/* Returns the objects as a JSON array. The array can contain a token, so free it with json_free_secret. */
 cJSON *schedule_render(const struct schedule_settings *settings) __attribute__((warn_unused_result));
 
 #endif

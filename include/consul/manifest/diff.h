@@ -1,8 +1,8 @@
 /*
- * consul/manifest/diff.h - what an apply would change: a unified difference of the YAML. Pure.
+ * consul/manifest/diff.h - shows what an apply would change, as a unified diff of the YAML. Pure.
  *
- * Both objects are the server's versions, with defaults: live and result of kube/apply/apply.h. Control characters stay;
- * cmd/screen/deploy.h makes them visible.
+ * Both objects come from the API server, and so include default values: they are live and result from
+ * kube/apply/apply.h. Control characters are not escaped here. cmd/screen/deploy.h makes them visible.
  */
 #ifndef CONSUL_MANIFEST_DIFF_H
 #define CONSUL_MANIFEST_DIFF_H
@@ -14,19 +14,23 @@
 #include "util/buf.h"
 
 /*
- * Adds a unified difference (three lines of context, "--- RESOURCE now", "+++ RESOURCE after") of live (NULL: it would be
- * made) and wanted, what the server would make of it; nothing when there is none. Returns whether there is any.
- *  - Left out is what the server and kubectl keep for themselves (status, managed fields, versions, times, the last
- *    applied configuration), and what is null. Keys are in the order of the alphabet.
- *  - The values of a Secret are "***" and, where they differ, "*** (changed)". No part of them gets into out.
- *  - A string that holds a JSON object or list is shown as a block with one setting on each line, unless live and wanted
- *    differ in nothing but its white space or only one of them is JSON.
+ * Appends a unified diff between live and wanted to out, and returns true if the objects differ. live is NULL if the
+ * object would be created. wanted is the object as the API server would store it. The diff has three lines of context,
+ * and the headers "--- RESOURCE now" and "+++ RESOURCE after".
+ *  - The diff omits null values, and the fields that the API server and kubectl maintain: status, managed fields,
+ *    versions, timestamps and the last applied configuration. Keys are sorted alphabetically.
+ *  - The values of a Secret are shown as "***", or "*** (changed)" if they differ. No part of a value is written to
+ *    out.
+ *  - A string that contains a JSON object or array is shown with one setting on each line, unless the two strings
+ *    differ
+ *    only in whitespace, or only one of them is JSON.
  */
 bool difference_add(const char *resource, const cJSON *live, const cJSON *wanted, struct buf *out);
 
 /*
- * Whether a StatefulSet with wanted's pod template would have its pods replaced; live NULL: there are none. Any real
- * difference does that, {} instead of nothing too; null is nothing.
+ * Returns true if changing the StatefulSet live to the pod template of wanted would replace its pods. Returns false if
+ * live is NULL. Any difference replaces the pods, even {} in place of a missing field. A null value is treated as a
+ * missing field.
  */
 bool difference_restarts(const cJSON *live, const cJSON *wanted);
 

@@ -1,11 +1,11 @@
 /*
- * consul/manifest/host_ports.h - the values nodeAddresses and hostPorts. Pure.
+ * consul/manifest/host_ports.h - implements the keys nodeAddresses and hostPorts of the values file. Pure.
  *
- * With nodeAddresses, servers and client agents advertise the address of their node, and open their RPC and gossip ports
- * there. A client agent can share a node with a server, so the agents have a gossip port of their own.
+ * With nodeAddresses, servers and client agents advertise the address of their node, and open their RPC and gossip
+ * ports on that node. A client agent can share a node with a server, so the agents use a separate gossip port.
  *
- * The WAN gossip port is opened too, although machines do not use it. Servers join each other's WAN pool at their LAN
- * addresses, and a server outside that pool would miss the rotation of its gossip key.
+ * The WAN gossip port is also opened, although agents outside Kubernetes do not use it. Servers join each other's WAN
+ * pool at their LAN addresses, and a server outside that pool would miss a rotation of the WAN pool's gossip key.
  */
 #ifndef CONSUL_MANIFEST_HOST_PORTS_H
 #define CONSUL_MANIFEST_HOST_PORTS_H
@@ -20,7 +20,7 @@
 #define VALUES_NODE_ADDRESSES "nodeAddresses"
 #define VALUES_HOST_PORTS     "hostPorts"
 
-/* The environment variable that contains the node's address in pods with host ports. */
+/* In pods with host ports, this environment variable contains the node's address. */
 #define HOST_PORTS_ADDRESS_VARIABLE "ADVERTISE_IP"
 
 struct host_ports {
@@ -31,7 +31,7 @@ struct host_ports {
 
 extern const struct values_field values_host_ports[];
 
-/* Returns the ports that the values, which may be NULL, select. */
+/* Returns the ports that are configured in values, which may be NULL. */
 struct host_ports host_ports_of(const cJSON *values);
 
 /* Adds the host ports of servers and agents to the list, in the form "8301/UDP". Adds nothing if they are disabled. */
@@ -52,14 +52,14 @@ void host_ports_configure_agent(const cJSON *values, cJSON *config);
 void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template);
 
 /* ------------------------------------------------------------------------------------------- former ports
- * Ports that running pods still use, although the values no longer select them. They affect the ConfigMap and the
- * NetworkPolicies, but not the pod template, so removing them restarts no server. The StatefulSet stores them in an
- * annotation, so that the next deploy does not mistake the additional rules for edits by a user.
+ * Former ports are ports that running pods still use, although the values no longer specify them. They affect the
+ * ConfigMap and the NetworkPolicies, but not the pod template, so removing them restarts no server. The StatefulSet
+ * stores them in an annotation, so that the next deploy does not mistake the additional rules for edits by a user.
  */
 
 #define HOST_PORTS_ANNOTATION_FORMER "kubectl-consul/former-ports"
 
-/* Starts as zeros. */
+/* Initialize this struct with zeros. */
 struct former_ports {
 	struct strv join; /* gossip ports of servers, at which a new server must also try to join: "8301" */
 	struct strv open; /* host ports that the NetworkPolicies must still allow: "8301/UDP" */
@@ -68,7 +68,10 @@ struct former_ports {
 /* Returns the ports as a new JSON object with sorted lists, or NULL if there are none. */
 cJSON *former_ports_json(struct former_ports *former) __attribute__((warn_unused_result));
 
-/* Adds the ports of such an object, which may be NULL. Skips entries that are not valid ports. */
+/*
+ * Adds the ports in json, an object from former_ports_json, to former. json may be NULL. Skips entries that are not
+ * valid ports.
+ */
 void former_ports_read(const cJSON *json, struct former_ports *former);
 
 void former_ports_release(struct former_ports *former);

@@ -1,10 +1,11 @@
 /*
- * consul/manifest/image_reference.h - the name of a container image: [REGISTRY/]NAME[:TAG][@DIGEST]. Pure.
+ * consul/manifest/image_reference.h - parses container image references: [REGISTRY/]NAME[:TAG][@DIGEST]. Pure.
  *
- * The API server accepts any name; only kubelet refuses a wrong one (InvalidImageName), when the pod is there.
+ * The API server accepts any image reference. Only the kubelet rejects an invalid one (InvalidImageName), after the pod
+ * has been created.
  *
- * Source: the distribution project's reference grammar. Its newest version takes a first part in upper case for a registry;
- * here it is refused.
+ * Source: the distribution project's reference grammar. The newest version of that grammar treats an uppercase first
+ * component as a registry, but this module rejects such a reference.
  */
 #ifndef CONSUL_IMAGE_REFERENCE_H
 #define CONSUL_IMAGE_REFERENCE_H
@@ -14,16 +15,16 @@
 
 #include "util/err.h"
 
-/* ERR_INVALID, with the syntax as the message: the name is wrong or NULL. */
+/* Fails with ERR_INVALID if image is NULL or is not a valid reference. The error message shows the expected syntax. */
 int image_reference_check(const char *image, struct err *err) __attribute__((warn_unused_result));
 
-/* Whether the name does not name a version: it has no digest, and no tag or the tag "latest". */
+/* Returns true if the reference does not pin a version: it has no digest, and its tag is missing or "latest". */
 bool image_reference_floats(const char *image);
 
-/* The tag, a new string; NULL: there is none. */
+/* Returns the tag as a new string, or NULL if the reference has no tag. */
 char *image_reference_tag(const char *image) __attribute__((warn_unused_result));
 
-/* The length of registry and name, before the tag or the digest. */
+/* Returns the length of the registry and the name, which is the part before the tag or the digest. */
 size_t image_reference_repository_length(const char *image);
 
 #endif

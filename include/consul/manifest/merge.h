@@ -1,20 +1,23 @@
 /*
- * consul/manifest/merge.h - what users and other tools have set in an object stays when deploy applies it. Pure.
+ * consul/manifest/merge.h - preserves the fields that users and other tools have set when deploy applies an object.
+ * Pure.
  *
- * Without this, an apply removes fields that `deploy -f` has set, because they have the same field manager; and it fails with a
- * conflict where `kubectl edit` has changed a value. So each field is compared in three versions of the object:
- *   before   what deploy makes of the settings that the cluster has
- *   wanted   what deploy makes of the settings that are requested
- *   live     what the cluster has
- * A field that is the same in before and wanted was not requested to change: its live value stays. A field that is in
- * neither of them was added, and stays, too. Everything else is as wanted. Where this overwrites a value that a user or
- * another tool has set, it is a loss, which the user must agree to.
+ * Without this merge, an apply would remove the fields that `deploy -f` has set, because they have the same field
+ * manager. The apply would also fail with a conflict if `kubectl edit` has changed a value. Each field is therefore
+ * compared in three versions of the object:
+ *   before   the object rendered from the cluster's current settings
+ *   wanted   the object rendered from the requested settings
+ *   live     the object in the cluster
+ * If a field is equal in before and wanted, no change was requested, so the field keeps its live value. If a field is
+ * in neither version, someone else added it, and it is also kept. All other fields get the value in wanted. Overwriting
+ * a value that a user or another tool has set is called a loss, and the user must confirm it.
  *
- * So a default that a later version changes does not reach running clusters (no server restarts for it) unless that version
- * renders before with the former default, as with the names of settings (enum manifest_names).
+ * As a result, if a later release changes a default, running clusters keep the old default and no server restarts. To
+ * change running clusters, that release must render before with the old default, as is done for the names of settings
+ * (enum manifest_names).
  *
- * Who has set a field is in metadata.managedFields (Kubernetes' documentation, "Server-Side Apply"). A live object without them
- * is replaced by wanted.
+ * metadata.managedFields records who has set each field (Kubernetes' documentation, "Server-Side Apply"). A live object
+ * without managedFields is replaced by wanted.
  */
 #ifndef CONSUL_MANIFEST_MERGE_H
 #define CONSUL_MANIFEST_MERGE_H
@@ -27,29 +30,35 @@
 
 struct merge {
 	const cJSON *before;
-	const cJSON *plain; /* wanted without the values that are given in this run, which win over live; NULL: none are given */
-	bool overwrites;    /* wanted wins everywhere: only additions stay */
+	/* wanted, but without the values passed in this run (which override live); NULL if none were passed */
+	const cJSON *plain;
+	bool overwrites;    /* wanted overrides every live value, and only added fields are kept */
 
-	/* Results; they accumulate over several objects. */
+	/* The remaining members are results, which accumulate over several objects. */
 	struct strv *losses; /* "statefulset.apps/consul: spec.template.spec.nodeSelector.disktype \"nvme\"" */
-	struct strv *kept;   /* in the same form: what differs from wanted, and stays; may be NULL */
-	bool takes_over;     /* at least one of them belongs to another field manager: the apply must be forced */
+	struct strv *kept;   /* the kept fields that differ from wanted, in the same format; may be NULL */
+	bool takes_over;     /* true if a field belongs to another field manager, so the apply must be forced */
 };
 
-/* The object to apply, new. resource names it in losses. */
+/*
+ * Returns the object to apply, which the caller frees. resource is the object's name in the entries of merge->losses.
+ */
 cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON *wanted, const cJSON *live)
 	__attribute__((warn_unused_result));
 
 /*
- * What an apply of wanted makes of live (NULL: there is none), for users who may not ask the API server. New. It lacks new
- * defaults and what admission adds, and an item of a list without keys does not lose a field.
+ * Predicts the result of applying wanted to live, for users who have no permission for a server-side dry run. live is
+ * NULL if the object does not exist. The caller frees the result. The prediction does not include new defaults or
+ * changes by admission controllers, and never removes a field from an item of a list that has no merge keys.
  */
 cJSON *merge_predict(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 
-/* The fields of live that other field managers have set. New; NULL: none. */
+/*
+ * Returns a new object with the fields of live that other field managers have set, or NULL if there are no such fields.
+ */
 cJSON *merge_part_of_others(const cJSON *live) __attribute__((warn_unused_result));
 
-/* Whether Kubernetes would replace the pods of the StatefulSet live when set is applied. */
+/* Returns true if applying set would make Kubernetes replace the pods of the StatefulSet live. */
 bool merge_replaces_pods(const cJSON *set, const cJSON *live);
 
 #endif

@@ -17,8 +17,9 @@
 enum acl_policy { ACL_POLICY_UNSET, ACL_POLICY_ALLOW, ACL_POLICY_DENY };
 
 /*
- * The settings that also have an option. They are not stored with the values, because the objects show them. Strings are
- * borrowed, and a member is zero if the setting was omitted.
+ * This struct holds the settings that also have a command-line option. They are not stored with the other values,
+ * because they can be read from the Kubernetes objects. Strings are borrowed, and a member is zero if the setting was
+ * omitted.
  */
 struct cluster_settings {
 	int64_t replicas;
@@ -27,7 +28,7 @@ struct cluster_settings {
 	enum acl_policy acl_policy;
 };
 
-/* Where a setting applies. */
+/* These flags specify which objects a setting applies to. */
 enum setting_target {
 	SETTING_SERVER_POD = 1 << 0,
 	SETTING_CONTAINER = 1 << 1,     /* the servers' Consul container, and each container of the row's other targets */
@@ -37,16 +38,16 @@ enum setting_target {
 	SETTING_METADATA = 1 << 5,      /* the metadata of objects other than pods */
 
 	SETTING_JOBS = SETTING_SNAPSHOT_JOBS | SETTING_IMAGE_CHECK,
-	/* A change of these settings restarts the servers, and --rollback reverts it. */
+	/* Changing a setting with one of these targets restarts the servers, and --rollback reverts the change. */
 	SETTING_SERVERS = SETTING_SERVER_POD | SETTING_CONTAINER,
 };
 
-/* How a value is combined with the default in the target. */
+/* This enum specifies how a value is combined with the target's default value. */
 enum setting_merge {
 	SETTING_REPLACE,
 	/*
-	 * Sets each entry of an object; null removes an entry. Jobs and agents keep their own entries, and do not get
-	 * entries that request sidecar injection.
+	 * Each entry of an object is set separately, and null removes an entry. Jobs and agents keep their own entries,
+	 * and do not get entries that request sidecar injection.
 	 */
 	SETTING_ADD_ENTRIES,
 	SETTING_ADD_ITEMS, /* appends to a list */
@@ -56,22 +57,30 @@ enum setting_merge {
 struct setting {
 	struct values_field field; /* the key, its type and its help */
 	unsigned targets;          /* a set of enum setting_target */
-	/* The field to set, relative to the pod, to the container (SETTING_CONTAINER) or to the object (SETTING_METADATA). */
+	/*
+	 * This is the path of the field to set, relative to the pod, to the container (SETTING_CONTAINER) or to the
+	 * object (SETTING_METADATA).
+	 */
 	const char *path;
 	enum setting_merge merge;
 	/*
-	 * Jobs and agents copy the whole field from the servers' pod template instead of using the stored value. They then
-	 * also get the defaults, and the settings of servers that another tool manages. Labels, annotations and lists with
-	 * SETTING_ADD_ITEMS cannot be inherited, because the servers have entries there that other pods must not have.
+	 * If true, jobs and agents copy the whole field from the servers' pod template instead of using the stored
+	 * value. They then also get the defaults, and this also works for servers that another tool manages. Labels,
+	 * annotations and lists with SETTING_ADD_ITEMS cannot be inherited, because the servers have entries there that
+	 * other pods must not have.
 	 */
 	bool is_inherited;
-	const char *shared_entry; /* the only entry of the value that jobs and agents get; NULL: they get all entries */
-	const char *item_key;     /* SETTING_ADD_ITEMS: the field that must be unique among the items */
-	const char *object_kind;  /* SETTING_METADATA: the only kind of object that gets the value; NULL: all kinds */
+	const char *shared_entry; /* the only entry of the value that jobs and agents get, or NULL for all entries */
+	const char *item_key;     /* for SETTING_ADD_ITEMS, the field that must be unique among the items */
+	const char *object_kind;  /* for SETTING_METADATA, the only kind of object that gets the value, or NULL for all kinds */
 
-	/* Only for rows with an option. */
-	const char *default_text;            /* the value for a new cluster; NULL: none */
-	const char *strong_text, *weakening; /* a file that changes this value needs a confirmation, with this reason */
+	/* The remaining members are used only in rows that have a command-line option. */
+	const char *default_text;            /* the value for a new cluster, or NULL if there is no default */
+	/*
+	 * If a values file changes the setting from strong_text to another value, the user must confirm. weakening
+	 * describes the consequence.
+	 */
+	const char *strong_text, *weakening;
 };
 
 /* The rows with an option come first. A row without a name ends the table. */
@@ -84,10 +93,13 @@ extern const struct setting settings_table[];
 
 struct cluster_settings settings_defaults(void);
 
-/* Copies each setting that settings omits from other. */
+/* For each member that is omitted in settings, copies the member from other. */
 void settings_complete(struct cluster_settings *settings, const struct cluster_settings *other);
 
-/* Returns the value of a row with an option as new JSON, or NULL if settings omits it. */
+/*
+ * Returns the value of a setting that has a command-line option, as new JSON. Returns NULL if the value is omitted in
+ * settings.
+ */
 cJSON *setting_value(const struct setting *setting, const struct cluster_settings *settings) __attribute__((warn_unused_result));
 
 /* Returns the row for a key of the values file, or NULL if there is none. */

@@ -1,12 +1,13 @@
 /*
- * consul/manifest/snapshot_pod.h - the pod of a job for snapshots, and the temporary pods that are made from it. Pure.
+ * consul/manifest/snapshot_pod.h - renders the pod of a snapshot job, and the temporary pods that are derived from it.
+ * Pure.
  *
- * A job saves a snapshot and proves it in Consul's image; then it stores it, in rclone's image if there is a remote. The
- * scripts are in src/consul/manifest/scripts, and get their settings from the environment.
+ * A job saves and verifies a snapshot using Consul's image. It then stores the snapshot, using rclone's image if remote
+ * storage is configured. The scripts are in src/consul/manifest/scripts, and read their settings from the environment.
  *
- * The pods run as the servers do, with their ServiceAccount, security contexts and pull secrets: what admits the servers admits
- * them. Their labels are such that no Service and no PodDisruptionBudget of the servers selects them. They get the labels
- * and nodes of the cluster's values.
+ * The pods use the servers' ServiceAccount, security contexts and pull secrets, so that any admission policy that
+ * admits the servers also admits these pods. Their labels do not match the selectors of the servers' Services and
+ * PodDisruptionBudget. The pods also get the labels and the node placement from the cluster's values.
  */
 #ifndef CONSUL_MANIFEST_SNAPSHOT_POD_H
 #define CONSUL_MANIFEST_SNAPSHOT_POD_H
@@ -16,25 +17,27 @@
 
 #include <cjson/cJSON.h>
 
-/* The value of the label app.kubernetes.io/component. */
+/* This is the value of the label app.kubernetes.io/component. */
 #define SCHEDULE_COMPONENT "snapshot"
 #define RCLONE_IMAGE       "docker.io/rclone/rclone:1.73.3"
 
-/* Of the throwaway server's HTTP API, on the pod's loopback address. */
+/* The temporary Consul server of a test restore serves its HTTP API on this port of the pod's loopback address. */
 #define REHEARSAL_PORT 18500
 
-/* Where pods have the files for TLS. */
+/* The pods mount the TLS files in this directory. */
 #define SNAPSHOT_TLS_DIRECTORY "/consul/tls"
 
-/* A place outside the cluster. Each may be NULL or empty. */
+/* This struct describes remote storage outside the cluster. Each member may be NULL or empty. */
 struct snapshot_remote {
-	const char *path;    /* in rclone's form: "s3:bucket/folder" */
-	const char *secret;  /* its keys are files, among them rclone.conf, and variables */
-	const char *account; /* a ServiceAccount instead of the servers' */
+	const char *path;    /* in rclone's syntax, such as "s3:bucket/folder" */
+	const char *secret;  /* a Secret whose keys become files (such as rclone.conf) and environment variables */
+	const char *account; /* a ServiceAccount to use instead of the servers' ServiceAccount */
 	const char *image;
 };
 
-/* Beyond the newest snapshots, a schedule keeps one for each of so many periods. */
+/*
+ * In addition to the newest snapshots, a schedule can keep one snapshot for each of a number of days, weeks and months.
+ */
 enum keep_period { KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY, KEEP_PERIODS };
 
 extern const struct keep_period_names {
@@ -44,60 +47,74 @@ extern const struct keep_period_names {
 /* All pointers are borrowed. */
 struct schedule_settings {
 	const char *namespace_name;
-	const char *name; /* of the cluster */
-	const cJSON *set; /* its workload; NULL: there is none */
-	bool assigns_ids; /* without set: the platform chooses the pod's user */
+	const char *name; /* the name of the Consul cluster */
+	const cJSON *set; /* the cluster's workload, or NULL if there is none */
+	bool assigns_ids; /* used if set is NULL: true if the platform assigns the pod's user */
 	const char *image;
 	const char *cron;
-	int64_t keep;              /* how many of the newest snapshots */
+	int64_t keep;              /* the number of newest snapshots to keep */
 	int64_t periods[KEEP_PERIODS];
-	int64_t max_holds;         /* losses for which snapshots are held; 0 disables holds; or SCHEDULE_HOLDS_UNLIMITED */
-	bool spares_remote;        /* the jobs remove no file there */
-	bool judges_by_size;       /* only from snapshot_pod_settings: the jobs do not count what a snapshot holds */
-	const cJSON *resources;    /* of each container (consul/manifest/snapshot_resources.h); NULL: none */
-	bool verifies;             /* each job rehearses a restore */
-	bool is_of_earlier_release; /* only from snapshot_pod_settings: those had no rehearsal */
-	const char *series;        /* with a remote, in the names of its files: 8 hex digits that no other schedule has */
-	bool has_claim;            /* NAME-snapshots */
-	const char *storage_size;  /* a quantity */
-	const char *storage_class; /* NULL: the cluster's default */
+	/*
+	 * The number of suspected data losses for which earlier snapshots are held (protected from deletion). 0
+	 * disables holds, and SCHEDULE_HOLDS_UNLIMITED removes the limit.
+	 */
+	int64_t max_holds;
+	bool spares_remote;        /* the jobs never delete files from the remote storage */
+	bool judges_by_size;       /* set only by snapshot_pod_settings: the jobs compare sizes, not record counts */
+	const cJSON *resources;    /* the resources of each container (consul/manifest/snapshot_resources.h), or NULL */
+	bool verifies;             /* each job performs a test restore */
+	bool is_of_earlier_release; /* set only by snapshot_pod_settings: the template predates test restores */
+	const char *series;        /* 8 hex digits, unique to this schedule, used in file names if there is remote storage */
+	bool has_claim;            /* true if the PVC NAME-snapshots is used */
+	const char *storage_size;  /* a Kubernetes quantity */
+	const char *storage_class; /* NULL for the default StorageClass */
 	struct snapshot_remote remote;
-	bool https;               /* servers of deploy: they have HTTPS, and NAME-tls has their authority */
-	const cJSON *environment; /* for other servers: the variables with which `consul` reaches them, */
-	const cJSON *files;       /* and the sources of a projected volume for SNAPSHOT_TLS_DIRECTORY */
+	bool https;               /* for servers created by deploy: they use HTTPS, and NAME-tls contains their CA */
+	const cJSON *environment; /* for other servers: the environment variables that `consul` needs to reach them */
+	const cJSON *files;       /* for other servers: the sources of a projected volume at SNAPSHOT_TLS_DIRECTORY */
 	bool acls;
-	const char *token; /* secret: for a new Secret; NULL: the Secret exists */
+	const char *token; /* the ACL token for a new Secret, or NULL if the Secret already exists */
 };
 
-/* Of all objects of a schedule. New objects, as are the results below. */
+/*
+ * Returns the labels for all objects of a schedule. The caller owns the results of this function and of
+ * snapshot_pod_template.
+ */
 cJSON *snapshot_pod_labels(const struct schedule_settings *settings) __attribute__((warn_unused_result));
 
 cJSON *snapshot_pod_template(const struct schedule_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * What a template says, also that of an earlier release: image, what is kept, verifies, series, has_claim, acls and remote. Borrows from
- * it. Zeros for NULL.
+ * Reads the settings from a job's pod template, which may come from an earlier release. The result includes image, the
+ * retention settings, verifies, series, has_claim, acls and remote, and borrows its strings from the template. If
+ * template is NULL, the settings are empty.
  */
 struct schedule_settings snapshot_pod_settings(const cJSON *template);
 
-/* The container or init container of that name; NULL: none. */
+/* Returns the container or init container with this name, or NULL if there is none. */
 const cJSON *snapshot_pod_container(const cJSON *template, const char *name);
 
 enum snapshot_pod_use {
-	SNAPSHOT_POD_SERVERS,   /* try_servers */
-	SNAPSHOT_POD_REHEARSAL, /* start_server, last_words, peak_memory_kib, removed_nodes */
-	SNAPSHOT_POD_CLAIM,     /* list_claim, read_claim */
-	SNAPSHOT_POD_REMOTE,    /* try_remote, list_remote, read_remote, read_remote_time */
+	SNAPSHOT_POD_SERVERS,   /* provides try_servers */
+	SNAPSHOT_POD_REHEARSAL, /* provides start_server, last_words, peak_memory_kib and removed_nodes */
+	SNAPSHOT_POD_CLAIM,     /* provides list_claim and read_claim */
+	SNAPSHOT_POD_REMOTE,    /* provides try_remote, list_remote, read_remote and read_remote_time */
 };
 
-/* The container of a temporary pod, and its variable that defines the shell functions named above, and hold. */
+/*
+ * These are the names of a temporary pod's container, and of the environment variable that defines the shell functions
+ * listed above and the shell function `hold`.
+ */
 #define SNAPSHOT_POD_CONTAINER "snapshot"
 #define SNAPSHOT_POD_SCRIPTS   "SCRIPTS"
 
-/* From the template of a job: a pod that only waits, and has only the volumes for that use. It never has the token. */
+/*
+ * Returns a temporary pod that is derived from a job's pod template. The pod only waits, and mounts only the volumes
+ * that the given use requires. It never mounts the ACL token.
+ */
 cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use) __attribute__((warn_unused_result));
 
-/* The files of src/consul/manifest/scripts. */
+/* These strings contain the scripts in src/consul/manifest/scripts, without their comments. */
 extern const char snapshot_script_common[], snapshot_script_rehearsal[], snapshot_script_save[], snapshot_script_remote[],
     snapshot_script_content[], snapshot_script_retention[], snapshot_script_store[], snapshot_script_temporary[];
 

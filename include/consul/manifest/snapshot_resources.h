@@ -1,4 +1,4 @@
-/* consul/manifest/snapshot_resources.h - CPU and memory of the jobs for snapshots, and of temporary pods. Pure. */
+/* consul/manifest/snapshot_resources.h - computes the CPU and memory of snapshot jobs and temporary pods. Pure. */
 #ifndef CONSUL_MANIFEST_SNAPSHOT_RESOURCES_H
 #define CONSUL_MANIFEST_SNAPSHOT_RESOURCES_H
 
@@ -7,11 +7,13 @@
 #define VALUES_SNAPSHOT_RESOURCES "snapshotResources"
 
 /*
- * The "resources" of their containers, new; NULL: none. set is the servers' workload; quotas and ranges are the lists of the
- * namespace's ResourceQuotas and LimitRanges. Each may be NULL. The first of these counts:
- *   - the value snapshotResources, as it is;
- *   - if the values have "resources", or a quota demands some: the servers' limits, because a test restore needs as much
- *     memory as a server; and small requests, because a job that finds no node saves no snapshot.
+ * Returns the "resources" for the containers of these pods as a new object, or NULL if they need none. set is the
+ * servers' workload. quotas and ranges are the lists of the namespace's ResourceQuotas and LimitRanges. Each argument
+ * may be NULL. The first rule that applies determines the result:
+ *   - If the values contain snapshotResources, that value is used unchanged.
+ *   - If the values contain "resources", or a quota requires resources, the result has the servers' limits, because a
+ *     test restore needs as much memory as a server. The requests are small, because a job that cannot be scheduled
+ *     saves no snapshot.
  */
 cJSON *snapshot_resources(const cJSON *set, const cJSON *quotas, const cJSON *ranges) __attribute__((warn_unused_result));
 

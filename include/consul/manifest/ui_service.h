@@ -1,7 +1,8 @@
 /*
- * consul/manifest/ui_service.h - the Service and the Ingress NAME-ui, which the value "ui" creates. Pure.
+ * consul/manifest/ui_service.h - renders the Service and the Ingress NAME-ui for the key "ui" of the values file. Pure.
  *
- * Consul serves its web UI and its HTTP API on one port. The Service has only that port, so it exposes neither DNS nor gRPC.
+ * Consul serves its web UI and its HTTP API on one port. The Service has only that port, so it exposes neither DNS nor
+ * gRPC.
  */
 #ifndef CONSUL_MANIFEST_UI_SERVICE_H
 #define CONSUL_MANIFEST_UI_SERVICE_H
@@ -14,10 +15,13 @@
 
 extern const struct values_field values_ui[];
 
-/* Appends the Service and the Ingress that the values of settings request to the array objects. */
+/* Appends the Service and the Ingress to the array objects, if settings->values requests them. */
 void ui_service_add(const struct manifest_settings *settings, cJSON *objects);
 
-/* Adds a problem for each invalid port, host or name under "ui". The types of the values have been checked. */
+/*
+ * Adds a problem for each invalid port, host or name under "ui". The caller must already have checked the types of the
+ * values.
+ */
 void ui_service_check(const cJSON *values, struct strv *problems);
 
 #endif

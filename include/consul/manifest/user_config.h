@@ -1,9 +1,11 @@
 /*
- * consul/manifest/user_config.h - the settings that users add for the servers (--set-config, "config" of the values). Pure.
+ * consul/manifest/user_config.h - handles the Consul settings that users add for the servers, with --set-config or the
+ * key "config" of the values file. Pure.
  *
- * They are a JSON object, or a JSON string with the user's HCL; NULL: there are none. Consul gets HCL as it was written,
- * because a translation changes what some files mean. Only the comments are left out: all users who can read pods can
- * read the settings, and a comment may hold a key. This program parses HCL only to look at its keys.
+ * The argument `extra` holds these settings: a JSON object, a JSON string that contains the user's HCL, or NULL if
+ * there are no settings. HCL is passed to Consul as written, because converting it to JSON changes the meaning of some
+ * files. Only the comments are removed, because anyone who can read pods can read the settings, and a comment might
+ * contain a secret key. The plugin parses HCL only to inspect its keys.
  */
 #ifndef CONSUL_MANIFEST_USER_CONFIG_H
 #define CONSUL_MANIFEST_USER_CONFIG_H
@@ -15,32 +17,44 @@
 
 #include "util/err.h"
 
-/* Reads HCL or JSON; *ret_extra is owned by the caller. Errors name the line, or say that it is YAML. */
+/*
+ * Parses settings in HCL or JSON into *ret_extra, which the caller frees. An error reports the line number, or reports
+ * that the text is YAML.
+ */
 int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err) __attribute__((warn_unused_result));
 
-/* The file for Consul: its content, a new string, and its name, by which Consul knows the format. */
+/*
+ * These functions return the contents of the configuration file, as a new string, and the file's name. Consul
+ * determines the format from the name.
+ */
 char *user_config_text(const cJSON *extra) __attribute__((warn_unused_result));
 const char *user_config_file(const cJSON *extra);
 
-/* The settings as an object, owned by the caller; NULL: the HCL cannot be read. */
+/* Returns the settings as an object, which the caller frees. Returns NULL if the HCL cannot be parsed. */
 cJSON *user_config_keys(const cJSON *extra) __attribute__((warn_unused_result));
 
-/* One setting, "connect.enabled", as Consul finds it; owned by the caller. NULL: it is not set. */
+/*
+ * Returns a copy of the setting at a path such as "connect.enabled", matching keys as Consul does. Returns NULL if the
+ * setting is not present. The caller frees the result.
+ */
 cJSON *user_config_at(const cJSON *extra, const char *path) __attribute__((warn_unused_result));
 
-/* server_rejoin_age_max in seconds. 0: it is not set, or not to a duration that can be read. */
+/* Returns server_rejoin_age_max in seconds, or 0 if the setting is missing or is not a valid duration. */
 int64_t user_config_rejoin_age_max_s(const cJSON *extra);
 
-/* Whether both have the same keys and values, in whichever form. */
+/* Returns true if a and b have the same keys and values, whether they are in HCL or JSON. */
 bool user_config_is_same(const cJSON *a, const cJSON *b);
 
 /*
- * Whether the user may add these settings: no secrets, and no keys that deploy sets. ERR_USAGE names all wrong ones, each
- * with the option to use instead.
+ * Checks that the settings contain no secrets, and no keys that deploy manages. Fails with ERR_USAGE, and lists every
+ * rejected key with the option to use instead.
  */
 int user_config_check(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
 
-/* Whether servers whose data was written with the settings before may get these. ERR_REFUSED: the log store differs. */
+/*
+ * Checks that servers that wrote their data with the settings `before` can switch to the settings `extra`. Fails with
+ * ERR_REFUSED if the Raft log store would change.
+ */
 int user_config_check_backend(const cJSON *before, const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
 
 #endif

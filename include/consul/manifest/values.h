@@ -1,14 +1,18 @@
 /*
- * consul/manifest/values.h - the values file of `deploy --values`: what people set for the objects of a cluster. Pure.
+ * consul/manifest/values.h - handles the values file of `deploy --values`, in which users customize a cluster's
+ * objects. Pure.
  *
- * The table in consul/manifest/settings.h defines the values, and where each value applies. The file can also contain keys
- * that correspond to command-line options. Option keys are not stored, because the plugin reads them from the cluster's objects.
+ * The table in consul/manifest/settings.h defines the values, and where each value applies. The file can also contain
+ * keys that correspond to command-line options. Option keys are not stored, because the plugin reads them from the
+ * cluster's objects.
  *
- * Where the values are: in the annotation MANIFEST_ANNOTATION_VALUES of the StatefulSet, as JSON.
- *  - They are applied in one step with the pod template that is made with them, and a change there restarts no server.
- *  - Kubernetes copies the annotations into each ControllerRevision: --rollback finds the values of the earlier template.
- *  - They are deleted with the StatefulSet.
- * Consul's settings ("config") take effect where those of --set-config do: in an annotation of the pod template.
+ * The values are stored as JSON in the StatefulSet's annotation MANIFEST_ANNOTATION_VALUES. This has three effects:
+ *  - The values are written together with the pod template that is rendered from them. A change to the annotation
+ *    itself restarts no server.
+ *  - Kubernetes copies the annotations into each ControllerRevision, where --rollback finds the earlier values.
+ *  - The values are deleted with the StatefulSet.
+ * The Consul settings under "config" are written to an annotation of the pod template, like the settings from
+ * --set-config.
  */
 #ifndef CONSUL_VALUES_H
 #define CONSUL_VALUES_H
@@ -22,39 +26,46 @@
 #include "util/option.h"
 #include "util/str.h"
 
-/* Largest values as JSON: Kubernetes takes at most 256 KiB of annotations for one object. */
+/* This is the maximum size of the values as JSON. Kubernetes allows at most 256 KiB of annotations on one object. */
 #define VALUES_TEXT_MAX ((size_t)128 * 1024)
 
 #define VALUES_NAMES      "certificateNames"
 #define VALUES_ISSUER     "certificateIssuer"
 #define VALUES_TLS_SECRET "certificateSecret"
 
-/* Options whose keys may stand in the file. One without a table ends a list. */
+/*
+ * This struct describes a group of options that can also be set in the values file. In an array of groups, an entry
+ * without a table marks the end.
+ */
 struct values_options {
 	const struct option *table;
-	const char *group; /* the key of the object that has them */
-	const char *help;  /* of the group */
+	const char *group; /* the key of the object that contains these options */
+	const char *help;  /* the help text for the group */
 };
 
-/* What a file says. Owned. */
+/* This struct holds the parsed contents of a values file, and owns its JSON members. */
 struct values_file {
 	cJSON *values;
-	bool is_blank; /* it has no document, not even {} */
-	cJSON *keys; /* those of options, each with its text for the option; NULL: the file has none */
+	bool is_blank; /* the file contains no document, not even {} */
+	cJSON *keys; /* the keys that correspond to options, with their values as strings; NULL if there are none */
 };
 
 /*
- * Reads YAML or JSON: one object, or nothing. Keys without a value are left out, except in security contexts; a label or an
- * annotation without one is an error. ERR_CONFIG names all wrong keys, each with its line. options may be NULL.
+ * Parses a values file in YAML or JSON, which must be empty or contain one object. Keys without a value are ignored,
+ * except in security contexts. A label or an annotation without a value is an error. Fails with ERR_CONFIG, and lists
+ * the invalid keys with their line numbers. options may be NULL.
  */
 int values_parse(const char *text, size_t length, const struct values_options *options, struct values_file *ret_file,
 		 struct err *err) __attribute__((warn_unused_result));
 void values_file_release(struct values_file *file);
 
-/* The values in these annotations; NULL: there are none. Owned by the caller. ERR_INVALID: they are no JSON object. */
+/*
+ * Parses the values stored in these annotations into *ret_values, which the caller frees. Leaves *ret_values unchanged
+ * if no values are stored. Fails with ERR_INVALID if the values are not a JSON object.
+ */
 int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
 
-/* Those of a StatefulSet, which may be NULL. New; NULL: it has none that can be read. */
+/* Returns a copy of the values stored on the StatefulSet, or NULL if they are missing or invalid. set may be NULL. */
 cJSON *values_of(const cJSON *set) __attribute__((warn_unused_result));
 
 /*
@@ -63,34 +74,42 @@ cJSON *values_of(const cJSON *set) __attribute__((warn_unused_result));
  */
 void values_add_to_pod(const cJSON *set, enum setting_target target, cJSON *pod);
 
-/* Adds what values (NULL: none) say of one rendered object of the cluster NAME. */
+/* Applies the values to one rendered object of the cluster with this name. Does nothing if values is NULL. */
 void values_add(const cJSON *values, const char *name, cJSON *object);
 
 /*
- * Consul's settings after values replace those of before (NULL: none): live, without what only before has, and with what
- * values have. HCL stays text unless settings of both must be joined. New; NULL: there are no settings.
+ * Returns the user's Consul settings after the values `before` (which may be NULL) are replaced by `values`. Starting
+ * from the settings in live, it removes the settings that only `before` has, and adds the settings in `values`. HCL is
+ * kept as text unless settings from both sources must be merged. Returns NULL if no settings remain. The caller frees
+ * the result.
  */
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live) __attribute__((warn_unused_result));
 
-/* Adds VALUES_NAMES of values (NULL: none), each once, and as struct certificate has them. */
+/*
+ * Adds the names listed under VALUES_NAMES to names, without duplicates, in the form that struct certificate uses.
+ * values may be NULL.
+ */
 void values_certificate_names(const cJSON *values, struct strv *names);
 
-/* Whether values (NULL: none) leave the servers' certificate to another tool. */
+/* Returns true if the values specify that another tool manages the server certificate. values may be NULL. */
 bool values_name_tls_secret(const cJSON *values);
 
 /*
- * The Secret with that certificate, for the cluster NAME. A new string. An issuer gets its own, so that it cannot replace the CA
- * under running servers.
+ * Returns the name of the Secret that contains the server certificate, as a new string. name is the cluster's name. A
+ * cert-manager issuer gets a separate Secret, so that it cannot replace the CA that running servers use.
  */
 char *values_tls_secret(const cJSON *values, const char *name) __attribute__((warn_unused_result));
 
-/* Adds what before has and values have not, as paths: "resources.limits". */
+/* Adds the path of each value that is in `before` but not in `values` to paths, for example "resources.limits". */
 void values_list_removed(const cJSON *before, const cJSON *values, struct strv *paths);
 
-/* The values of a rollback: those of pods from earlier, the others from live. Either may be NULL. New object. */
+/*
+ * Returns the values for a rollback as a new object. Values that affect the server pods come from earlier, and all
+ * other values come from live. Either argument may be NULL.
+ */
 cJSON *values_going_back(const cJSON *earlier, const cJSON *live) __attribute__((warn_unused_result));
 
-/* The JSON schema of a values file, for editors. New string. */
+/* Returns the JSON schema of the values file, for use in editors. The caller frees the string. */
 char *values_schema(const struct values_options *options) __attribute__((warn_unused_result));
 
 #endif

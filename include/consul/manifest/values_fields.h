@@ -1,5 +1,6 @@
 /*
- * consul/manifest/values_fields.h - the types of the fields in a values file. consul/manifest/settings.h has the top-level keys.
+ * consul/manifest/values_fields.h - defines the types of the fields in a values file. The top-level keys are in
+ * consul/manifest/settings.h.
  */
 #ifndef CONSUL_VALUES_FIELDS_H
 #define CONSUL_VALUES_FIELDS_H
@@ -12,29 +13,29 @@ enum values_kind {
 	VALUES_TEXT,
 	VALUES_NUMBER,
 	VALUES_FLAG,
-	VALUES_PORT,       /* 8501, or the name of a container's port */
+	VALUES_PORT,       /* a port number, or the name of a container port */
 	VALUES_QUANTITY,   /* "500m", "1Gi", 2 */
-	VALUES_TEXTS,      /* an object: any keys, with strings */
-	VALUES_QUANTITIES, /* an object: any keys, with quantities */
-	VALUES_OBJECT,     /* an object with these fields */
-	VALUES_SETTINGS,   /* of consul/manifest/user_config.h: an object, or HCL */
-	VALUES_FREE,       /* an object that others check */
-	VALUES_OPTION,     /* the value of an option */
+	VALUES_TEXTS,      /* an object with any keys, whose values are strings */
+	VALUES_QUANTITIES, /* an object with any keys, whose values are quantities */
+	VALUES_OBJECT,     /* an object whose keys are listed in `fields` */
+	VALUES_SETTINGS,   /* Consul settings (consul/manifest/user_config.h), as an object or as HCL */
+	VALUES_FREE,       /* an object whose contents are not validated here */
+	VALUES_OPTION,     /* the value of a command-line option */
 };
 
 struct values_field {
-	const char *name; /* NULL ends the table */
+	const char *name; /* NULL marks the end of the table */
 	enum values_kind kind;
-	bool is_list; /* of that kind */
+	bool is_list; /* the value is a list of items of this kind */
 	bool is_required;
-	bool keeps_null;                   /* VALUES_OBJECT: a key with null removes the default of deploy */
-	const struct values_field *fields; /* VALUES_OBJECT */
-	const char *const *choices;        /* VALUES_TEXT; NULL: any text */
-	const struct option *option;       /* VALUES_OPTION */
-	const char *help;                  /* NULL: Kubernetes' documentation has it */
+	bool keeps_null;                   /* for VALUES_OBJECT: a key set to null removes deploy's default */
+	const struct values_field *fields; /* for VALUES_OBJECT: the allowed keys */
+	const char *const *choices;        /* for VALUES_TEXT: the allowed strings, or NULL to allow any string */
+	const struct option *option;       /* for VALUES_OPTION: the command-line option */
+	const char *help;                  /* NULL for fields that the Kubernetes documentation describes */
 };
 
-/* The fields of the objects that settings accept. */
+/* These tables define the fields of the objects that the settings accept. */
 extern const struct values_field values_resources[], values_toleration[], values_affinity[], values_spread_constraint[],
     values_pull_secret[], values_pod_security[], values_container_security[], values_variable[], values_variables_from[],
     values_volume[], values_volume_mount[], values_service[], values_issuer[], values_network_policy[];

@@ -1,4 +1,4 @@
-/* What include/consul/manifest/manifest.h takes as settings: names, quantities, image references. */
+/* This file validates the settings of include/consul/manifest/manifest.h: names, quantities and image references. */
 #include "consul/manifest/manifest.h"
 
 #include <arpa/inet.h>
@@ -13,11 +13,11 @@
 #include "util/json.h"
 
 enum {
-	LABEL_MAX = 63,      /* a DNS label */
-	NAME_MAX_BYTES = 52, /* leaves room for "-gossip" and for a pod's "-NAME-HASH" in a label */
+	LABEL_MAX = 63,      /* the maximum length of a DNS label */
+	NAME_MAX_BYTES = 52, /* so that a suffix such as "-gossip", or a pod's "-NAME-HASH", still fits in a label */
 	SUBDOMAIN_MAX = 253,
 	REPLICAS_WISE_MAX = 7,
-	STORAGE_SMALLEST = 1 << 20, /* bytes; less is a forgotten unit */
+	STORAGE_SMALLEST = 1 << 20, /* in bytes; a smaller size means that the unit was forgotten */
 };
 
 static const char lower[] = "abcdefghijklmnopqrstuvwxyz";
@@ -33,7 +33,7 @@ static bool is_lower_or_digit(char character)
 	return is_one_of(character, lower) || is_one_of(character, digits);
 }
 
-/* RFC 1123: lower case letters, digits and '-', not '-' first or last. */
+/* Returns true for an RFC 1123 label: lowercase letters, digits and '-', where '-' is neither first nor last. */
 static bool is_label(const char *text, size_t length)
 {
 	if (length == 0 || length > LABEL_MAX || !is_lower_or_digit(text[0]) || !is_lower_or_digit(text[length - 1]))
@@ -44,7 +44,7 @@ static bool is_label(const char *text, size_t length)
 	return true;
 }
 
-/* Labels joined by dots. */
+/* Returns true if text consists of DNS labels separated by dots. */
 static bool is_subdomain(const char *text)
 {
 	if (strlen(text) > SUBDOMAIN_MAX)
@@ -73,7 +73,10 @@ char *manifest_certificate_name(const char *text)
 	return xstrdup(text);
 }
 
-/* As Consul takes it, but for upper case, which it would fold. */
+/*
+ * Returns true for a datacenter name that Consul accepts. Uppercase is rejected, because Consul would convert it to
+ * lowercase.
+ */
 static bool is_datacenter(const char *text)
 {
 	size_t length = strlen(text);
@@ -145,8 +148,9 @@ int manifest_check(const struct manifest_settings *settings, struct err *err)
 }
 
 /*
- * The write-ahead log is the default of new servers from Consul 1.20 on. It allocates each segment at once, and the
- * next before it deletes the first (hashicorp/raft-wal). The file system and snapshots need room, too.
+ * Since Consul 1.20, new servers use the write-ahead log (WAL) by default. The WAL allocates each segment at its full
+ * size, and creates the next segment before it deletes the previous one (hashicorp/raft-wal). The file system and
+ * snapshots also need space.
  */
 enum { WAL_MINOR = 20, WAL_SEGMENTS_MIN = 3 };
 

@@ -20,7 +20,7 @@ bool clients_have_certificate(const struct manifest_settings *settings)
 	return settings->tls != MANIFEST_TLS_OFF && !(settings->mesh && settings->tls == MANIFEST_TLS_ON);
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 /* ---------------------------------------------------------------------------------- client agents */
@@ -122,7 +122,9 @@ static cJSON *agent_ports(const struct manifest_settings *settings, const char *
 			  settings->mesh ? pod_port(key, "grpc", PORT_GRPC, "TCP") : NULL);
 }
 
-/* Leads to the agent on the same node: with it services are registered and checked. */
+/*
+ * Returns a Service that routes each pod to the agent on its own node, which registers and checks the pod's services.
+ */
 static cJSON *agent_service(const struct manifest_settings *settings)
 {
 	return json_object(
@@ -243,7 +245,10 @@ char *clients_host_path(const struct manifest_settings *settings)
 	return xasprintf("/var/lib/kubectl-consul/%s/%s", settings->namespace_name, settings->name);
 }
 
-/* The kubelet creates a hostPath for root, and fsGroup does not apply to it. */
+/*
+ * This container is needed because the kubelet creates a hostPath directory that is owned by root, and fsGroup does not
+ * apply to such a directory.
+ */
 static cJSON *chown_container(const cJSON *agent, int64_t user)
 {
 	return json_object(
@@ -402,8 +407,8 @@ static cJSON *secret_reference(cJSON *name, const char *key)
 }
 
 /*
- * The chart takes the selector as text. It replaces the chart's default, so it repeats the system namespaces that the
- * default excludes.
+ * The chart expects the namespace selector as a string. This selector replaces the chart's default, so it repeats the
+ * system namespaces that the default excludes.
  */
 static cJSON *other_namespaces(const struct manifest_settings *settings)
 {
@@ -414,7 +419,10 @@ static cJSON *other_namespaces(const struct manifest_settings *settings)
 			    settings->namespace_name);
 }
 
-/* The servers ask the API server whether a pod's token is valid: from inside the cluster, by its usual name. */
+/*
+ * The servers validate a pod's token by calling the API server. They run inside the Kubernetes cluster, so
+ * k8sAuthMethodHost is the API server's in-cluster name.
+ */
 cJSON *clients_helm(const struct manifest_settings *settings, bool excludes_namespace)
 {
 	bool tls = settings->tls != MANIFEST_TLS_OFF, acls = settings->acls != MANIFEST_ACLS_OFF;

@@ -5,12 +5,15 @@
 #include "consul/model/labels.h"
 #include "util/json.h"
 
-/* A job that hangs ends after this time, and is tried again. */
+/*
+ * Kubernetes stops a job that is still running after JOB_SECONDS. Within that time, it retries a failed pod up to
+ * JOB_TRIES times.
+ */
 enum { JOB_SECONDS = 1800, JOB_TRIES = 2 };
-/* A start that was missed, while no node had room, counts for so long. */
+/* A job that missed its scheduled time can still start up to this many seconds later. */
 enum { START_SECONDS = 3600 };
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 static cJSON *metadata(const struct schedule_settings *settings, const char *suffix)
@@ -33,7 +36,10 @@ static cJSON *token_secret(const struct schedule_settings *settings)
 			   NULL);
 }
 
-/* Never two at a time: most claims are for one node. A job that a sidecar keeps running gives way to the next. */
+/*
+ * Two jobs never run at the same time, because most PVCs can be mounted on only one node. The policy is "Replace" so
+ * that a job that is kept running by a sidecar does not block the next job.
+ */
 static cJSON *cron_job(const struct schedule_settings *settings)
 {
 	return json_object(

@@ -11,7 +11,7 @@
 #include "util/str.h"
 #include "util/yaml.h"
 
-/* Nothing (NULL) is a value to compare, too: an object that would be made. */
+/* object may be NULL, because an object that does not exist yet is also compared. */
 static cJSON *child_of(const cJSON *object, const char *key)
 {
 	return cJSON_IsObject(object) ? cJSON_GetObjectItemCaseSensitive(object, key) : NULL;
@@ -32,7 +32,10 @@ static void remove_nulls(cJSON *json)
 	}
 }
 
-/* The copy of a Secret that kubectl apply makes in an annotation goes with it, and never shows. */
+/*
+ * This also removes the annotation written by `kubectl apply`. For a Secret, that annotation contains a copy of the
+ * values, which must never be shown.
+ */
 static void remove_bookkeeping(cJSON *object)
 {
 	static const char *const kept_by_server[] = { "managedFields", "resourceVersion",   "uid",
@@ -58,7 +61,7 @@ static int compare_keys(const void *a, const void *b)
 	return strcmp((*left)->string, (*right)->string);
 }
 
-/* The same order on both sides. */
+/* Sorts the keys recursively, so that both sides of the diff have the same order. */
 static void sort_keys(cJSON *json)
 {
 	size_t count = json ? (size_t)cJSON_GetArraySize(json) : 0;
@@ -70,14 +73,14 @@ static void sort_keys(cJSON *json)
 	}
 	if (cJSON_IsObject(json))
 		qsort(children, count, sizeof(cJSON *), compare_keys);
-	/* An item keeps its key; in a list, too, it is just put at the end. */
+	/* cJSON_AddItemToArray also works for an object, because the item keeps its key. */
 	for (size_t i = 0; i < count; i++)
 		cJSON_AddItemToArray(json, children[i]);
 }
 
 /* ----------------------------------------------------------------------------------------- Secrets */
 
-/* stringData is how values are given, data how they are kept: the same, in base64. */
+/* Moves the values in stringData to data, encoded in base64, as the API server does when it stores a Secret. */
 static void fold_string_data(cJSON *secret)
 {
 	cJSON *strings = child_of(secret, "stringData"), *data = child_of(secret, "data"), *value;
@@ -97,7 +100,10 @@ static void fold_string_data(cJSON *secret)
 	json_free_secret(cJSON_DetachItemViaPointer(secret, strings));
 }
 
-/* The keys of data; a value that before has otherwise says so. NULL without data. */
+/*
+ * Returns an object with the keys of data and masked values. A value that differs from its value in before is marked as
+ * changed. Returns NULL if data is NULL.
+ */
 static cJSON *masked(const cJSON *data, const cJSON *before)
 {
 	cJSON *masks = data ? cJSON_CreateObject() : NULL;
@@ -140,7 +146,9 @@ static bool is_secret(const cJSON *object)
 
 /* ------------------------------------------------------------------------------------ JSON in strings */
 
-/* The text of value with one setting on each line; NULL when it is no JSON object or list that has any. A new string.
+/*
+ * Returns the JSON in a string value as a new string, with one setting on each line. Returns NULL unless the string
+ * contains a nonempty JSON object or array.
  */
 static char *pretty(const cJSON *value)
 {
@@ -166,7 +174,10 @@ static void expand_strings(cJSON *left, cJSON *right)
 		cJSON_SetValuestring(right, after);
 }
 
-/* Both sides in step: objects by key, lists by place. Either may be NULL. */
+/*
+ * Walks both values in parallel, and reformats the strings that contain JSON. Object members are paired by key, and
+ * array items by position. Either value may be NULL.
+ */
 static void expand(cJSON *left, cJSON *right)
 {
 	cJSON *child, *other;
@@ -222,6 +233,6 @@ bool difference_restarts(const cJSON *live, const cJSON *wanted)
 {
 	_cleanup_json_ cJSON *before = template_of(live), *after = template_of(wanted);
 
-	/* Nothing is not even the same as nothing to cJSON. */
+	/* cJSON_Compare treats two NULL pointers as different. */
 	return live && (before || after) && !cJSON_Compare(before, after, true);
 }

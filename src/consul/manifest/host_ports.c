@@ -106,8 +106,9 @@ cJSON *host_ports_advertise_flag(const struct host_ports *ports)
 /* ------------------------------------------------------------------------------------------ client agents */
 
 /*
- * Without a port, an agent would join at its own gossip port. The default port is included so that the agent can still
- * restart after nodeAddresses is disabled. With auto_encrypt, the agent requests its certificate at ports.server.
+ * The join addresses include a port, because an agent would otherwise try to join at its own gossip port. The default
+ * port is included so that the agent can still restart after nodeAddresses is disabled. With auto_encrypt, the agent
+ * requests its certificate at ports.server.
  */
 void host_ports_configure_agent(const cJSON *values, cJSON *config)
 {

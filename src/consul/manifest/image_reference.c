@@ -8,7 +8,10 @@
 
 enum { REPOSITORY_MAX = 255, TAG_MAX = 128, DIGEST_HEX_MIN = 32, SHA256_HEX = 64 };
 
-/* The grammar. What has neither a dot nor a port is no registry, but the first part of the path. */
+/*
+ * These macros define the grammar. A first component without a dot or a port, other than "localhost", is part of the
+ * path and not a registry.
+ */
 #define LABEL     "[a-zA-Z0-9]+(-+[a-zA-Z0-9]+)*"
 #define PORT      ":[0-9]{1,5}"
 #define HOST      "(" LABEL "(\\." LABEL ")+|localhost|\\[[0-9a-fA-F:]+\\])"
@@ -19,12 +22,12 @@ enum { REPOSITORY_MAX = 255, TAG_MAX = 128, DIGEST_HEX_MIN = 32, SHA256_HEX = 64
 
 static const char grammar[] = "^(" REGISTRY ")?" COMPONENT "(/" COMPONENT ")*(" TAG ")?(" DIGEST ")?$";
 
-/* An image, split at its signs; nothing is copied. */
+/* This struct holds the parts of an image reference. The pointers point into the original string. */
 struct parts {
 	size_t repository_length;
-	const char *tag; /* behind the colon; NULL: none */
+	const char *tag; /* the text after the colon, or NULL if there is no tag */
 	size_t tag_length;
-	const char *digest; /* behind the @; NULL: none */
+	const char *digest; /* the text after the @, or NULL if there is no digest */
 };
 
 static struct parts split(const char *image)
@@ -51,7 +54,7 @@ static bool fits_grammar(const char *image)
 	return fits;
 }
 
-/* The lengths, and that it is not the id of an image. */
+/* Returns true if all parts have valid lengths, and the name is not an image ID (64 hexadecimal digits). */
 static bool fits_limits(const char *image, const struct parts *parts)
 {
 	size_t hex = parts->digest ? strlen(parts->digest) - strcspn(parts->digest, ":") - 1 : SHA256_HEX;

@@ -10,7 +10,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 cJSON *manifest_metadata(const struct manifest_settings *settings, const char *suffix)
@@ -37,7 +37,7 @@ cJSON *manifest_secret(const struct manifest_settings *settings, const char *suf
 			   NULL);
 }
 
-/* A text that holds a secret, as a value; the text is wiped. */
+/* Converts a secret string to a JSON value, then wipes and frees the string. */
 static cJSON *take_secret(char *text)
 {
 	cJSON *value = json_string(text);
@@ -50,7 +50,7 @@ static cJSON *gossip_secret(const struct manifest_settings *settings)
 {
 	const char *key = settings->secrets.gossip_key;
 
-	/* A key is base64: nothing in it needs escaping. */
+	/* The key is in base64, so it needs no JSON escaping. */
 	return manifest_secret(settings, "-gossip", key ?
 		json_object(MANIFEST_GOSSIP_FILE, take_secret(xasprintf("{\"encrypt\":\"%s\"}", key)), NULL) : NULL);
 }
@@ -92,7 +92,10 @@ static cJSON *list_of(const struct strv *texts)
 	return cJSON_CreateStringArray((const char *const *)texts->items, (int)texts->count);
 }
 
-/* Servers are also each other's clients. Source: cert-manager's API reference, cert-manager.io/v1 Certificate. */
+/*
+ * The certificate also allows "client auth", because servers connect to each other as clients. Source: cert-manager's
+ * API reference, cert-manager.io/v1 Certificate.
+ */
 static cJSON *issued_certificate(const struct manifest_settings *settings)
 {
 	const cJSON *issuer = json_get(settings->values, VALUES_ISSUER);
@@ -172,7 +175,7 @@ static cJSON *bootstrap_secret(const struct manifest_settings *settings)
 		NULL));
 }
 
-/* Consul appends this list to retry_join of the pod template. */
+/* Adds the former gossip ports to retry_join. Consul appends this list to the retry_join list in the pod template. */
 static void add_former_joins(const struct manifest_settings *settings, cJSON *config)
 {
 	_cleanup_(former_ports_release) struct former_ports former = { 0 };
@@ -185,7 +188,7 @@ static void add_former_joins(const struct manifest_settings *settings, cJSON *co
 				     json_stringf("%s.%s.svc:%s", settings->name, settings->namespace_name, former.join.items[i]));
 }
 
-/* scale changes bootstrap_expect here (consul/model/settings/bootstrap_expect.h). */
+/* `scale` changes bootstrap_expect in this ConfigMap (see consul/model/settings/bootstrap_expect.h). */
 static cJSON *config_map(const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *config = settings->shared_config ? cJSON_Duplicate(settings->shared_config, true)
@@ -211,7 +214,9 @@ static cJSON *service_port(const char *name, int port, const char *protocol)
 			   NULL);
 }
 
-/* The HTTP API as others than the pod itself see it: NULL leaves the port out. */
+/*
+ * These functions return the Service ports for the HTTP API, or NULL if the port is not reachable from outside the pod.
+ */
 static cJSON *http_port(const struct manifest_settings *settings)
 {
 	return settings->tls == MANIFEST_TLS_ON ? NULL : service_port("http", PORT_HTTP, "TCP");
@@ -222,7 +227,9 @@ static cJSON *https_port(const struct manifest_settings *settings)
 	return settings->tls == MANIFEST_TLS_OFF ? NULL : service_port("https", PORT_HTTPS, "TCP");
 }
 
-/* The ports for consul-dataplane and Envoy, as the servers' configuration opens them. */
+/*
+ * These functions return the Service ports for consul-dataplane and Envoy, or NULL if the servers do not open the port.
+ */
 static cJSON *grpc_port(const struct manifest_settings *settings)
 {
 	return manifest_has_grpc(settings) ? service_port("grpc", PORT_GRPC, "TCP") : NULL;

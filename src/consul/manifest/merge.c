@@ -10,24 +10,29 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* Longest value in a loss. */
+/* A reported value is truncated to this length. */
 #define SHOWN_BYTES 60
 
-/* One field in all versions of the object; NULL: that version does not have it. */
+/*
+ * This struct holds one field in every version of the object. A pointer is NULL if that version does not have the
+ * field.
+ */
 struct field {
 	const struct field *above;
-	const char *name; /* NULL: an item of a list, or the object itself */
-	const cJSON *key; /* of an item: what tells it from the others */
+	const char *name; /* NULL for a list item, and for the object itself */
+	const cJSON *key; /* for a list item: the value of its merge key */
 	bool in_template;
 	const cJSON *before, *wanted, *plain, *live;
-	/* Nodes of managedFields: who has set it; created: we have, but not by an apply, which conflicts with our own
-	 * apply. */
+	/*
+	 * These nodes of managedFields show who has set the field. ours covers the plugin's applies, and others covers
+	 * other field managers. created covers the plugin's other writes, which conflict with the plugin's own apply.
+	 */
 	const cJSON *ours, *others, *created;
 };
 
 /* --------------------------------------------------------------------------------------- owners
- * A node of managedFields has "f:KEY" for a key of an object, "k:{...}" for an item of a list, and "." for the thing
- * itself. A node without children owns everything below it.
+ * In managedFields, a node has "f:KEY" for a key of an object, "k:{...}" for an item of a list, and "." for the object
+ * or item itself. A node without children owns everything below it.
  */
 
 static void add_owner(cJSON **tree, const cJSON *fields)
@@ -44,12 +49,15 @@ static void add_owner(cJSON **tree, const cJSON *fields)
 	}
 }
 
-/* Owned; NULL: there is no such owner. */
+/*
+ * This struct owns one merged managedFields tree for each group of field managers. A tree is NULL if its group has set
+ * no field.
+ */
 struct owners {
 	cJSON *ours, *others, *created;
 };
 
-/* False: Kubernetes does not say who set the fields. */
+/* Reads the object's managedFields into ret. Returns false if Kubernetes has not recorded who set the fields. */
 static bool read_owners(const cJSON *live, struct owners *ret)
 {
 	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields")) {
@@ -94,7 +102,10 @@ static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
 	return NULL;
 }
 
-/* The owner of a field in an item of a list need not own the item's name. Returns part. */
+/*
+ * Copies the item's name into part, and returns part. A field manager can own a field of a list item without owning the
+ * item's name.
+ */
 static cJSON *with_name(cJSON *part, const cJSON *item)
 {
 	if (cJSON_IsObject(part) && !json_get(part, "name"))
@@ -102,7 +113,7 @@ static cJSON *with_name(cJSON *part, const cJSON *item)
 	return part;
 }
 
-/* What an owner has set of a value. New. */
+/* Returns a new copy of the parts of value that the owner has set. */
 static cJSON *owned_part(const cJSON *value, const cJSON *owner)
 {
 	cJSON *part;
@@ -130,7 +141,10 @@ cJSON *merge_part_of_others(const cJSON *live)
 
 /* ---------------------------------------------------------------------------------------- fields */
 
-/* Lists whose items are told apart by keys; all others are one value, for server-side apply, too. */
+/*
+ * The items of these lists are identified by merge keys. Every other list is treated as a single value, as it is by
+ * server-side apply.
+ */
 static const struct list {
 	const char *name;
 	const char *keys[2];
@@ -210,7 +224,10 @@ static bool is_map(const struct field *field)
 	       (!field->before || cJSON_IsObject(field->before));
 }
 
-/* cJSON_Compare compares each level of objects in both directions, so its time doubles with each level. */
+/*
+ * This replaces cJSON_Compare, which compares nested objects in both directions, so that its run time doubles with each
+ * level.
+ */
 static bool is_equal(const cJSON *a, const cJSON *b)
 {
 	const cJSON *next = json_first(b);
@@ -225,7 +242,10 @@ static bool is_equal(const cJSON *a, const cJSON *b)
 	return !next;
 }
 
-/* Whether live has a single value as it is in wanted: "0.5" CPU is "500m", and Kubernetes adds default values. */
+/*
+ * Returns true if the live value satisfies the wanted value. The values do not have to be identical: "0.5" CPU equals
+ * "500m", and Kubernetes adds default values.
+ */
 static bool is_met(const struct field *field)
 {
 	const char *group = field->above ? field->above->name : NULL;
@@ -236,7 +256,7 @@ static bool is_met(const struct field *field)
 	return apply_is_part(field->wanted, field->live);
 }
 
-/* Whether live has what deploy made of it. */
+/* Returns true if the field still has the value that deploy rendered for it (the version "before"). */
 static bool is_as_made(const struct field *field)
 {
 	struct field made = *field;
@@ -267,7 +287,7 @@ static void add_path(const struct field *field, struct buf *path)
 		buf_addf(path, "%s%s", field->above->above ? "." : "", field->name);
 }
 
-/* value NULL: the field was removed. */
+/* Adds a description of the field and its value to list. value is NULL if the field was removed. */
 static void add_field(struct strv *list, const struct field *field, const cJSON *value)
 {
 	_cleanup_buf_ struct buf path = BUF_TEXT;
@@ -282,15 +302,18 @@ static void add_field(struct strv *list, const struct field *field, const cJSON 
 	strv_addf(list, "%s: %s %s", object->name, place, shown);
 }
 
-/* The live value was set by a user or another tool, and the request overwrites or removes it. */
+/* Records a loss: the request overwrites or removes a live value that a user or another tool has set. */
 static void lose(struct merge *merge, const struct field *field)
 {
-	/* Else it is a default of Kubernetes. */
+	/* A field without an owner is only a Kubernetes default. */
 	if (field->ours || field->others)
 		add_field(merge->losses, field, field->live);
 }
 
-/* A tool that creates an object without server-side apply also owns the defaults that Kubernetes adds. */
+/*
+ * Returns true if value is the Kubernetes default for the field. This check is needed because a tool that creates an
+ * object without server-side apply also owns the defaults that Kubernetes adds.
+ */
 static bool is_default(const char *name, const cJSON *value)
 {
 	static const char *const defaults[][2] = {
@@ -336,7 +359,10 @@ static bool is_bookkeeping(const char *name)
 	                 str_equal(name, "volumeName")));
 }
 
-/* Removes from an addition what no user has chosen. Returns whether anything is left. */
+/*
+ * Removes defaults and bookkeeping fields, which no user has chosen, from an added value. Returns true if anything
+ * remains.
+ */
 static bool keep_choices(const char *name, cJSON *value)
 {
 	cJSON *next;
@@ -359,7 +385,10 @@ static void keep(struct merge *merge, const struct field *field, const cJSON *va
 		add_field(merge->kept, field, value);
 }
 
-/* A field that deploy has never had: what we have applied is sent again. */
+/*
+ * Handles a field that deploy does not render. Returns the part of the field that the plugin has applied earlier, which
+ * must be sent again to be kept.
+ */
 static cJSON *keep_addition(struct merge *merge, const struct field *field)
 {
 	const cJSON *owner = field->others ? field->others : field->ours;
@@ -376,7 +405,7 @@ static bool is_requested(const struct merge *merge, const struct field *field)
 	       (merge->plain && !is_equal(field->plain, field->wanted));
 }
 
-/* Deploy answers for these itself: what they have is never another's. */
+/* Returns true for fields that deploy alone controls. Their live values are never preserved as a user's edits. */
 static bool is_own(const struct field *field)
 {
 	static const char *const names[] = { "apiVersion", "kind", "updateStrategy", "server.json", NULL };
@@ -385,7 +414,10 @@ static bool is_own(const struct field *field)
 	       (str_is_one_of(field->name, names) || str_starts_with(field->name, MANIFEST_ANNOTATION_PREFIX));
 }
 
-/* Consul's configuration is JSON in an annotation of the template: its settings are fields like all others. */
+/*
+ * Merges the Consul configuration, which is JSON in an annotation of the pod template, setting by setting. Returns NULL
+ * if the field is not such an annotation.
+ */
 static cJSON *merge_text(struct merge *merge, const struct field *field)
 {
 	static const cJSON everything = { 0 };
@@ -402,13 +434,16 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 		return NULL;
 	inner.before = before;
 	inner.wanted = wanted;
-	inner.plain = wanted; /* values have their own way to these settings: values_config */
+	inner.plain = wanted; /* values_config handles the Consul settings from the values file */
 	inner.live = live;
 	inner.ours = &everything;
 	merged = merge_field(merge, &inner);
 	if (is_equal(merged, live))
 		return copy(field->live);
-	/* For Kubernetes the text is one field, so even an added setting conflicts with the text's other managers. */
+	/*
+	 * For Kubernetes, the annotation is a single field, so even an added setting conflicts with the annotation's
+	 * other field managers.
+	 */
 	merge->takes_over |= field->others || field->created;
 	text = json_text(merged);
 	return json_string(text);
@@ -423,7 +458,10 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 			lose(merge, field);
 		return NULL;
 	}
-	/* For server-side apply "0.5" and "500m" are a conflict, and so are default values in a list. */
+	/*
+	 * Send the live value if another manager owns it. Server-side apply reports a conflict even between "0.5" and
+	 * "500m", or because of default values in a list.
+	 */
 	if (is_met(field))
 		return copy(field->others ? field->live : field->wanted);
 	if (merge->overwrites)
@@ -436,13 +474,16 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 	if (text)
 		return text;
 	merge->takes_over |= field->others || field->created;
-	/* A value that others have set, too, is a conflict even if it is what deploy has made. */
+	/* If another manager also owns the value, changing it is a conflict, even if deploy rendered that value. */
 	if (field->others || !is_as_made(field))
 		lose(merge, field);
 	return copy(field->wanted);
 }
 
-/* A tool that syncs a render has set these, too. The update strategy is taken over only for a rollout. */
+/*
+ * Returns the wanted value of a field that deploy controls. A GitOps tool that syncs the rendered objects also owns
+ * such fields, so a changed string forces the apply. The update strategy is taken over only for a rollout.
+ */
 static cJSON *take_own(struct merge *merge, const struct field *field)
 {
 	merge->takes_over |= field->others && cJSON_IsString(field->wanted) && !is_equal(field->wanted, field->live);
@@ -468,7 +509,7 @@ static cJSON *merge_map(struct merge *merge, const struct field *field)
 	return merged->child || field->wanted ? TAKE(merged) : NULL;
 }
 
-/* In the live order: another one is another pod template. */
+/* The items keep their live order, because a different order would change the pod template. */
 static cJSON *merge_list(struct merge *merge, const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
@@ -485,7 +526,7 @@ static cJSON *merge_list(struct merge *merge, const struct field *field, const s
 	return merged->child || field->wanted ? TAKE(merged) : NULL;
 }
 
-/* What to send of a field. New; NULL: nothing. */
+/* Returns the value to send for a field, or NULL to omit the field. The caller frees the value. */
 static cJSON *merge_field(struct merge *merge, const struct field *field)
 {
 	const struct list *list = list_of(field);
@@ -493,14 +534,17 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 	if (!field->wanted && !field->before)
 		return keep_addition(merge, field);
 	if (!field->live) {
-		/* It was removed. Ports of a Service are added again: a later version may need more of them. */
+		/*
+		 * Someone removed the field, and it normally remains removed. The ports of a Service are added again,
+		 * because a later version may need more ports.
+		 */
 		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(merge, field);
 
 		if (stays_away)
 			keep(merge, field, NULL);
 		return stays_away ? NULL : copy(field->wanted);
 	}
-	/* An item without its other half would be invalid. */
+	/* Remove a list item completely, because an item with only the fields that others added would be invalid. */
 	if (field->key && !field->wanted) {
 		if (field->ours && !field->others && !is_as_made(field))
 			lose(merge, field);
@@ -527,11 +571,11 @@ cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON 
 	                                           .created = owners.created });
 }
 
-/* ------------------------------------------------------------------------------ what an apply makes */
+/* ------------------------------------------------------------------------------ predicting an apply */
 
 static cJSON *predict(const struct field *field);
 
-/* An object, or with list a list; in the live order. */
+/* Predicts an object, or a list if the argument list is not NULL. The members keep their live order. */
 static cJSON *predict_parts(const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
@@ -554,7 +598,7 @@ static cJSON *predict_parts(const struct field *field, const struct list *list)
 	return parts->child || field->wanted || !field->live->child ? TAKE(parts) : NULL;
 }
 
-/* An apply removes what only we have set and do not send any more. */
+/* An apply removes a field if the plugin is its only owner and no longer sends it. */
 static cJSON *predict(const struct field *field)
 {
 	const struct list *list = list_of(field);

@@ -50,14 +50,14 @@ static cJSON *ports_of(unsigned int traffic)
 	return list;
 }
 
-/* direction: "from" or "to". */
+/* Returns a rule that allows traffic from or to the selected pods. direction is "from" or "to". */
 static cJSON *with_pods(const char *direction, const cJSON *selector, unsigned int traffic)
 {
 	return json_object(direction, json_array(json_object("podSelector", cJSON_Duplicate(selector, true), NULL)),
 	                   "ports", ports_of(traffic), NULL);
 }
 
-/* Without clients there is no rule, because an empty list of peers would allow everyone. */
+/* Returns NULL if there are no clients, because a rule with an empty list of peers would allow all traffic. */
 static cJSON *from_clients(const cJSON *clients)
 {
 	if (!json_first(clients))
@@ -71,9 +71,9 @@ static cJSON *to_anywhere(unsigned int traffic)
 }
 
 /*
- * Returns a rule for the host ports with any peer, or NULL if there are no host ports. Selectors cannot match this
- * traffic, because it goes to a node's address, and may arrive with the address of a node or of a machine. Outgoing
- * gossip must also reach the machines, which use Consul's default port.
+ * Returns a rule that allows any peer on the host ports, or NULL if there are no host ports. Selectors cannot match
+ * this traffic, because it is sent to a node's address, and may arrive from the address of a node or of an external
+ * machine. Outgoing gossip must also reach the external machines, which use Consul's default port.
  */
 static cJSON *through_host_ports(const struct manifest_settings *settings, bool is_egress)
 {
@@ -101,7 +101,7 @@ static cJSON *through_host_ports(const struct manifest_settings *settings, bool 
 	return json_object("ports", list, NULL);
 }
 
-/* Returns rules. */
+/* Appends copies of the rules in more to the array rules, and returns that array. */
 static cJSON *add_rules(cJSON *rules, const cJSON *more)
 {
 	JSON_FOR_EACH (rule, more)
@@ -147,7 +147,7 @@ void network_policies_warn(const cJSON *values, struct strv *warnings)
 	          list);
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 static cJSON *selector_of(const struct manifest_settings *settings, const char *name, const char *component)

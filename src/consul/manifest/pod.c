@@ -8,7 +8,7 @@ bool pod_ids_are_assigned(const cJSON *namespace_object)
 	return json_at(namespace_object, "metadata.annotations|openshift.io/sa.scc.uid-range");
 }
 
-/* Builders are laid out like the JSON they become. */
+/* The functions below are formatted to resemble the JSON that they produce. */
 /* clang-format off */
 cJSON *pod_security(bool with_ids)
 {

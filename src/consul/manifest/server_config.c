@@ -1,4 +1,7 @@
-/* The configuration of the servers: what deploy sets, and what a configuration tells. */
+/*
+ * This file generates the Consul configuration of the servers, and reads the TLS, ACL and mesh modes from an existing
+ * configuration.
+ */
 #include <string.h>
 
 #include "consul/manifest/manifest.h"
@@ -14,7 +17,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Before 1.14 there is one port, which speaks TLS where the HTTP API does. */
+/* Before 1.14, Consul has only one gRPC port, which uses TLS if the HTTP API uses TLS. */
 bool manifest_has_grpc(const struct manifest_settings *settings)
 {
 	return settings->mesh && (settings->tls != MANIFEST_TLS_ON || settings->names < MANIFEST_NAMES_1_14);
@@ -25,7 +28,7 @@ bool manifest_has_grpc_tls(const struct manifest_settings *settings)
 	return settings->mesh && settings->tls != MANIFEST_TLS_OFF && settings->names >= MANIFEST_NAMES_1_14;
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 static void add_tls_oldest(cJSON *config, enum manifest_tls mode)
@@ -38,7 +41,7 @@ static void add_tls_oldest(cJSON *config, enum manifest_tls mode)
 	json_set(config, "verify_incoming_rpc", json_bool(mode == MANIFEST_TLS_ON));
 }
 
-/* The same settings. */
+/* Returns the same settings as add_tls_oldest, in the tls stanza of Consul 1.12 and later. */
 static cJSON *tls_stanza(enum manifest_tls mode)
 {
 	return json_object(
@@ -54,7 +57,8 @@ static cJSON *tls_stanza(enum manifest_tls mode)
 }
 
 /*
- * For RPC servers need a certificate by the authority with the name "server"; HTTPS clients need none.
+ * For RPC, a server needs a certificate from the CA for the name "server.DATACENTER.consul". HTTPS clients need no
+ * certificate.
  */
 static void add_tls(cJSON *config, const struct manifest_settings *settings)
 {
@@ -78,7 +82,9 @@ static cJSON *acls(enum manifest_acls mode)
 			   NULL);
 }
 
-/* -bind, -advertise, -client and -node are arguments, since they differ by pod. */
+/*
+ * -bind, -advertise, -client and -node are not set here. They differ for each pod, so they are command-line arguments.
+ */
 static cJSON *new_config(const struct manifest_settings *settings)
 {
 	const struct host_ports ports = host_ports_of(settings->values);
@@ -109,7 +115,10 @@ static cJSON *new_config(const struct manifest_settings *settings)
 				     NULL),
 		NULL);
 
-	/* Machines join only when they start. A single server must therefore contact them after its own restart. */
+	/*
+	 * Agents on external machines join only when they start. A single server must therefore contact them after its
+	 * own restart.
+	 */
 	if (ports.enabled)
 		json_set(config, "rejoin_after_leave", json_bool(true));
 	add_tls(config, settings);
@@ -117,7 +126,7 @@ static cJSON *new_config(const struct manifest_settings *settings)
 		json_set(config, "acl", acls(settings->acls));
 	if (settings->mesh && settings->tls == MANIFEST_TLS_ON)
 		json_set(config, "auto_encrypt", json_object("allow_tls", json_bool(true), NULL));
-	/* Without disable_hostname the name of each gauge has the server's name in it. */
+	/* Without disable_hostname, the name of each gauge would contain the server's name. */
 	if (settings->metrics)
 		json_set(config, "telemetry", json_object("prometheus_retention_time", json_string("5m"),
 							  "disable_hostname", json_bool(true), NULL));
@@ -164,7 +173,7 @@ enum manifest_names manifest_names_of_image(const char *image)
 	return minor >= 11 ? MANIFEST_NAMES_1_11 : MANIFEST_NAMES_OLDEST;
 }
 
-/* The first Consul Enterprise that needs a licence to start: 1.M. */
+/* Consul Enterprise needs a license to start from version 1.LICENSE_MINOR onward. */
 enum { LICENSE_MINOR = 10 };
 
 bool manifest_needs_license(const char *image)

@@ -15,7 +15,10 @@
 
 static const char *const policies[] = { "allow", "deny", NULL };
 
-/* The key of a setting, and the option that stores it in a member of struct cluster_settings. */
+/*
+ * This macro defines a setting's key, and the command-line option that stores the setting in a member of struct
+ * cluster_settings.
+ */
 #define WITH_OPTION(key_, member_, kind_, option_, ...)                                                                \
 	.field = { .name = (key_),                                                                                     \
 		   .kind = VALUES_OPTION,                                                                              \
@@ -23,7 +26,7 @@ static const char *const policies[] = { "allow", "deny", NULL };
 		                                          .key = (key_), __VA_ARGS__) },                               \
 	.merge = SETTING_CUSTOM
 
-/* Each row has the key and its type, then the help, then where the value applies. */
+/* Each row has the key and its type, then the help text, then the objects that the value applies to. */
 /* clang-format off */
 const struct setting settings_table[] = {
 	{ WITH_OPTION("replicas", replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",

@@ -15,10 +15,10 @@
 #define CLAIM_DIRECTORY  "/snapshots"
 #define REMOTE_DIRECTORY "/remote"
 
-/* The user has named the pod's ServiceAccount. */
+/* This annotation records that the user specified the pod's ServiceAccount. */
 #define ANNOTATION_ACCOUNT MANIFEST_ANNOTATION_PREFIX "service-account"
 
-/* A temporary pod ends then, even if its user's connection still seems to be open. */
+/* A temporary pod is stopped after this time, even if the plugin's connection to it still appears to be open. */
 enum { TEMPORARY_SECONDS = 24 * 3600 };
 
 const struct keep_period_names keep_period_names[KEEP_PERIODS] = {
@@ -37,7 +37,10 @@ static const char *unless_empty(const char *text)
 	return str_is_empty(text) ? NULL : text;
 }
 
-/* Charts select their servers by name and instance alone. */
+/*
+ * Helm charts select their servers only by the name and instance labels, so jobs for such servers use a different name
+ * label.
+ */
 cJSON *snapshot_pod_labels(const struct schedule_settings *settings)
 {
 	cJSON *all = manifest_labels_of(settings->name);
@@ -48,7 +51,7 @@ cJSON *snapshot_pod_labels(const struct schedule_settings *settings)
 	return all;
 }
 
-/* Takes more. Returns list. */
+/* Adds the items of more whose names are not in list yet. Frees more, and returns list. */
 static cJSON *add_missing(cJSON *list, cJSON *more)
 {
 	JSON_FOR_EACH (item, more)
@@ -58,7 +61,7 @@ static cJSON *add_missing(cJSON *list, cJSON *more)
 	return list;
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 static cJSON *shell_command(cJSON *script)
@@ -93,7 +96,7 @@ static cJSON *variable_from_field(const char *name, const char *path)
 			   NULL);
 }
 
-/* Without a limit, Kubernetes gives the memory of the node. */
+/* If the container has no memory limit, Kubernetes sets the variable to the node's memory. */
 static cJSON *variable_of_memory(void)
 {
 	return json_object("name", json_string("MEMORY_KIB"),
@@ -108,7 +111,7 @@ static cJSON *variable_of_holds(int64_t max_holds)
 		       max_holds == SCHEDULE_HOLDS_UNLIMITED ? json_string("all") : json_stringf("%lld", (long long)max_holds));
 }
 
-/* Takes script, environment and mounts. */
+/* This function takes ownership of script, environment and mounts. */
 static cJSON *container(const struct schedule_settings *settings, const char *name, const char *image, cJSON *script,
 			cJSON *environment, cJSON *mounts)
 {
@@ -172,7 +175,10 @@ static cJSON *upload_container(const struct schedule_settings *settings)
 	return json;
 }
 
-/* One key of a Secret. Without fsGroup, the pod's user is not in the file's group. */
+/*
+ * Returns a volume with one key of a Secret. The file mode is restricted only if the pod has an fsGroup, because
+ * otherwise the pod's user is not in the file's group.
+ */
 static cJSON *secret_volume(const struct schedule_settings *settings, const char *name, const char *secret, const char *key)
 {
 	bool has_group = manifest_is_ours(settings->set) || json_at(settings->set, "spec.template.spec.securityContext.fsGroup");
@@ -187,7 +193,10 @@ static cJSON *secret_volume(const struct schedule_settings *settings, const char
 		NULL);
 }
 
-/* The remote's Secret is optional as a volume, so that a missing one shows in the pod's status, because of envFrom. */
+/*
+ * The volume for the remote storage's Secret is optional. If the Secret is missing, envFrom then fails instead of the
+ * mount, and that error appears in the pod's status.
+ */
 static cJSON *volumes(const struct schedule_settings *settings, const char *remote_secret)
 {
 	_cleanup_json_ cJSON *values = values_of(settings->set);
@@ -210,7 +219,7 @@ static cJSON *volumes(const struct schedule_settings *settings, const char *remo
 					    NULL) : NULL);
 }
 
-/* Azure gives a pod the identity of its ServiceAccount only if it has that label. */
+/* Azure gives a pod the identity of its ServiceAccount only if the pod has the label azure.workload.identity/use. */
 static cJSON *plain_template(const struct schedule_settings *settings)
 {
 	const bool uploads = !str_is_empty(settings->remote.path);
@@ -292,7 +301,10 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 	return settings;
 }
 
-/* Without the job's claim, token, and the files for other uses; volumes that users have added stay. */
+/*
+ * Returns a copy of a list of volumes or mounts, without the job's PVC, token, TLS files and remote settings. The entry
+ * named by volume is kept, and so are the volumes that users have added.
+ */
 static cJSON *only_for(const cJSON *list, const char *volume)
 {
 	static const char *const of_job[] = { "snapshots", "tls", "token", "remote", NULL };
@@ -325,7 +337,10 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	                              snapshot_script_content, uses[use].script, uses[use].second_script);
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
 
-	/* The list shows what the schedule's jobs hold, and the jobs of earlier releases have no limit. */
+	/*
+	 * A listing must show the same held snapshots as the schedule's jobs. Jobs from earlier releases do not set
+	 * this variable, and have no limit on holds.
+	 */
 	environment = add_missing(environment, json_array(variable_of_holds(SCHEDULE_HOLDS_UNLIMITED)));
 	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));
 	json_set(only, "command", shell_command(json_string("eval \"$" SNAPSHOT_POD_SCRIPTS "\"; wait_while_held")));

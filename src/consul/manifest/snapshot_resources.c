@@ -5,7 +5,10 @@
 #include "kube/objects/quota.h"
 #include "util/json.h"
 
-/* The highest request; and the limit if a quota demands one, and the servers have none. */
+/*
+ * For each resource, request is the highest amount to request. limit is used if a quota requires a limit and the
+ * servers have none.
+ */
 static const struct resource {
 	const char *name, *request, *limit;
 } resources[] = { { "cpu", "100m", "1" }, { "memory", "256Mi", "1Gi" } };
@@ -19,7 +22,10 @@ static bool range_has(const cJSON *ranges, const char *rule, const char *name)
 	return false;
 }
 
-/* In a quota, "cpu" means "requests.cpu". */
+/*
+ * Returns true if a quota requires this request or limit, and no LimitRange provides a default for it. In a quota,
+ * "cpu" means "requests.cpu".
+ */
 static bool is_demanded(const cJSON *quotas, const cJSON *ranges, bool as_limit, const char *name)
 {
 	_cleanup_free_ char *key = xasprintf("%s.%s", as_limit ? "limits" : "requests", name);
@@ -33,8 +39,10 @@ static bool is_demanded(const cJSON *quotas, const cJSON *ranges, bool as_limit,
 	return false;
 }
 
-/* A LimitRange has admitted the servers' request, and may refuse a lower one. Without a request, the limit is
- * requested. */
+/*
+ * If a LimitRange has a minimum or a maximum ratio, use the servers' request, because it is known to be admitted and a
+ * lower request might be rejected. If the servers have no request, Kubernetes uses their limit as the request.
+ */
 static const char *request_for(const struct resource *resource, const char *of_servers, const char *limit,
                                const cJSON *ranges)
 {

@@ -1,4 +1,4 @@
-/* The StatefulSet of include/consul/manifest/manifest.h: the servers themselves. */
+/* This file renders the StatefulSet of the servers, for include/consul/manifest/manifest.h. */
 #include "consul/manifest/manifest.h"
 
 #include <zlib.h>
@@ -15,21 +15,23 @@
 #define LICENSE_DIRECTORY "/consul/license"
 #define LICENSE_VOLUME    "license"
 
-/* The readiness probe of every release begins with one of these texts. */
+/* In every release, the script of the readiness probe starts with one of these strings. */
 #define PROBE_BEGINNING      "address=$POD_IP:8300\n"
 #define PROBE_BEGINNING_NODE "address=$" HOST_PORTS_ADDRESS_VARIABLE ":"
 
 /*
- * Ready means that the server serves: it leads, or it reaches a leader that has this very address as a voter. (An entry
- * of the same node with an earlier address does not count, nor does its name, which may be unknown.) So a rollout and a
- * drain wait for the voter, and clients are not sent to a server that is cut off. A leader votes, whatever address raft
- * has of it: it does not correct its own while there are fewer than three peers (tried on 1.8.7; Consul's
- * joinConsulServer). Without a leader nothing else is asked: Consul would hold the request, and log an error. The
- * script uses plain HTTP on the loopback.
+ * A server is ready if it is the leader, or if it can reach a leader that lists the server's current address as a
+ * voter. A Raft entry for the same node with an earlier address is not sufficient, and the node name is not used
+ * because it may be unknown. As a result, rollouts and node drains wait until the server votes, and clients are not
+ * sent to an isolated server. A leader is a voter whichever address Raft has stored for it, because a leader does not
+ * correct its own address while there are fewer than three peers (tested on 1.8.7; see Consul's joinConsulServer). If
+ * there is no leader, the script sends no further requests, because Consul would block them and log an error. The
+ * script uses plain HTTP on the loopback address.
  *
- * curl is in the official images. Elsewhere busybox' wget (without -T: Debian's static build of it crashes on that); it
- * takes a header on its command line only, so that with a token nc is used, and printf, which is a builtin of shells. A
- * token that Consul does not know yet is refused even if no token is needed: then the script asks without one.
+ * The official images contain curl. In other images, the script uses BusyBox wget, without -T because that option
+ * crashes Debian's static build. wget accepts a header only on its command line, so a request with a token is sent
+ * using nc and the shell builtin printf. Consul rejects a token that it does not know yet, even if no token is
+ * required, so the script then retries without a token.
  */
 static const char readiness_script[] =
     "api=http://127.0.0.1:8500/v1\n"
@@ -57,7 +59,7 @@ static const char readiness_script[] =
     "echo \"$address is not a voter of raft, or does not reach the leader\"\n"
     "exit 1\n";
 
-/* The script of an earlier release knows only the pod's address. */
+/* The script of an earlier release supports only the pod's address, so it is not used with host ports. */
 static cJSON *probe_script(const struct manifest_settings *settings)
 {
 	const struct host_ports ports = host_ports_of(settings->values);
@@ -71,7 +73,7 @@ static cJSON *probe_script(const struct manifest_settings *settings)
 	                    variable, ports.rpc, variable, variable, ports.rpc, readiness_script);
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 static cJSON *field_env(const char *name, const char *field)
@@ -104,9 +106,9 @@ static cJSON *readiness_probe(const struct manifest_settings *settings)
 }
 
 /*
- * consul itself is started, not the image's entry point, which wants to change owners as root. Its API listens on the
- * pod's address and on the loopback, in whichever family the pod has. (With TLS the plain one is on the loopback only:
- * "addresses" in the configuration, nothing here.)
+ * The container runs consul directly, because the image's entry point tries to change file owners as root. The API
+ * listens on the pod's address (IPv4 or IPv6) and on the loopback address. With TLS, the setting "addresses" in the
+ * configuration restricts plain HTTP to the loopback address.
  */
 static cJSON *container(const struct manifest_settings *settings)
 {
@@ -164,7 +166,7 @@ static cJSON *projected(const char *kind, const struct manifest_settings *settin
 		NULL);
 }
 
-/* What the pod's own template says. */
+/* Returns the volume source that exposes the configuration in the pod's own annotations as files. */
 static cJSON *own_configuration(const struct manifest_settings *settings)
 {
 	return json_object(
@@ -175,7 +177,9 @@ static cJSON *own_configuration(const struct manifest_settings *settings)
 		NULL);
 }
 
-/* Configuration and keys side by side in one directory, which consul reads as a whole. */
+/*
+ * This volume puts the configuration files and the secret keys in one directory, which Consul reads with -config-dir.
+ */
 static cJSON *config_volume(const struct manifest_settings *settings)
 {
 	return json_object(
@@ -195,7 +199,10 @@ static cJSON *config_volume(const struct manifest_settings *settings)
 		NULL);
 }
 
-/* As a whole: its three files change together, and a server that presents the new certificate has the new bundle. */
+/*
+ * The whole Secret is mounted, so that its three files change together. A server that presents a new certificate
+ * therefore also has the new CA bundle.
+ */
 static cJSON *tls_volume(const struct manifest_settings *settings)
 {
 	if (settings->tls == MANIFEST_TLS_OFF)
@@ -207,7 +214,9 @@ static cJSON *tls_volume(const struct manifest_settings *settings)
 			   NULL);
 }
 
-/* The probe's header; optional, so that it may come later. */
+/*
+ * This volume contains the token header for the readiness probe. It is optional, so that the token can be added later.
+ */
 static cJSON *acl_volume(const struct manifest_settings *settings)
 {
 	if (!settings->acls)
@@ -243,7 +252,10 @@ static cJSON *apart(const struct manifest_settings *settings, const char *topolo
 		NULL);
 }
 
-/* Rather two servers on one node than one server too few: a preference. */
+/*
+ * The anti-affinity is only a preference, because two servers on one node are better than a server that cannot be
+ * scheduled.
+ */
 static cJSON *affinity(const struct manifest_settings *settings)
 {
 	return json_object(
@@ -255,7 +267,10 @@ static cJSON *affinity(const struct manifest_settings *settings)
 		NULL);
 }
 
-/* The affinity alone may prefer an idle node in a zone that has a server to a busy one in a zone without. */
+/*
+ * With only the anti-affinity, the scheduler might prefer an idle node in a zone that already has a server to a busy
+ * node in a zone that has none.
+ */
 static cJSON *spread_over(const struct manifest_settings *settings, const char *topology)
 {
 	return json_object("maxSkew", json_int(1),
@@ -303,9 +318,9 @@ static cJSON *pod_template(const struct manifest_settings *settings)
 }
 
 /*
- * Parallel: the first election needs all servers at the same time, and a server is ready only after it. A rolling update
- * by Kubernetes goes from the highest ordinal down, and may not wait for a lower pod that is down. So deploy replaces
- * the pods itself, with OnDelete.
+ * podManagementPolicy is "Parallel" because the first election needs all servers at the same time, and no server is
+ * ready before that election. A Kubernetes rolling update starts at the highest ordinal, and might not wait for a lower
+ * pod that is down. deploy therefore replaces the pods itself, using the OnDelete strategy.
  */
 cJSON *manifest_statefulset(const struct manifest_settings *settings)
 {
@@ -337,8 +352,8 @@ cJSON *manifest_statefulset(const struct manifest_settings *settings)
 /* clang-format on */
 
 /*
- * Unchanged, with the status and the defaults of the claim templates: server-side apply treats that list as one value,
- * and any difference is a conflict with its first manager.
+ * The PVC templates are copied unchanged, including their status and defaults. Server-side apply treats that list as a
+ * single value, so any difference would conflict with its original field manager.
  */
 void manifest_keep_immutable(cJSON *set, const cJSON *live)
 {
@@ -352,7 +367,10 @@ void manifest_keep_immutable(cJSON *set, const cJSON *live)
 	manifest_complete(set);
 }
 
-/* null takes away what Kubernetes has put there by default, and does not accept beside OnDelete. */
+/*
+ * Setting rollingUpdate to null removes the default value that Kubernetes has added, which is invalid together with
+ * OnDelete.
+ */
 void manifest_set_rolling(cJSON *set, bool rolling)
 {
 	cJSON *strategy = json_object("type", json_string(rolling ? "RollingUpdate" : "OnDelete"), NULL);
@@ -414,7 +432,9 @@ void manifest_complete(cJSON *object)
 	complete_claims(spec);
 }
 
-/* "registry:5000/hashicorp/consul:1.8.7@sha256:…" -> is "consul…" what is between the last slash and the tag? */
+/*
+ * Returns true if the last path component starts with "consul", as in "registry:5000/hashicorp/consul:1.8.7@sha256:…".
+ */
 static bool is_consul_image(const char *image)
 {
 	const char *slash = image ? strrchr(image, '/') : NULL;
@@ -452,11 +472,13 @@ static const char *probe_of(const cJSON *set)
 	return NULL;
 }
 
-/* A script that a user has edited is the user's, and stays. */
+/* A script that a user has edited matches no checksum, so it is preserved as the user's own setting. */
 const char *manifest_earlier_probe(const cJSON *set)
 {
-	/* CRC-32 of the scripts that trusted the server's own list of peers: the usual one, and that for default policy
-	 * allow. */
+	/*
+	 * These are the CRC-32 checksums of the earlier scripts, which trusted the server's own list of peers: the
+	 * standard script, and the script for the default policy "allow".
+	 */
 	static const unsigned long released[] = { 0x44fb7f60, 0xf3cf704f };
 	const char *script = probe_of(set);
 

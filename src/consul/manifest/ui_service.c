@@ -6,14 +6,14 @@
 #include "util/json.h"
 
 /*
- * The default range of node ports. The API server does not check the range in a dry run, so a port outside the range
- * would fail only after other objects have been written.
+ * This is the default range of node ports. The API server does not check the range in a dry run, so a port outside the
+ * range would fail only after other objects have been written.
  */
 enum { NODE_PORT_MIN = 30000, NODE_PORT_MAX = 32767 };
 
 enum { SHOWN_BYTES = 128 };
 
-/* ingress-nginx ignores the name and the appProtocol of a Service's port. */
+/* This annotation is needed because ingress-nginx ignores the name and the appProtocol of a Service's port. */
 #define NGINX_BACKEND_PROTOCOL "nginx.ingress.kubernetes.io/backend-protocol"
 
 static const struct values_field tls_fields[] = {
@@ -78,8 +78,8 @@ void ui_service_check(const cJSON *values, struct strv *problems)
 /* ------------------------------------------------------------------------------------------------- objects */
 
 /*
- * While TLS is enabled or disabled, servers of two neighboring modes run together. Switching ports in the middle of
- * that change selects a port that the servers of both modes have.
+ * While TLS is being enabled or disabled, servers in two adjacent TLS modes run together. The Service switches ports in
+ * the middle of that transition, so that it always uses a port that is open in both modes.
  */
 static bool uses_https(const struct manifest_settings *settings)
 {
@@ -110,7 +110,7 @@ static cJSON *ingress_metadata(const struct manifest_settings *settings, const c
 	return metadata(settings, annotations);
 }
 
-/* Builders are laid out as the YAML they become. */
+/* The functions below are formatted to resemble the YAML that they produce. */
 /* clang-format off */
 
 static cJSON *service(const struct manifest_settings *settings, const cJSON *ui)

@@ -13,7 +13,7 @@
 
 /* --------------------------------------------------------------------------------------- the two forms */
 
-/* `a = "b: c"` is YAML, too, but its key is no name. */
+/* HCL such as `a = "b: c"` also parses as YAML, so the first key must also look like a name. */
 static bool is_yaml(const char *text)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;
@@ -68,7 +68,7 @@ bool user_config_is_same(const cJSON *a, const cJSON *b)
 	return cJSON_Compare(left, right, true);
 }
 
-/* Consul does not tell upper case from lower case in keys, and takes a list of one object for the object. */
+/* Consul ignores the case of keys, and treats a list that contains one object as that object. */
 static const cJSON *find(const cJSON *keys, const char *path)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
@@ -95,9 +95,12 @@ int64_t user_config_rejoin_age_max_s(const cJSON *extra)
 	return cJSON_IsString(setting) && clock_parse_timeout(setting->valuestring, &ms, &err) == 0 ? ms / 1000 : 0;
 }
 
-/* ------------------------------------------------------------------------------- what may be added */
+/* ----------------------------------------------------------------------------------- allowed settings */
 
-/* By path: what deploy sets or relies on, and what to use instead; NULL: it cannot be changed. "*" is any block. */
+/*
+ * deploy sets or relies on these keys, so users cannot set them. `instead` is the option to use, or NULL if the key
+ * cannot be changed. In a path, "*" matches any block.
+ */
 static const struct {
 	const char *path;
 	const char *instead;
@@ -176,7 +179,7 @@ static const struct {
 	{ "verify_server_hostname", "--tls or --no-tls" },
 };
 
-/* What is wrong with the settings: keys in quotes, each with the option to use instead. */
+/* This struct lists the rejected keys, in quotes. Each reserved key is followed by the option to use instead. */
 struct refusals {
 	struct strv reserved;
 	struct strv secrets;
@@ -198,7 +201,7 @@ static bool matches(const char *path, const char *pattern)
 	return strncasecmp(path, pattern, (size_t)(star - pattern)) == 0 && ends_with_nocase(path, star + 1);
 }
 
-/* Whether deploy sets the key at path; adds it then. */
+/* If deploy manages the key at path, adds the key to refusals and returns true. */
 static bool is_reserved(const char *path, struct refusals *refusals)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++) {
@@ -213,7 +216,9 @@ static bool is_reserved(const char *path, struct refusals *refusals)
 	return false;
 }
 
-/* Tokens of services, checks and watches; of Circonus; a Vault's. To find servers by a provider takes its credentials.
+/*
+ * Returns true if the setting contains a secret, such as a token for a service, a check, a watch, Circonus or Vault.
+ * Cloud auto-join ("provider=") is also rejected, because it needs the provider's credentials.
  */
 static bool holds_secret(const char *path, const cJSON *item)
 {
@@ -228,8 +233,8 @@ static bool holds_secret(const char *path, const cJSON *item)
 }
 
 /*
- * Checks everything in json, whose path is that (NULL: the whole). Consul does not tell upper case from lower case in
- * keys, and takes a list of one object for the object.
+ * Recursively checks json, which is the setting at path, or all settings if path is NULL. Consul ignores the case of
+ * keys, and treats a list that contains one object as that object.
  */
 static void check_added(const char *path, const cJSON *json, struct refusals *refusals)
 {
@@ -284,7 +289,7 @@ int user_config_check(const cJSON *extra, struct err *err)
 
 #define BACKEND "raft_logstore.backend"
 
-/* As a message names it; a new string. */
+/* Returns the name of the log store for use in a message, as a new string. */
 static char *backend_of(const cJSON *extra)
 {
 	_cleanup_json_ cJSON *backend = user_config_at(extra, BACKEND);
@@ -295,8 +300,9 @@ static char *backend_of(const cJSON *extra)
 }
 
 /*
- * Source: setupRaft in Consul's agent/consul/server.go; its documentation, "Revert storage backend to BoltDB from WAL".
- * What the default is depends on the version that first wrote each server's data, so it differs from both names.
+ * The default log store depends on the version that first wrote each server's data, so the default is treated as
+ * different from both explicit backends. Sources: setupRaft in Consul's agent/consul/server.go; its documentation,
+ * "Revert storage backend to BoltDB from WAL".
  */
 int user_config_check_backend(const cJSON *before, const cJSON *extra, struct err *err)
 {

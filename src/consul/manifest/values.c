@@ -1,4 +1,4 @@
-/* Reads and checks a values file. */
+/* This file parses and validates a values file. */
 #include "consul/manifest/values.h"
 
 #include <inttypes.h>
@@ -16,7 +16,7 @@
 #include "util/mem.h"
 #include "util/yaml.h"
 
-/* Most problems in one error. */
+/* One error lists at most this many problems. */
 #define PROBLEMS_SHOWN ((size_t)8)
 
 #define PORT_NAME_MAX ((size_t)15)
@@ -30,14 +30,14 @@ static char *path_of(const char *above, const char *key)
 	return *above ? xasprintf("%s.%s", above, shown) : xstrdup(shown);
 }
 
-/* What is wrong with the keys of a file. */
+/* This struct collects the problems that are found in the keys of a values file. */
 struct problems {
 	struct strv *list;
-	const char *text; /* of the file */
+	const char *text; /* the contents of the file */
 	size_t length;
 };
 
-/* With the line of the key at this path, if the file has it. path may be NULL. */
+/* Adds a problem, with the line number of the key at path if the file contains that key. path may be NULL. */
 __attribute__((format(printf, 3, 4))) static void add_problem(struct problems *problems, const char *path,
                                                               const char *format, ...)
 {
@@ -78,7 +78,7 @@ static bool is_quantity(const char *text)
 	return whole + fraction > 0 && str_is_one_of(text + whole + fraction, units);
 }
 
-/* A number becomes the string that Kubernetes has. */
+/* Validates a quantity. A number is converted to a string, because Kubernetes stores quantities as strings. */
 static void check_quantity(cJSON **value, const char *path, struct problems *problems)
 {
 	if (cJSON_IsNumber(*value)) {
@@ -92,7 +92,7 @@ static void check_quantity(cJSON **value, const char *path, struct problems *pro
 		add_problem(problems, path, "\"%s\" must be a quantity, such as 500m or 1Gi", path);
 }
 
-/* Kubernetes' IANA_SVC_NAME. */
+/* Returns true if name is a valid IANA_SVC_NAME, as defined by Kubernetes. */
 static bool is_port_name(const char *name)
 {
 	const size_t length = strlen(name);
@@ -133,7 +133,7 @@ static void check_text(const struct values_field *field, const cJSON *value, con
 	add_problem(problems, path, "\"%s\" must be %s", path, list);
 }
 
-/* Returns the settings, or what is to replace them. */
+/* Validates the Consul settings. Returns value, or a new item that the caller must put in its place. */
 static cJSON *check_settings(cJSON *value, const char *path, struct problems *problems)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -152,7 +152,10 @@ static cJSON *check_settings(cJSON *value, const char *path, struct problems *pr
 	return extra;
 }
 
-/* Returns what is to replace it: its text for the option. A flag or a number may be in quotes. */
+/*
+ * Validates the value of an option. Returns value, or a new string item that the caller must put in its place. A flag
+ * or a number may be in quotes.
+ */
 static cJSON *check_option(const struct option *option, cJSON *value, const char *path, struct problems *problems)
 {
 	_cleanup_json_ cJSON *plain =
@@ -205,7 +208,7 @@ static void check_entries(enum values_kind kind, cJSON *object, const char *path
 	}
 }
 
-/* One value, or one item of a list. Returns it, or what is to replace it. */
+/* Validates one value, or one item of a list. Returns value, or a new item that the caller must put in its place. */
 static cJSON *check_value(const struct values_field *field, cJSON *value, const char *path, struct problems *problems)
 {
 	switch (field->kind) {
@@ -296,7 +299,7 @@ static void check_object(const struct values_field *of, cJSON *object, const cha
 	}
 }
 
-/* ------------------------------------------------------------------- what deploy has there itself */
+/* ------------------------------------------------------------------- conflicts with deploy's own entries */
 
 static bool has_item(const cJSON *list, const char *key, const char *value)
 {
@@ -306,7 +309,9 @@ static bool has_item(const cJSON *list, const char *key, const char *value)
 	return false;
 }
 
-/* Items of a list that are told apart by key: none that deploy has, and none twice. */
+/*
+ * Checks a list whose items are identified by key. Reports duplicate items, and items that deploy already sets (own).
+ */
 static void check_items(const cJSON *values, const char *list, const char *key, const cJSON *own, struct strv *problems)
 {
 	_cleanup_strv_ struct strv seen = STRV_INIT;
@@ -332,7 +337,7 @@ static void check_labels(const cJSON *labels, const char *path, struct strv *pro
 			strv_addf(problems, "%s: \"%s\" is set by deploy", path, item->string);
 }
 
-/* All users who can read pods and StatefulSets can read the values. */
+/* Rejects secrets in environment variables, because anyone who can read pods and StatefulSets can read the values. */
 static void check_secrets(const cJSON *values, struct strv *problems)
 {
 	static const char *const ends[] = { "TOKEN", "SECRET", "PASSWORD", "LICENSE" };
@@ -349,7 +354,10 @@ static void check_secrets(const cJSON *values, struct strv *problems)
 	}
 }
 
-/* A cluster with everything has all entries that deploy may need. */
+/*
+ * Checks that the values do not conflict with entries that deploy sets. It renders a cluster with every feature
+ * enabled, in order to find all entries that deploy might need.
+ */
 static void check_own(const cJSON *values, struct strv *problems)
 {
 	const struct manifest_settings everything = {
@@ -446,7 +454,10 @@ static int check_keys(cJSON *file, const struct values_options *options, const c
 	return problems.count > 0 ? fail(&problems, err) : 0;
 }
 
-/* Takes the keys of options out of the file. */
+/*
+ * Removes the keys that correspond to options from the file, and returns them as a new object, or NULL if there are
+ * none.
+ */
 static cJSON *take_keys(cJSON *file)
 {
 	cJSON *keys = NULL, *next;
@@ -459,7 +470,7 @@ static cJSON *take_keys(cJSON *file)
 			continue;
 		if (!keys)
 			keys = cJSON_CreateObject();
-		/* An item keeps its key. */
+		/* cJSON_AddItemToArray also works for an object, because the item keeps its key. */
 		cJSON_AddItemToArray(keys, cJSON_DetachItemViaPointer(file, item));
 	}
 	return keys;
@@ -484,7 +495,10 @@ static int check(const cJSON *values, struct err *err)
 	return 0;
 }
 
-/* A key that the values of HashiCorp's or Bitnami's chart have, and ours have not. NULL: none. */
+/*
+ * Returns a key that is valid for HashiCorp's or Bitnami's Helm chart but not for deploy, or NULL if the values contain
+ * no such key.
+ */
 static const char *key_of_chart(const cJSON *values)
 {
 	static const char *const keys[] = { "global",      "server",      "client",          "connectInject",

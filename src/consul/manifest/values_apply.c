@@ -1,4 +1,4 @@
-/* What values do to the objects, and how they replace earlier values. */
+/* This file applies values to the rendered objects, and determines how new values replace earlier values. */
 #include "consul/manifest/values.h"
 
 #include "consul/manifest/manifest.h"
@@ -7,7 +7,10 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-/* The object or list under key, which is made if there is none. */
+/*
+ * Returns the object or array under key. If the key is missing, adds `empty` under that key and returns it. Takes
+ * ownership of `empty`.
+ */
 static cJSON *part(cJSON *object, const char *key, cJSON *empty)
 {
 	cJSON *present = json_member(object, key);
@@ -20,7 +23,7 @@ static cJSON *part(cJSON *object, const char *key, cJSON *empty)
 	return present;
 }
 
-/* An entry with null removes that key. */
+/* An entry whose value is null removes that key from the target. */
 static void add_entries(cJSON *object, const char *key, const cJSON *entries)
 {
 	cJSON *target = entries ? part(object, key, cJSON_CreateObject()) : NULL;
@@ -68,7 +71,10 @@ static bool applies_to(const struct setting *setting, enum setting_target target
 	return (setting->targets & target) && setting->merge != SETTING_CUSTOM;
 }
 
-/* A constraint without a selector would count no pods. */
+/*
+ * Adds the servers' selector to each constraint that has none, because a constraint without a selector would match no
+ * pods.
+ */
 static void select_servers(cJSON *constraints, const cJSON *selector)
 {
 	cJSON *constraint;
@@ -177,9 +183,9 @@ void values_add(const cJSON *values, const char *name, cJSON *object)
 	}
 }
 
-/* ------------------------------------------------------------------------------- values after values */
+/* --------------------------------------------------------------------------- replacing earlier values */
 
-/* Removes from target what before has and now has not. */
+/* Removes from target the keys that are in `before` but not in `now`. */
 static void take_back(cJSON *target, const cJSON *before, const cJSON *now)
 {
 	JSON_FOR_EACH (item, before) {
@@ -220,7 +226,7 @@ cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live
 	return cJSON_IsString(given) && cJSON_Compare(config, now, true) ? cJSON_Duplicate(given, true) : TAKE(config);
 }
 
-/* What tells an item of a list from the others; NULL: nothing does. */
+/* Returns the string that identifies a list item, or NULL if the item has no such string. */
 static const char *label_of(const cJSON *item)
 {
 	static const char *const keys[] = { "name", "mountPath", "topologyKey", "key" };
@@ -264,7 +270,7 @@ static void list_removed(const char *path, const cJSON *before, const cJSON *now
 	}
 }
 
-/* A copy in which "config" is an object. */
+/* Returns a copy of the values in which "config" is an object, even if it was HCL. */
 static cJSON *with_keys(const cJSON *values)
 {
 	cJSON *copy = cJSON_Duplicate(values, true);

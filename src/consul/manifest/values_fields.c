@@ -1,4 +1,4 @@
-/* The nested types of the values file. Source: Kubernetes API reference, core/v1 (1.20 to 1.34). */
+/* This file defines the nested types of the values file. Source: Kubernetes API reference, core/v1 (1.20 to 1.34). */
 #include "consul/manifest/values_fields.h"
 
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* The JSON schema of a values file. */
+/* This file generates the JSON schema of the values file. */
 #include "consul/manifest/values.h"
 
 #include "util/json.h"

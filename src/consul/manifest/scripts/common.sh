@@ -1,23 +1,26 @@
 # shellcheck shell=sh
-# What all scripts for snapshots share. They only define functions, and get their settings from the environment
-# (consul/manifest/snapshot_pod.h). Kubernetes turns two dollar signs into one, so the scripts have no such pair.
+# This file contains the functions that all snapshot scripts share. The scripts only define functions, and read their
+# settings from the environment (consul/manifest/snapshot_pod.h). They must not contain two consecutive dollar signs,
+# because Kubernetes replaces such a pair with one dollar sign.
 set -eu
 export LC_ALL=C
 
-# health quotes MESSAGE_FILE, the container's termination message.
+# Exits with an error. The message is also written to MESSAGE_FILE, the container's termination message, which `health`
+# shows.
 fail() {
 	printf %s "$*" | tr '\n' ' ' >"$MESSAGE_FILE"
 	echo "error: $*" >&2
 	exit 1
 }
 
-# The last container of a job puts the warnings into its termination message.
+# Prints and records a warning. The job's last container adds the warnings to its termination message.
 warn() { echo "warning: $*" | tee -a "$TMPDIR/warnings"; }
 
-# Jobs and temporary pods can run at the same time, so each temporary name in a PVC or a remote contains such an ID.
+# Prints a random ID. Jobs and temporary pods can run at the same time, so every temporary file name in a PVC or in
+# remote storage contains such an ID.
 random_id() { head -c 2048 /dev/urandom | tr -cd 0-9a-f | cut -c 1-16; }
 
-# A job runs for at most 30 minutes. Temporary files from before this time, in seconds since 1970, are abandoned.
+# Prints a Unix time. Temporary files older than that time are abandoned, because a job runs for at most 30 minutes.
 abandoned_before() { echo $(($(date +%s) - 3600)); }
 
 name_time() { date -u -d "@$1" +%Y-%m-%dT%H%M%SZ; } # SECONDS

@@ -1,17 +1,20 @@
 # shellcheck shell=sh
-# The throwaway server into which a snapshot is restored. It listens on the pod's loopback address, and joins nothing.
+# These functions run the temporary Consul server for a test restore. The server listens only on the pod's loopback
+# address, and joins no cluster.
 rehearsal=$TMPDIR/rehearsal
 
-# The consul command for that server. The environment of a job leads to the real cluster, so none of it is passed on.
+# Runs the consul command against the temporary server. The job's environment is not passed on, because it points to the
+# real cluster.
 throwaway() { env -i PATH="$PATH" TMPDIR="$TMPDIR" CONSUL_HTTP_ADDR="127.0.0.1:$REHEARSAL_PORT" consul "$@"; }
 
-# Leaves out what this version of Consul does not know.
+# Adds a configuration file, unless this version of Consul rejects its settings.
 optional_settings() { # NAME JSON
 	echo "$2" >"$rehearsal/config/$1.json"
 	throwaway validate "$rehearsal/config" >/dev/null 2>&1 || rm "$rehearsal/config/$1.json"
 }
 
-# With the mesh or peering, a leader would connect to the Vault and the peers that the restored data names.
+# The service mesh and peering are disabled, because the leader would otherwise connect to the Vault and the peer
+# clusters that are configured in the restored data.
 start_server() {
 	mkdir -p "$rehearsal/config"
 	cat >"$rehearsal/config/base.json" <<-END
@@ -41,7 +44,7 @@ start_server() {
 
 stop_server() { kill -9 "$(cat "$rehearsal/pid")"; }
 
-# Why the server has ended; nothing if it runs.
+# Prints the reason why the server has exited, or nothing if it is still running.
 last_words() {
 	[ -e "$rehearsal/status" ] || sleep 2
 	[ -e "$rehearsal/status" ] || return 0
@@ -55,5 +58,6 @@ last_words() {
 
 peak_memory_kib() { sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$(cat "$rehearsal/pid")/status"; }
 
-# Each minute a leader removes the nodes that gossip does not have, with their services, sessions and ephemeral keys.
+# Prints a log line if the server has started to deregister nodes. Once a minute, a leader removes the nodes that are
+# not gossip members, together with their services, sessions and ephemeral keys.
 removed_nodes() { grep -m 1 'deregistering' "$rehearsal/log" || true; }

@@ -1,15 +1,16 @@
 # shellcheck shell=sh disable=SC2154
-# REMOTE, by rclone. The user's Secret may set each of these variables.
+# These functions access the remote storage REMOTE using rclone. The user's Secret can override each of these variables.
 : "${RCLONE_RETRIES:=1}" "${RCLONE_LOW_LEVEL_RETRIES:=3}" "${RCLONE_CONTIMEOUT:=15s}" "${RCLONE_TIMEOUT:=2m}"
 : "${RCLONE_CONFIG:=$REMOTE_SETTINGS/rclone.conf}" "${RCLONE_CACHE_DIR:=$TMPDIR/cache}"
 export RCLONE_RETRIES RCLONE_LOW_LEVEL_RETRIES RCLONE_CONTIMEOUT RCLONE_TIMEOUT RCLONE_CONFIG RCLONE_CACHE_DIR
 
-# Otherwise rclone would create the bucket, which most keys may not do.
+# Without these settings, rclone would try to create the bucket, which most credentials do not allow.
 : "${RCLONE_S3_NO_CHECK_BUCKET:=true}" "${RCLONE_GCS_NO_CHECK_BUCKET:=true}" "${RCLONE_AZUREBLOB_NO_CHECK_CONTAINER:=true}"
 export RCLONE_S3_NO_CHECK_BUCKET RCLONE_GCS_NO_CHECK_BUCKET RCLONE_AZUREBLOB_NO_CHECK_CONTAINER
 
-# A key that may only write cannot read a file's head after the upload; S3 checks the MD5 sum itself. A key for one folder
-# cannot ask whether that folder is a file. A bucket of Google Cloud with uniform access refuses an ACL for a file.
+# Write-only credentials cannot send a HEAD request after the upload, and S3 verifies the MD5 sum itself. Credentials
+# that are limited to one folder cannot check whether that folder is a file. A Google Cloud bucket with uniform access
+# rejects ACLs on individual files.
 : "${RCLONE_S3_NO_HEAD:=true}" "${RCLONE_S3_NO_HEAD_OBJECT:=true}" "${RCLONE_GCS_BUCKET_POLICY_ONLY:=true}"
 export RCLONE_S3_NO_HEAD RCLONE_S3_NO_HEAD_OBJECT RCLONE_GCS_BUCKET_POLICY_ONLY
 
@@ -25,7 +26,7 @@ remote() {
 	return $code
 }
 
-# The last entry in the log of a failed rclone as one line, without its time, the ids of requests, and filler.
+# Prints the last log entry of a failed rclone command as one line, without the timestamp, request IDs and boilerplate.
 remote_words() {
 	awk '/^[0-9\/]+ [0-9:]+ |^rclone was ended/ { entry = "" } /[A-Za-z]/ { entry = entry $0 " " } END { print entry }' "$TMPDIR/rclone.log" |
 		sed -E 's|^[0-9/]+ [0-9:]+ ([A-Z]+ ?: )?||; s/(RequestID|HostID): [^,]*, //g; s/ *(<\?xml.*)?$//
@@ -33,29 +34,33 @@ remote_words() {
 			s|[A-Z]+ https?://[^ ]+ RESPONSE|RESPONSE|'
 }
 
-# Object stores show a file only when it is whole. Elsewhere rclone uploads to NAME.*.partial, and renames that.
+# Object stores list a file only when it is complete. On other backends, rclone uploads to NAME.*.partial, and then
+# renames the file.
 upload() { remote copyto --no-check-dest "$1" "$folder$2" || fail "cannot upload: $(remote_words)"; } # FILE NAME
 
-# Exit code 3: the folder does not exist, as before the first upload, or with a mistyped bucket. Sets no_folder to rclone's words.
+# rclone exits with code 3 if the folder does not exist, for example before the first upload, or if the bucket name is
+# mistyped. In that case, this function sets no_folder to rclone's message.
 list_files() {
 	no_folder=
 	remote lsf --files-only --format sp --separator ' ' "$folder" >"$TMPDIR/listed" ||
 		{ [ $? = 3 ] && no_folder=$(remote_words); }
 }
 
-# By a filter, since rclone does not ask whether a path is a file.
+# The file is selected using a filter, because rclone is configured not to check whether a path is a file.
 read_file() { remote cat "$folder" --max-depth 1 --include "$@"; } # /NAME [OPTION...]
 
 read_remote() { read_file "/$1" || { remote_words >&2 && exit 1; }; } # NAME
 
-# Prints the time in the file like list_claim, and downloads only the start of the file.
+# Prints the time that is stored in the snapshot, in the same format as list_claim. Downloads only the start of the
+# file.
 read_remote_time() { # NAME
 	read_file "/$1" --count 8192 >"$TMPDIR/start" || fail "$(remote_words)"
 	echo "saved $1 $(read_meta "$TMPDIR/start" | time_in_id)"
 }
 
-# After list_files. With a wrong password rclone skips the names that it cannot decrypt, and succeeds. The name of the folder
-# may be encrypted, too; or no name is, and only the content tells.
+# Succeeds if the remote has files that cannot be decrypted. Call this after list_files. With a wrong password, rclone
+# skips the names that it cannot decrypt, and still succeeds. The folder's name might also be encrypted. If no names are
+# encrypted, only reading a file reveals the problem.
 has_unreadable_files() {
 	if grep -q undecryptable "$TMPDIR/rclone.log"; then
 		return 0
@@ -70,7 +75,7 @@ has_unreadable_files() {
 
 unreadable='the remote has files that cannot be decrypted: check the password'
 
-# The snapshots of each schedule are judged apart. A release and the limit of holds count only for the pod's own schedule.
+# The snapshots of each schedule are evaluated separately. RELEASED and MAX_HOLDS apply only to the pod's own schedule.
 list_remote() {
 	list_files || fail "$(remote_words)"
 	if has_unreadable_files; then
@@ -88,7 +93,7 @@ list_remote() {
 		done
 }
 
-# A listing that has failed may lack the proof of a loss, so no part of it is used.
+# A failed listing is discarded completely, because it might be missing the snapshot that proves a loss.
 list_before_upload() {
 	can_list=yes
 	if ! list_files; then
@@ -100,11 +105,13 @@ list_before_upload() {
 	fi
 }
 
-# Only files of this schedule: other clusters of the same name, or a lost one, may use the same folder.
+# Prints only the files of this schedule. Other clusters with the same name, including a lost cluster, might use the
+# same folder.
 remote_files() { grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}-$SERIES$name_end${1:-}" "$TMPDIR/listed" || true; } # [SUFFIX]
 
-# rclone has compared the checksums, if the remote has any. The new listing also shows retention what other jobs have done
-# during the upload. If it fails, the listing from before the upload is used.
+# Checks the size of the uploaded file. rclone has already compared the checksums, if the remote supports them. The new
+# listing also lets the retention logic see what other jobs did during the upload. If the listing fails, the listing
+# from before the upload is used.
 check_upload() {
 	[ -n "$can_list" ] || return 0
 	cp "$TMPDIR/listed" "$TMPDIR/listed-before"
@@ -117,7 +124,7 @@ check_upload() {
 	fail "the copy in the remote has $stored bytes instead of $bytes, and $outcome"
 }
 
-# A newer partial file may be the upload of another job.
+# Prints only old partial files, because a recent partial file might be another job's upload in progress.
 abandoned_uploads() {
 	remote_files '\.[0-9a-z]+\.partial' | awk -v limit="$CLUSTER-$(name_time "$(abandoned_before)")" '$2 < limit { print $2 }'
 }
@@ -135,7 +142,8 @@ prune_remote() {
 	sed 's/.*/removed & from the remote/' "$TMPDIR/surplus"
 }
 
-# The directory of the pod to which the remote leads, also through crypt or alias: rclone's log names each that it wraps.
+# Prints the directory in the pod that the remote points to, or nothing if the remote is not local. It follows crypt and
+# alias remotes, using rclone's log, which lists each wrapped remote.
 local_directory() {
 	{
 		printf '%s\n' "$folder"
@@ -148,7 +156,8 @@ local_directory() {
 
 in_pod='the remote leads to a directory of the pod, and is lost with it'
 
-# The Secret may have changed since the try. A volume that the user has added, such as one of NFS, outlives the pod.
+# This check is repeated in each job, because the Secret might have changed since try_remote ran. A volume that the user
+# has added, such as an NFS volume, is accepted because it outlives the pod.
 check_outside_pod() {
 	directory=$(local_directory)
 	[ -n "$directory" ] || return 0
@@ -157,7 +166,8 @@ check_outside_pod() {
 	esac
 }
 
-# Before a schedule is made. Credentials that may only add files also work. A locked bucket takes each name once.
+# Tests the remote before a schedule is created. Credentials that can only add files are accepted. The test file has a
+# random name, because a bucket with object locking accepts each name only once.
 try_remote() {
 	directory=$(local_directory) file=$CLUSTER-$SERIES-$(random_id).test
 	[ -z "$directory" ] || fail "$in_pod: $directory"

@@ -1,17 +1,20 @@
 # shellcheck shell=sh
-# Decides which snapshots stay, from their names alone (consul/backup/stored.h). Jobs and `snapshot list` both use it.
+# This script decides which snapshots to keep, based only on their names and sizes (consul/backup/stored.h). Both the
+# jobs and `snapshot list` use it.
 
-# Reads the lines "BYTES NAME" of one schedule in one place, and prints "BYTES NAME CLUSTER VERDICT [REASON]", oldest first.
-#   held     predates a loss, or belongs to another cluster
-#   keep     is needed beyond the limits: for example the newest snapshot, or the proof of a loss
-#   spare    is within the limits
-#   surplus  is beyond all limits
+# Reads lines of the form "BYTES NAME" for the snapshots of one schedule in one storage location. Prints "BYTES NAME
+# CLUSTER VERDICT [REASON]" for each snapshot, oldest first. A "loss" is a large drop in the number of keys, services or
+# tokens between snapshots, a large drop in size, or a decrease of the Raft index. The verdicts are:
+#   held     The snapshot predates a loss, or belongs to another cluster, and is protected from deletion.
+#   keep     The snapshot is needed regardless of the limits, for example as the newest one, or as proof of a loss.
+#   spare    The snapshot is within the retention limits.
+#   surplus  The snapshot is beyond all retention limits.
 # A REASON that starts with "over-limit" describes a loss that is not held because MAX_HOLDS other losses are held.
-# MAX_HOLDS is a number or "all". RELEASED is described at schedule_release_until in consul/backup/schedule.h.
+# MAX_HOLDS is a number or "all". For RELEASED, see schedule_release_until in consul/backup/schedule.h.
 #
-# NEW is the name of the job's own snapshot. PENDING means that NEW does not fit into the PVC. The output is then
-# "PRICE BYTES NAME VERDICT" for each file that may be removed to make room. Files with a lower price are removed first,
-# and the verdict is "held" for each file whose removal affects a hold.
+# NEW is the name of the job's own snapshot. PENDING means that NEW does not fit into the PVC. The output is then "PRICE
+# BYTES NAME VERDICT" for each file that may be removed to free space. Files with a lower price are removed first, and
+# the verdict is "held" for each file whose removal affects a hold.
 judge() { # [NEW [PENDING]]
 	sort -u -k 2 | awk -v new_name="${1:-}" -v pending="${2:-}" -v release="${RELEASED:-}" -v keeps_verified="${unproved:-}" \
 		-v held_file="${held_file:-/dev/null}" -v max_holds="${MAX_HOLDS:-4}" \
@@ -22,7 +25,7 @@ judge() { # [NEW [PENDING]]
 		return id
 	}
 
-	# Snapshots that share an ID are of one cluster.
+	# Snapshots that share a server ID belong to the same cluster.
 	function join(ids,    at, id, first) {
 		for (at = 1; at < length(ids); at += 6) {
 			id = root("c" substr(ids, at, 6))
@@ -49,7 +52,8 @@ judge() { # [NEW [PENDING]]
 
 	function is_released(file) { return time[file] <= released }
 
-	# Services and their login tokens come and go with pods, so more of them must be missing than of keys.
+	# Services and their login tokens are created and deleted with pods, so they need a larger drop than keys to be
+	# treated as a loss.
 	function is_loss(kind, before, after) {
 		if (kind == INDEX)
 			return after < before
@@ -69,8 +73,8 @@ judge() { # [NEW [PENDING]]
 			price[file] = at_price
 	}
 
-	# A loss has the files to hold (members), among them the best copy of the lost data. Losses of several kinds that the
-	# same snapshot reveals are one event, and need one hold.
+	# Each loss has a list of files to hold (members), which includes the best copy of the lost data. If the same
+	# snapshot reveals losses of several kinds, they form one event, and use one hold.
 	function add_loss(kind, event, before, after, why) {
 		losses++
 		loss_kind[losses] = kind
@@ -89,13 +93,13 @@ judge() { # [NEW [PENDING]]
 			members[loss] = members[loss] " " file
 	}
 
-	# The first snapshot after the loss stays as its proof: the hold must last when the data grows again. A job may have run
-	# in the middle of the loss, so the snapshot from before the decline is held, too.
+	# The first snapshot after a loss is kept as proof, so that the hold persists when the data grows again. A job
+	# might have run while the data was being lost, so the snapshot from before the decline started is also held.
 	function add_decline(after, kind,    file, top, loss) {
 		file = earlier[after]
 		while (file && !(is_counted(file, kind) && is_loss(kind, count[file, kind], count[after, kind])))
 			file = earlier[file]
-		# The names do not tell which of two snapshots from the same second came first.
+		# The names do not show which of two snapshots from the same second was saved first.
 		if (!file || (kind == INDEX && time[file] == time[after]))
 			return
 		top = file
@@ -112,8 +116,8 @@ judge() { # [NEW [PENDING]]
 		proof[loss] = after
 	}
 
-	# Compares each snapshot with the highest number since the last loss. What the cluster contained at the time of a release
-	# counts as well, because no snapshot may have recorded that the data was back.
+	# Compares each snapshot with the highest count since the last loss. The counts that were measured in the
+	# cluster when holds were released are included, because possibly no snapshot recorded that the data was back.
 	function find_losses(kind,    file, peak, is_past_release) {
 		peak = 0
 		for (file = 1; file <= NR; file++) {
@@ -137,7 +141,8 @@ judge() { # [NEW [PENDING]]
 		return sum + 0
 	}
 
-	# Each other cluster is one loss. Its best copy is the newest snapshot that has nearly as many records as its largest.
+	# Each other cluster is treated as one loss. Its best copy is its newest snapshot that has at least 90 percent
+	# of the records of its largest snapshot.
 	function add_foreign(file, id,    loss) {
 		foreign[file] = 1
 		if (!(id in loss_of_cluster))
@@ -150,7 +155,7 @@ judge() { # [NEW [PENDING]]
 			best_copy[loss] = file
 	}
 
-	# A name that does not tell its cluster counts as that of the next snapshot.
+	# A snapshot whose name has no cluster ID is assigned to the cluster of the next snapshot.
 	function find_other_clusters(    file, next_id, present) {
 		for (file = NR; file >= 1; file--) {
 			if (cluster[file] != "")
@@ -183,15 +188,15 @@ judge() { # [NEW [PENDING]]
 			is_near(loss_after[one], loss_after[other])
 	}
 
-	# The amount that was lost, divided by ten for each similar loss that is already held. Services and tokens count less than
-	# keys, because applications create most of them again.
+	# Returns the amount that was lost, divided by ten for each similar loss that is already held. Services and
+	# tokens weigh less than keys, because applications recreate most of them.
 	function weight(loss,    kind) {
 		kind = loss_kind[loss]
 		return (loss_before[loss] - loss_after[loss]) / (kind == KEYS || kind == SERVERS ? 1 : kind == BYTES ? 65536 : 10) * discount[loss]
 	}
 
-	# The largest loss of each kind comes first, so that services which come and go never displace lost keys. Among equal
-	# losses the newest comes first, and then the oldest.
+	# The largest loss of each kind ranks first, so that short-lived services never displace lost keys. Among equal
+	# losses, the newest ranks first, followed by the oldest.
 	function outranks(newer, older) {
 		if ((loss_kind[newer] in held_kinds) != (loss_kind[older] in held_kinds))
 			return loss_kind[older] in held_kinds
@@ -212,7 +217,7 @@ judge() { # [NEW [PENDING]]
 		}
 	}
 
-	# Ranks up to max_holds events, starting with 1 for the most important, which is that of main_loss.
+	# Ranks up to max_holds events. Rank 1 is the most important event, and main_loss is set to its loss.
 	function rank_losses(    loss, best) {
 		for (loss = 1; loss <= losses; loss++)
 			discount[loss] = 1
@@ -249,7 +254,7 @@ judge() { # [NEW [PENDING]]
 				reason[best_copy[loss]] = "over-limit " loss_reason[loss]
 	}
 
-	# Weeks begin on Monday. Years are counted from March, so that a leap day comes last.
+	# Weeks start on Monday. Years are counted from March, so that a leap day is the last day of its year.
 	function week_of(date,    year, month, days) {
 		year = substr(date, 1, 4) - (substr(date, 6, 2) + 0 < 3)
 		month = (substr(date, 6, 2) + 9) % 12
@@ -265,7 +270,8 @@ judge() { # [NEW [PENDING]]
 		return substr(time[file], 1, unit == "day" ? 10 : 7)
 	}
 
-	# The newest snapshot of each period that has one; and the oldest of all, while there are too few periods.
+	# Keeps the newest snapshot of each period that has a snapshot. If there are fewer periods than the limit, also
+	# keeps the oldest snapshot.
 	function keep_each(unit, left,    file, period) {
 		for (file = newest; file && left > 0; file = earlier[file]) {
 			if (period_of(file, unit) == period && earlier[file])
@@ -276,9 +282,9 @@ judge() { # [NEW [PENDING]]
 		}
 	}
 
-	# A full PVC always retains one snapshot, and a verified one. If there are holds, the best copy from before the main loss
-	# takes that role from the newest snapshot, so that holds need no additional room. Size is the only sign of a loss in
-	# names without numbers.
+	# Even a full PVC retains at least one snapshot, and one verified snapshot. If there are holds, the retained
+	# snapshot is the best copy from before the main loss instead of the newest snapshot, so that holds need no
+	# additional space. For names without record counts, the size is the only sign of a loss.
 	function keep_last_resorts(    file, has_newest, has_verified, has_larger, main_copy, last_price) {
 		main_copy = best_copy[main_loss]
 		last_price = HELD + holds
@@ -351,9 +357,9 @@ judge() { # [NEW [PENDING]]
 	}'
 }
 
-# The names with this verdict in the lines of judge.
+# Reads the output of judge, and prints the names that have this verdict.
 names_of() { awk -v wanted="$1" '$4 == wanted { print $2 }'; } # VERDICT
 
-# The end of a snapshot's name, after its time and series, for grep -E.
+# This pattern for grep -E matches the part of a snapshot's name after its time and series.
 # shellcheck disable=SC2034
 name_end='(\.k[0-9]*-s[0-9]*-t[0-9]*-i[0-9]*-c[0-9a-f]*)?(\.verified)?\.snap'

@@ -1,22 +1,26 @@
 # shellcheck shell=sh disable=SC2154
-# The first part of a job, in Consul's image: saves a snapshot to TMPDIR/saved, and proves it.
+# This is the first part of a job, which runs in Consul's image. It saves a snapshot to TMPDIR/saved, and verifies the
+# snapshot.
 [ -z "${AUTHORITY_PEM:-}" ] || echo "$AUTHORITY_PEM" >"$CONSUL_CACERT"
 new=$TMPDIR/new
 
-# Of the job's 30 minutes: until when it waits for a leader, and until when the rehearsal may run. The rest is for storing.
+# A job has 30 minutes. It waits for a leader until leader_minutes have passed, and the test restore can run until
+# rehearsal_minutes have passed. The remaining time is for storing the snapshot.
 started=$(hundredths) leader_minutes=20 rehearsal_minutes=24
 is_past() { [ $(($(hundredths) - started)) -ge $(($1 * 6000)) ]; } # MINUTES
 
-# Nothing if raft does not tell. SERVER_PORT is that of the pods, if the Service has another.
+# Prints the leader's HTTP address, or nothing if the Raft peers cannot be listed. SERVER_PORT is the pods' port, if the
+# Service uses a different port.
 leader_address() {
 	consul operator raft list-peers 2>/dev/null | while read -r _ _ address state _; do
 		[ "$state" != leader ] || echo "${CONSUL_HTTP_ADDR%%://*}://${address%:*}:${SERVER_PORT:-${CONSUL_HTTP_ADDR##*:}}"
 	done
 }
 
-# From the leader, if that can be reached: with TLS, a follower often loses the end of what it forwards (seen on 1.14.11).
-# After the servers have changed, raft takes no snapshot until it has applied another entry.
-# Servers that are away or have no leader are waited for. Other errors count, unless they came from the leader's own address.
+# Downloads the snapshot directly from the leader if possible, because with TLS, a follower often truncates a snapshot
+# that it forwards (observed on 1.14.11). After a change of servers, Raft cannot take a snapshot until it has applied
+# another entry. The function waits while the servers are unreachable or have no leader. Other errors count toward a
+# limit of five failures, unless the request was sent directly to the leader.
 download() {
 	host=${CONSUL_HTTP_ADDR#*://} failures=0 address=$(leader_address)
 	export CONSUL_TLS_SERVER_NAME="${CONSUL_TLS_SERVER_NAME:-${host%:*}}"
@@ -38,21 +42,24 @@ download() {
 	done
 }
 
-# The records of one type in the output of `consul snapshot inspect`. Before 1.9 it has no such lines.
+# Prints the number of records of one type, from the output of `consul snapshot inspect`. Before 1.9, that output has no
+# record counts.
 records() { sed -n "s/^ *$2  *\([0-9][0-9]*\) .*/\1/p" "$1" | grep . || echo 0; } # FILE TYPE
 
-# Keys go with a node only if a session holds them.
+# Succeeds if records of this type might be missing because the server has removed nodes. Keys are removed with a node
+# only if a session holds them.
 goes_with_nodes() { # TYPE
 	[ -n "$(removed_nodes)" ] && { [ "$1" = Register ] || { [ "$1" = KVS ] && [ "$(records "$new.records" Session)" -gt 0 ]; }; }
 }
 
-# Ends the rehearsal with the proof that the snapshot is bad. Its other failures say nothing about the snapshot.
+# Fails the test restore because the snapshot is proven to be invalid. Other failures of a test restore do not indicate
+# a problem with the snapshot.
 reject() {
 	: >"$TMPDIR/rejected"
 	fail "the snapshot does not verify: $*"
 }
 
-# A snapshot of the throwaway server shows what it has after the restore.
+# Saves a snapshot of the temporary server after the restore, and compares its record counts with the original snapshot.
 compare() {
 	said=$(throwaway snapshot save "$new.again" 2>&1) || fail "the restored data cannot be read: $said $(last_words)"
 	for file in "$new" "$new.again"; do
@@ -69,7 +76,7 @@ compare() {
 	done
 }
 
-# Sets kib, without starting a process.
+# Reads the field NAME from a file in /proc into the variable kib, without starting a process.
 read_kib() { # FILE NAME
 	while read -r label kib _; do
 		[ "$label" != "$2:" ] || return 0
@@ -77,8 +84,9 @@ read_kib() { # FILE NAME
 	false
 }
 
-# When a container runs out of memory, Kubernetes ends all its processes, and the snapshot would be lost with the pod. So the
-# server is stopped before that, also if the node runs short or the job's time ends. Prints why.
+# Stops the temporary server, and prints the reason, if the container or the node is about to run out of memory, or if
+# the job is running out of time. When a container runs out of memory, Kubernetes kills all of its processes, and the
+# snapshot would be lost with the pod.
 watch_server() { # KIB
 	read -r pid <"$rehearsal/pid"
 	while read_kib "/proc/$pid/status" RssAnon 2>/dev/null; do
@@ -97,7 +105,7 @@ watch_server() { # KIB
 	done
 }
 
-# After an upgrade of the servers, the job's Consul may be too old for their data.
+# After an upgrade of the servers, the job's version of Consul might be too old for their data.
 restore_and_compare() {
 	lacks_memory="the test restore needs more memory than the job's $((MEMORY_KIB / 1024)) MiB"
 	usable_kib=$((MEMORY_KIB * 9 / 10 - 32768)) data_bytes=$(meta_number "$new" Size)
@@ -143,7 +151,8 @@ save() {
 	seconds=$(saved_time "$new")
 	stem=$CLUSTER-$(name_time "${seconds:-$(date +%s)}")${SERIES:+-$SERIES} content=$(describe "$new")
 	[ "$VERIFY" = false ] || timed rehearsal rehearse
-	# The next container may have another user. No other pod sees this directory.
+	# The files must be readable by others, because the next container might run as a different user. No other pod
+	# can access this directory.
 	mkdir -m 755 "$TMPDIR/saved"
 	mv "$new" "$TMPDIR/saved/snapshot"
 	echo "$stem,$content,$mark,$unproved" >"$TMPDIR/saved/about"
@@ -152,7 +161,8 @@ save() {
 	chmod 666 "$TMPDIR/warnings"
 }
 
-# Before a schedule is made: its token does not exist yet.
+# Checks that the servers are reachable, before a schedule is created. No token is used, because the schedule's token
+# does not exist yet.
 try_servers() {
 	unset CONSUL_HTTP_TOKEN_FILE
 	said=$(consul catalog datacenters 2>&1) || { sleep 3 && said=$(consul catalog datacenters 2>&1); } ||

@@ -1,15 +1,17 @@
 # shellcheck shell=sh disable=SC2154
-# The last part of a job: puts the saved snapshot into CLAIM and REMOTE, either of which may be empty. Surplus snapshots are
-# removed only when the new one is in the remote. Another job may be using the same PVC and remote at the same time.
+# This is the last part of a job. It stores the saved snapshot in the PVC (CLAIM) and in remote storage (REMOTE), either
+# of which may be unset. Surplus snapshots are removed only after the new snapshot has been uploaded. Another job might
+# be using the same PVC and remote at the same time.
 saved=$TMPDIR/saved/snapshot
 
-# With any series, or none. A copy that a user has renamed is left out.
+# Prints the snapshots in the PVC, from any series or without a series. A copy that a user has renamed is omitted.
 claim_files() {
 	(cd "$CLAIM" && stat -c '%s %n' "$CLUSTER"-*.snap 2>/dev/null) |
 		grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}(-[0-9a-f]{8})?$name_end" || true
 }
 
-# Earlier releases named a file after the end of its download, so the lines "saved NAME SECONDS" give the time in each file.
+# The additional lines "saved NAME SECONDS" show the time that is stored in each file, because earlier releases named a
+# file after the time when its download finished.
 list_claim() {
 	ls "$CLAIM" >/dev/null
 	claim_files | judge
@@ -22,7 +24,8 @@ read_claim() { cat "$CLAIM/$1"; } # NAME
 
 free_kib() { df -Pk "$CLAIM" | awk 'END { print $4 }'; }
 
-# Prints "MODIFIED BYTES PATH" for the files that other jobs are writing or have left. Earlier releases wrote to .part.
+# Prints "MODIFIED BYTES PATH" for the partial files that other jobs are writing or have left behind. Earlier releases
+# wrote to .part.
 other_partials() { stat -c '%Y %s %n' "$CLAIM"/.incoming-* "$CLAIM"/.part* 2>/dev/null | grep -vF "$partial" || true; }
 
 remove_listed() { while read -r _ _ path; do rm -f "$path"; done; }
@@ -32,9 +35,10 @@ remove_abandoned() {
 		awk -v limit="$(abandoned_before)" '$1 < limit + 0' | remove_listed
 }
 
-# In a full PVC, no snapshot is removed for the room that another job occupies. Partial files that do not change for two
-# minutes belong to killed jobs. The first pause lets a job that has failed at the same moment see this job's file, and the
-# second pause is random so that both jobs do not try again together.
+# If the PVC is full, waits for other jobs instead of removing snapshots to make up for the space that those jobs
+# occupy. Partial files that do not change for two minutes belong to killed jobs. The first pause lets a job that failed
+# at the same moment see this job's file. The second pause is random, so that the two jobs do not retry at the same
+# time.
 wait_for_other_jobs() {
 	echo 'the PVC is full and contains the partial file of another job: waiting'
 	sleep 2
@@ -49,8 +53,9 @@ wait_for_other_jobs() {
 	[ -z "$others" ] || echo "$others" | remove_listed
 }
 
-# After a write has failed. df does not show each kind of quota, so only what was written counts as free. The margin is for
-# the file system's blocks.
+# Removes old snapshots after a write has failed because the PVC is full. df does not show every kind of quota, so the
+# free space is assumed to be the number of bytes that were written. The margin of 8192 bytes allows for the file
+# system's block size.
 make_room() {
 	free=$(stat -c %s "$partial" 2>/dev/null) || free=0
 	rm -f "$partial"
@@ -68,10 +73,11 @@ make_room() {
 	warn "the PVC is too small for the held snapshots: removed $given_up to make room. Enlarge the PVC, or release the holds"
 }
 
-# The saved file is in the pod's own directory, so it is still the file that the test restore has read.
+# The saved file is in the pod's own directory, so it is still the same file that the test restore has read.
 is_exact_copy() { wanted_sum=$(sha256sum <"$saved") && [ "$(sha256sum <"$1")" = "$wanted_sum" ]; } # FILE
 
-# A file gets its name when it is proven to be complete. A job that is retried because of the remote adds no second file.
+# The file gets its final name only after it has been verified as complete. If a job is retried because the upload
+# failed, it does not add a second file to the PVC.
 copy_to_claim() {
 	umask 077
 	partial=$CLAIM/.incoming-$(random_id) marker=${REMOTE:+${JOB:+$CLAIM/.job-$JOB}}
@@ -110,7 +116,8 @@ prune_claim() {
 	[ $((room / size)) -ge $wanted ] || warn "the claim has room for $((room / size)) snapshots of $size KiB, not for $wanted"
 }
 
-# A cluster is named after a server of its first snapshot. Each snapshot passes that name on, so it outlasts the servers.
+# A cluster's ID is the ID of a server in its first snapshot. Each new snapshot inherits that ID, so it remains the same
+# after the servers are replaced.
 choose_name() {
 	# shellcheck disable=SC2034
 	IFS=, read -r stem numbers servers mark unproved <"$TMPDIR/saved/about"
@@ -123,15 +130,17 @@ choose_name() {
 	name=$stem.$numbers-c$cluster_id$servers$mark.snap
 }
 
-# One place may lack the proof of a loss, because it was full or could not be reached. The other place tells then.
+# Collects the snapshots that are held in either location. One location might be missing the proof of a loss, because it
+# was full or unreachable.
 find_held() {
 	{ claim_files | judge && remote_files | judge; } | names_of held >"$TMPDIR/held"
 	# shellcheck disable=SC2034
 	held_file=$TMPDIR/held
 }
 
-# For health (consul/observe/cronjob.c): "held: COUNT REASON (saved TIME)" with the reason of the newest held snapshot, or
-# "held: none (saved TIME)". Earlier releases of the plugin take any other first line for a warning.
+# Prints the summary that `health` reads (consul/observe/cronjob.c). It is either "held: COUNT REASON (saved TIME)",
+# with the reason for the newest held snapshot, or "held: none (saved TIME)". Earlier releases of the plugin treat any
+# other first line as a warning.
 print_summary() {
 	held=$(grep ' held ' "$TMPDIR/verdicts" | sort -u -k 2,2 | cut -d ' ' -f 5- | awk '{ why = $0 } END { if (NR) print NR, why }')
 	echo "held: ${held:-none} (saved $(echo "$stem" | sed -E 's/.*-([0-9-]{10}T..)(..)(..Z).*/\1:\2:\3/'))"
@@ -142,7 +151,7 @@ warn_of_hold_limit() {
 	[ -z "$unheld" ] || warn "the limit of --max-holds is reached, so this loss is not held: $unheld"
 }
 
-# With a remote, a claim that fails is only a warning.
+# If remote storage is configured, a failure to write to the PVC is only a warning.
 store() {
 	bytes=$(stat -c %s "$saved")
 	: >"$TMPDIR/verdicts"

@@ -1,7 +1,9 @@
 # shellcheck shell=sh
-# The life of a temporary pod (consul/backup/temporary_pod.h): it ends when the connection of its user ends.
+# These functions control the lifetime of a temporary pod (consul/backup/temporary_pod.h). The pod exits when the
+# plugin's connection to it closes.
 
-# The container's command. It watches the process of `hold`, which may be killed, and then cannot tell its end.
+# This is the container's main command. It polls the process that runs `hold`, because that process can be killed
+# without a chance to report its exit.
 wait_while_held() {
 	seconds=0
 	until [ -s "$TMPDIR/holder" ] || [ $seconds -ge 120 ]; do
@@ -13,8 +15,8 @@ wait_while_held() {
 	while kill -0 "$holder" 2>/dev/null; do sleep 1; done
 }
 
-# By exec. When its connection ends, the container runtime ends its standard input, or kills it. The empty lines keep
-# proxies from closing the connection.
+# The plugin runs this function using exec. When the connection closes, the container runtime closes the process's
+# standard input, or kills the process. The empty lines prevent proxies from closing an idle connection.
 hold() {
 	sh -c 'echo $PPID' >"$TMPDIR/holder"
 	while echo; do sleep 10; done &
