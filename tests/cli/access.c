@@ -95,12 +95,12 @@ Test(access, without_a_token_consul_refuses)
 	run(cluster, RUN_ARGV("health", "--via", "tunnel"), NULL, NULL, &result);
 	cr_assert_neq(result.exit_code, 0);
 	cli_assert_says(&result, "Permission denied");
-	cli_assert_says(&result, "no token was given; give one with");
+	cli_assert_says(&result, "no token was specified; pass a token with");
 	run_result_release(&result);
 	run(cluster, RUN_ARGV("health"), "CONSUL_HTTP_TOKEN=b1gs33cr-wrong", NULL, &result);
 	cr_assert_neq(result.exit_code, 0);
 	cli_assert_says(&result, "ACL not found");
-	cli_assert_says(&result, "Consul does not know the given token");
+	cli_assert_says(&result, "Consul does not recognize the specified token");
 	run_result_release(&result);
 	cluster_stop(cluster);
 }
@@ -142,7 +142,7 @@ Test(access, a_secret_that_may_not_be_read_is_named_where_consul_refuses)
 	run(cluster, RUN_ARGV("health"), NULL, NULL, &result);
 	cr_assert_neq(result.exit_code, 0);
 	cli_assert_says(&result, "CON204");
-	cli_assert_says(&result, "you may not get secret/consul-acl-bootstrap");
+	cli_assert_says(&result, "you have no permission to get secret/consul-acl-bootstrap");
 	cli_assert_says(&result, "--resource-name=consul-acl-bootstrap");
 	run_result_release(&result);
 	cluster_stop(cluster);

@@ -165,7 +165,7 @@ Test(far, the_plain_port_does_not_hide_a_broken_https_port)
 	apiserver_add(cluster_api(cluster), own_set, NULL, ports);
 	cli_run_on(cluster, RUN_ARGV("health", "--via=tunnel"), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
-	cli_assert_says(&result, "consul-1 runs but does not answer: nothing listens on port 8501");
+	cli_assert_says(&result, "consul-1 is running but does not respond: nothing listens on port 8501");
 	run_result_release(&result);
 }
 

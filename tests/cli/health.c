@@ -190,7 +190,7 @@ static const struct health_case cases[] = {
 	  .servers = { { .agent = AGENT_DOWN }, { .agent = AGENT_DOWN }, { .agent = AGENT_DOWN } },
 	  .verdict = "UNKNOWN",
 	  .exit_code = 2,
-	  .says = { "none of 3 servers answers" } },
+	  .says = { "none of 3 servers responds" } },
 };
 
 static void run_case(const struct health_case *c, const char *via)

@@ -75,7 +75,7 @@ Test(health_signals, what_cannot_be_read_is_listed_and_changes_no_verdict)
 	cli_run_with(&(struct cluster_options){ .servers = servers, .count = 3 }, RUN_ARGV("health", "-o", "wide"),
 	             &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
-	cli_assert_says(&result, "not checked: room on volumes and in memory (you may not exec into the pods)");
+	cli_assert_says(&result, "not checked: volume and memory usage (no permission to exec into the pods)");
 	run_result_release(&result);
 }
 
@@ -106,6 +106,6 @@ Test(health_signals, without_a_token_leader_and_voters_are_known)
 	cli_run_with(&(struct cluster_options){ .count = 3, .acl_token = "secret", .leader = NO_LEADER },
 	             RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "CRITICAL", 2);
-	cli_assert_says(&result, "no server knows a leader");
+	cli_assert_says(&result, "no server knows of a leader");
 	run_result_release(&result);
 }

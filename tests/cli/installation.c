@@ -124,7 +124,8 @@ Test(installation, reports_running_agents_that_are_not_members)
 	expect_no_fault(NULL);
 
 	script.workloads = WORKLOADS({ AGENTS, .unready = 3, .address = "consul.elsewhere.svc" });
-	expect_fault("the agents join consul.elsewhere.svc, but the Service of these servers is consul.consul.svc");
+	expect_fault("the agents are configured to join consul.elsewhere.svc, but the Service of these servers is "
+	             "consul.consul.svc");
 }
 
 Test(installation, counts_members_that_have_no_pod)
@@ -144,7 +145,7 @@ Test(installation, never_forces_out_a_name_that_a_pod_has)
 	cli_assert_says(&result, "force-leave -prune -- worker-0");
 
 	script.workloads = WORKLOADS({ AGENTS, .unready = 1, .crashes = true, .log = "==> Error parsing client.json" });
-	expect_fault("container main says: ");
+	expect_fault("container main reports: ");
 	cli_assert_says(&result, "the agent in pod agents-0 has the name worker-0");
 	cr_assert_null(strstr(result.output, "force-leave"), "%s", result.output);
 }

@@ -56,7 +56,7 @@ Test(nodes, a_server_that_the_others_report_as_failed_is_not_waited_for)
 
 	cli_run_with(&options, RUN_ARGV("health", "--timeout", UNHURRIED), &result);
 	cli_assert_verdict(&result, "DEGRADED", 3);
-	cli_assert_says(&result, "consul-1 runs but does not answer: the other servers report it as failed");
+	cli_assert_says(&result, "consul-1 is running but does not respond: the other servers report it as failed");
 	cli_assert_says(&result, "kubectl describe node node-1");
 	assert_no_kubelet_is_needed(&result);
 	cr_assert_lt(result.wall_ms, PATIENCE_LONG_MS);

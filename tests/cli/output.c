@@ -49,7 +49,7 @@ static const struct state states[] = {
 	  .servers = { { .agent = AGENT_DOWN }, { .agent = AGENT_DOWN }, { .agent = AGENT_DOWN } },
 	  .count = 3,
 	  .nagios = 2,
-	  .line = "CONSUL CRITICAL - consul/consul: none of 3 servers answers" },
+	  .line = "CONSUL CRITICAL - consul/consul: none of 3 servers responds" },
 	{ .name = "views and versions differ, a member has left, one lags",
 	  .servers = { { .leaves_on_term = true },
 	               { .version = "1.9.1", .sees = "afal", .lag = 700 },

@@ -72,6 +72,6 @@ expect 'without one the report says what is missing' 2 'CON210' '--via exec'
 CONSUL_HTTP_TOKEN=$secret plugin health -n "$namespace" --name token --wait --timeout 3m
 expect 'with the token the server answers' 0 'HEALTHY'
 plugin health -n "$namespace" --name token
-expect 'the Secret of other servers is not used' 3 'leader token-0' 'CON204' 'no token was given; give one'
+expect 'the Secret of other servers is not used' 3 'leader token-0' 'CON204' 'no token was specified; pass a token'
 plugin scale 3 -n "$namespace" --name vault --yes --timeout 1m
 expect 'client agents are no servers' 1 'runs Consul client agents, not servers'

@@ -79,7 +79,7 @@ expect 'a pod can be named' 0 '^OK$'
 consul_in consul-0 acl token delete -id "$(token=$app_token consul_in consul-0 acl token read -self -format json | jq -r .AccessorID)" >/dev/null
 check 'the application logs that its token is unknown' until_true 120 is_logged 'ACL not found'
 diagnose
-expect 'a deleted token is named' 3 '^token +failed +Consul does not know the token in secret/consul-app-shop' '> .*ACL not found'
+expect 'a deleted token is named' 3 '^token +failed +Consul does not recognize the token in secret/consul-app-shop' '> .*ACL not found'
 show_last
 check 'the cause says to repeat the options of client app' grep -e --key-prefix <<<"$out"
 bash -c "$(next_of token | head -n 1) --key-prefix shop/" >/dev/null 2>&1

@@ -24,7 +24,7 @@ expect 'deploy names the release' 0 'Helm release m runs Consul servers' 'a seco
 
 role_for "nosecret-$$" portforward exec
 plugin scale 5 -n "$namespace" --dry-run --as "nosecret-$$"
-expect 'without a token scale says that' 4 'no token was given, and you may not get secret/m-consul-bootstrap-acl-token'
+expect 'without a token scale says that' 4 'no token was specified, and you have no permission to get secret/m-consul-bootstrap-acl-token'
 check 'and does not wait' lacks 'waiting'
 
 # ------------------------------------------------------------------------------------------------------- scale

@@ -46,7 +46,7 @@ full() {
 	follower=$(other_than "$(leader)")
 	other=$(first_servers 3 | tr ' ' '\n' | grep -v "^$follower$" | tail -n 1)
 	resize "$follower" 100m
-	check 'less room than a segment is a warning' until_true 60 says "CON131 .* $follower .* no room for its next 64 MiB" --deep
+	check 'less room than a segment is a warning' until_true 60 says "CON131 .* $follower .* no space for its next 64 MiB" --deep
 	check 'a follower runs out of room' until_true 300 write_until is_sealed "$follower"
 	check 'health says so, and enlarges the volumes' until_true 60 says 'CON130 .* so CON138 .* deploy --storage-size 2Gi'
 	resize "$follower" 200m

@@ -78,7 +78,7 @@ static void add_voters(const struct diagnosis *diagnosis, struct strv *parts)
 		strv_addf(parts, "%" PRId64 "/%" PRId64 " voters", quorum->live_voters,
 		          quorum->voters > replicas ? quorum->voters : replicas);
 	else
-		strv_addf(parts, "%zu/%" PRId64 " servers answer", answering, replicas);
+		strv_addf(parts, "%zu/%" PRId64 " servers respond", answering, replicas);
 }
 
 static char *make_summary(const struct diagnosis *diagnosis)
@@ -91,7 +91,8 @@ static char *make_summary(const struct diagnosis *diagnosis)
 	if (diagnosis->state->set.replicas == 0 && diagnosis->state->server_count == 0)
 		return xstrdup("scaled to 0 servers");
 	if (diagnosis->answered == 0 && !diagnosis_has_only_status(diagnosis))
-		return size < 2 ? xstrdup("no server answers") : xasprintf("none of %" PRId64 " servers answers", size);
+		return size < 2 ? xstrdup("no server responds")
+		                : xasprintf("none of %" PRId64 " servers responds", size);
 	add_voters(diagnosis, &parts);
 	if (diagnosis->leaders_disagree)
 		strv_add(&parts, "leaders disagree");

@@ -171,8 +171,8 @@ static bool add_quorum_lost(struct diagnosis *diagnosis)
 	if (empty.count == 0 || peers == 0 || others > peers / 2)
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
-	                        "no leader, and at most %zu of %zu raft peers run with data", others, peers);
-	finding_set_cause(finding, "%s run%s without data, in place of voters that are lost", group_names(&empty),
+	                        "no leader, and at most %zu of %zu Raft peers are running with data", others, peers);
+	finding_set_cause(finding, "%s run%s without data, in place of lost voters", group_names(&empty),
 	                  empty.count == 1 ? "s" : "");
 	remedy_plugin(diagnosis, "recover", finding);
 	return true;
@@ -192,8 +192,10 @@ void diagnosis_infer_from_status(struct diagnosis *diagnosis)
 	}
 	if (!led && add_quorum_lost(diagnosis))
 		return;
-	finding = led ? diagnosis_add(diagnosis, FINDING_LEADERS_DISAGREE, NULL, "the servers name different leaders")
-	              : diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no server knows a leader");
-	finding_guess(finding, "an election is in progress, or voters are lost; without a token Consul tells no more");
+	finding = led ? diagnosis_add(diagnosis, FINDING_LEADERS_DISAGREE, NULL, "the servers report different leaders")
+	              : diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no server knows of a leader");
+	finding_guess(
+	    finding,
+	    "an election is in progress, or voters are lost; Consul reports no further details without a token");
 	remedy_plugin(diagnosis, "recover", finding);
 }

@@ -4,7 +4,7 @@
 # server cannot return to raft.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON515 the certificate of consul-. does not name server.dc1.consul .* so CON')
+says=(3 'CON515 the certificate of consul-. is not valid for server.dc1.consul .* so CON')
 
 make_state() {
 	local wrong

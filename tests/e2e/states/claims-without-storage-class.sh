@@ -3,7 +3,7 @@
 # The claims have no StorageClass, and there is no volume for them. No server is scheduled.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON103' 'cause Kubernetes says .*no storage class is set')
+says=(2 'CON103' 'cause Kubernetes reports .*no storage class is set')
 
 make_state() {
 	apply_foreign '.set.spec.volumeClaimTemplates[0].spec.storageClassName = ""' &&

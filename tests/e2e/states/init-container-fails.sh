@@ -3,7 +3,7 @@
 # Adapted. An init container signs the pod's certificate, and cannot read the CA's key, which has a passphrase.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'CON105' 'container tls-init says: unknown PEM block type' 'next kubectl logs consul-0 .* -c tls-init')
+says=(2 'CON105' 'container tls-init reports: unknown PEM block type' 'next kubectl logs consul-0 .* -c tls-init')
 
 put_authority() { # KEY
 	kube create secret generic authority --from-file="ca.key=$1" --from-file="$scratch/ca.crt" --dry-run=client -o json |

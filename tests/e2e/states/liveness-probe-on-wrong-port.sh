@@ -3,7 +3,7 @@
 # The HTTP port was changed, but the liveness probe still asks port 8500. The kubelet keeps stopping servers that work.
 # shellcheck disable=SC2154,SC2034
 
-says=(2 'cause Kubernetes says .*Liveness probe failed')
+says=(2 'cause Kubernetes reports .*Liveness probe failed')
 
 apply_with_probe() { # PORT
 	apply_foreign '.service.spec.ports[0].port = 18500 | container.ports[0].containerPort = 18500

@@ -4,7 +4,7 @@
 # ContainerCreating.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'cause Kubernetes says \(FailedMount.*consul-gossip" not found' 'next kubectl get secrets,configmaps')
+says=(3 'cause Kubernetes reports \(FailedMount.*consul-gossip" not found' 'next kubectl get secrets,configmaps')
 
 make_state() {
 	deploy_ours &&

@@ -4,7 +4,7 @@
 # the former key, and cannot join.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON312 consul-. has another gossip key')
+says=(3 'CON312 consul-. has a different gossip key')
 
 make_state() {
 	local former id

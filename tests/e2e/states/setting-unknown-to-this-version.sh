@@ -3,7 +3,7 @@
 # A newer chart writes locality.json, which this Consul does not know. The first server of the rollout does not start.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'cause Consul says: .*invalid config key locality' 'configmap/[a-z-]+ was changed' 'next kubectl edit configmap/')
+says=(3 'cause Consul reports: .*invalid config key locality' 'configmap/[a-z-]+ was changed' 'next kubectl edit configmap/')
 
 make_state() {
 	sed "s#CONSUL_IMAGE#$E2E_IMAGE#" tests/lab/chart_official.yaml | kube apply -f - &&

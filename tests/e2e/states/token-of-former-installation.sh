@@ -4,7 +4,7 @@
 # "ACL not found".
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON205' 'Consul does not know the token of secret/')
+says=(0 'CON205' 'Consul does not recognize the token in secret/')
 
 is_refused() { [[ $(consul_in consul-0 acl token read -self 2>&1) == *'ACL not found'* ]]; }
 

@@ -26,10 +26,10 @@ static void judge_no_address(const struct judge *judge)
 		}
 	}
 	if (app->dns.has_answer && (app->dns.name || app->dns.path == DNS_NAMESERVER)) {
-		step_set(judge, APP_NOT_USED, "the pod's spec names no address of Consul's API");
+		step_set(judge, APP_NOT_USED, "the pod's spec contains no address for Consul's API");
 		return;
 	}
-	step_set(judge, APP_NOT_CHECKED, "the pod's spec names no address of Consul's API");
+	step_set(judge, APP_NOT_CHECKED, "the pod's spec contains no address for Consul's API");
 	step_cause(judge, "The application may have an address in its image. Otherwise, Consul's libraries connect to "
 	                  "127.0.0.1:8500, and the pod has no agent.");
 	next_client_app(judge, address);
@@ -42,8 +42,8 @@ static void judge_invalid_address(const struct judge *judge)
 	if (strchr(settings->host, '$')) {
 		step_set(judge, APP_FAILED, "%s contains the unexpanded text %s", settings->address.name,
 		         settings->host);
-		step_cause(judge, "Kubernetes expands only $(NAME), only in the list env, and only if NAME is defined "
-		                  "earlier in that list or in envFrom.");
+		step_cause(judge, "Kubernetes expands only references of the form $(NAME), only in the env list, and "
+		                  "only if NAME is defined earlier in that list or in envFrom.");
 	} else {
 		step_set(judge, APP_FAILED, "%s has no valid host and port", settings->address.name);
 	}
@@ -60,7 +60,7 @@ static void judge_unknown_address(const struct judge *judge)
 	}
 	step_set(judge, APP_NOT_CHECKED, "%s is not a Service or an agent of this cluster", app->route.host);
 	if (parse_is_ip(app->route.host))
-		step_cause(judge, "The address may be a load balancer's, or that of a pod that has been replaced.");
+		step_cause(judge, "The address may belong to a load balancer, or to a pod that has been replaced.");
 	else
 		step_cause(judge, "The name may lead to a load balancer or to another cluster.");
 	step_next(judge, judge->servers, "kubectl get services,pods -o wide {namespace}");
@@ -127,7 +127,8 @@ static void judge_closed_port(const struct judge *judge, const char *pod)
 	const struct app *app = judge->app;
 
 	if (listens_only_on_pod_address(app)) {
-		step_set(judge, APP_NOT_CHECKED, "%s does not listen on its loopback address, where tunnels end", pod);
+		step_set(judge, APP_NOT_CHECKED,
+		         "cannot port-forward to %s, which does not listen on its loopback address", pod);
 		return;
 	}
 	step_set(judge, APP_FAILED, "nothing listens on port %" PRId64 " of %s", app->route.target_port, pod);
@@ -195,13 +196,14 @@ static void judge_response(const struct judge *judge, const char *pod)
 	} else if (response->status != 0 && !app->settings.uses_grpc) {
 		step_set(judge, APP_FAILED, "port %" PRId64 " of %s responds with status %ld", app->route.target_port,
 		         pod, response->status);
-		step_cause(judge, "Consul's HTTP API responds to every client with the address of its leader.");
+		step_cause(judge, "That port does not behave like Consul's HTTP API, which returns the leader's "
+		                  "address to every client.");
 		next_working_port(judge);
 	} else if (response->err.kind == ERR_FORBIDDEN) {
 		step_set(judge, APP_NOT_CHECKED, "cannot connect to %s: permission denied for pods/portforward", pod);
 	} else {
-		step_set(judge, APP_NOT_CHECKED, "%s:%" PRId64 " leads to %s, which was not reached", app->route.host,
-		         app->route.port, pod);
+		step_set(judge, APP_NOT_CHECKED, "%s:%" PRId64 " leads to %s, which could not be reached",
+		         app->route.host, app->route.port, pod);
 		if (response->err.message)
 			step_cause(judge, "%s", response->err.message);
 	}
@@ -246,7 +248,8 @@ void judge_address(const struct judge *judge)
 	else if (app->route.kind == ROUTE_UNKNOWN)
 		judge_unknown_address(judge);
 	else if (app->route.kind == ROUTE_OWN_POD && (!app->status.ip || !app_pod_is_active(app->pod)))
-		step_set(judge, APP_NOT_CHECKED, "%s is in the pod, which is not running", app->route.host);
+		step_set(judge, APP_NOT_CHECKED, "%s is the application's own pod, which is not running",
+		         app->route.host);
 	else if (!judge_broken_route(judge, &app->route))
 		judge_agent(judge);
 	if (app->has_address_from_log && judge->step->result != APP_OK)

@@ -34,9 +34,8 @@ static void judge_no_recursors(const struct judge *judge)
 	step_cause(judge,
 	           "Consul resolves only its own names, so the names of Kubernetes Services and external hosts fail.");
 	if (!route_server(&app->dns.route, judge->state) || !app->dns.cluster_dns_ip) {
-		step_cause(
-		    judge,
-		    "Let the cluster DNS forward Consul's domain, and remove the pod's dnsPolicy and dnsConfig.");
+		step_cause(judge, "Configure the cluster DNS to forward Consul's domain, and remove the pod's "
+		                  "dnsPolicy and dnsConfig.");
 		step_next(judge, judge->servers, "kubectl consul client dns {set}");
 		next_edit(judge, NULL);
 		return;
@@ -113,13 +112,14 @@ static void judge_not_forwarded(const struct judge *judge)
 	if (dns->knows_cluster_dns) {
 		step_set(judge, has_failed ? APP_FAILED : APP_WARNING, "the cluster DNS does not forward %s to Consul",
 		         dns->name);
-		step_cause(judge, "Its configuration in kube-system has no rule for Consul's domain.");
+		step_cause(judge,
+		           "The configuration of the cluster DNS in kube-system has no rule for Consul's domain.");
 	} else if (has_failed) {
 		step_set(judge, APP_FAILED, "the log shows that %s does not resolve", dns->name);
 		step_cause(judge, "The pod's resolver probably does not forward Consul's domain. Its configuration "
 		                  "could not be read.");
 	} else {
-		step_set(judge, APP_NOT_CHECKED, "cannot read how the pod's resolver handles %s", dns->name);
+		step_set(judge, APP_NOT_CHECKED, "cannot determine how the pod's resolver handles %s", dns->name);
 		return;
 	}
 	step_next(judge, judge->servers, "kubectl consul client dns {set}");

@@ -38,7 +38,7 @@ void step_unknown_value(const struct judge *judge, const struct app_value *value
 	if (object && err_is_set(&object->err))
 		step_unread(judge, origin, &object->err);
 	else
-		step_set(judge, APP_NOT_CHECKED, "only the running container knows %s", value->name);
+		step_set(judge, APP_NOT_CHECKED, "the value of %s is known only inside the container", value->name);
 }
 
 void next_restart(const struct judge *judge)

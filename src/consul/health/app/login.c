@@ -135,8 +135,8 @@ static void judge_rejected_login(const struct judge *judge)
 	if (best_match(app, account) == BINDING_YES) {
 		step_cause(judge,
 		           "A binding rule matches the ServiceAccount %s. The role that it binds may not exist, or the "
-		           "servers may be unable to verify the pod's token with the Kubernetes API. Their log has the "
-		           "reason.",
+		           "servers may be unable to verify the pod's token with the Kubernetes API. The servers' logs "
+		           "show the reason.",
 		           account);
 		step_next(judge, judge->servers, "kubectl consul logs {set}");
 		return;
@@ -170,7 +170,7 @@ void judge_login(const struct judge *judge)
 	} else if (is_rejected) {
 		judge_rejected_login(judge);
 	} else if (log_has(judge, WORDS("ACL not found"))) {
-		step_set(judge, APP_FAILED, "the log shows that Consul does not know the pod's token");
+		step_set(judge, APP_FAILED, "the log shows that Consul does not recognize the pod's token");
 		step_cause(judge, "The pod gets a new token from the auth method %s each time it starts.", method);
 		next_restart(judge);
 	} else {

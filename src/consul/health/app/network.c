@@ -106,7 +106,7 @@ static void judge_allowed(const struct judge *judge, const struct app_route *rou
 	if (route->kind == ROUTE_OWN_POD)
 		step_set(judge, APP_NOT_USED, "the connection stays inside the pod");
 	else if (route->kind == ROUTE_NONE && judge->report->steps[APP_ADDRESS].result == APP_NOT_USED)
-		step_set(judge, APP_NOT_USED, "the application does not connect to Consul itself");
+		step_set(judge, APP_NOT_USED, "the application does not connect to Consul directly");
 	else if (!route->pod || route->target_port == 0)
 		step_set(judge, APP_NOT_CHECKED, "the address leads to no known pod");
 	else if (err_is_set(&app->source.err) || err_is_set(&destination->err))

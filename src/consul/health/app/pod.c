@@ -64,8 +64,9 @@ static void explain_out_of_memory(const struct judge *judge, const struct kube_c
 		           container->memory_limit);
 	}
 	if (is_injected && str_starts_with(container->name, "consul-connect-inject-init")) {
-		step_cause(judge, "The injector takes it from the chart's value connectInject.initContainer.resources. "
-		                  "Change that value, and then replace the pod.");
+		step_cause(judge,
+		           "The injector reads the limit from the Helm value connectInject.initContainer.resources. "
+		           "Change that value, and then replace the pod.");
 		next_restart(judge);
 		return;
 	}
@@ -111,8 +112,7 @@ static void judge_stopped_container(const struct judge *judge, const struct kube
 		return;
 	}
 	if (end)
-		step_cause(judge, "The container last ended with exit code %" PRId64 ".",
-		           json_int_at(end, "exitCode", 0));
+		step_cause(judge, "The container last exited with code %" PRId64 ".", json_int_at(end, "exitCode", 0));
 	else if (container->running)
 		step_cause(judge, "The container is still running, and the pod waits for it.");
 	quote_last_words(judge);

@@ -59,13 +59,13 @@ char *policy_advice(const struct policy_denial *denial, const struct cluster_sta
 			strv_take(commands, printed_text(target, "kubectl consul deploy --values values.yaml {set}"));
 		}
 		return xasprintf(
-		    "To allow it, add this item to networkPolicy.clients in the cluster's values file, and "
-		    "apply the file: {namespaceSelector: {matchLabels: {" NAMESPACE_LABEL ": \"%s\"}}}",
+		    "To allow this traffic, add the following item to networkPolicy.clients in the cluster's values "
+		    "file, and apply the file: {namespaceSelector: {matchLabels: {" NAMESPACE_LABEL ": \"%s\"}}}",
 		    flow->from.namespace_name);
 	}
 	text = json_text_take(allowing_policy(denial));
 	quoted = shell_quote(text);
 	target.namespace_name = denial->direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name;
 	strv_take(commands, printed_text(target, "echo %s | kubectl create -f - {namespace}", quoted));
-	return xstrdup("The following command adds a policy that allows it.");
+	return xstrdup("The following command adds a policy that allows this traffic.");
 }

@@ -147,22 +147,24 @@ static void judge_no_host_port(const struct judge *judge, const struct app_route
 	_cleanup_free_ char *host = xasprintf("%s-agent.%s.svc", judge->state->set.name, judge->state->namespace_name);
 
 	if (node_is_member(judge)) {
-		step_set(judge, APP_NOT_CHECKED, "a member has the node's address, but no pod has port %" PRId64,
+		step_set(judge, APP_NOT_CHECKED, "a member has the node's address, but no pod has host port %" PRId64,
 		         route->port);
 		return;
 	}
 	step_set(judge, APP_FAILED, "no pod has host port %" PRId64 " on node %s", route->port,
 	         judge->app->status.node);
 	if (agents && agents->is_ours && route == &judge->app->route) {
-		step_cause(judge, "`client agent` publishes a host port only with --host-port. Without one, the "
-		                  "agents' Service leads to the agent on the pod's node.");
+		step_cause(judge, "`client agent` publishes a host port only with --host-port. Without a host port, "
+		                  "use the agents' Service, which routes to the agent on the pod's node.");
 		next_address(judge, false, host, PORT_HTTP);
 	} else if (agents) {
-		step_cause(judge,
-		           "The address is the node's, so a client agent with that host port must run on the node.");
+		step_cause(judge, "The application connects to its node's address, so a client agent with that host "
+		                  "port must run on the node.");
 		step_next(judge, judge->servers, "kubectl get pods -o wide {namespace}");
 	} else {
-		step_cause(judge, "The address is the node's, but the installation has no client agents.");
+		step_cause(
+		    judge,
+		    "The application connects to its node's address, but the installation has no client agents.");
 		next_client_app(judge, &judge->app->settings.address);
 	}
 }
@@ -237,7 +239,7 @@ static void judge_no_pod(const struct judge *judge, const struct app_route *rout
 	if (err_is_set(&route->err))
 		step_unread(judge, "the agents' pods", &route->err);
 	else if (route->is_node_local && !judge->app->status.node)
-		step_set(judge, APP_NOT_CHECKED, "the agent depends on the node, and no pod is scheduled");
+		step_set(judge, APP_NOT_CHECKED, "the pod is not scheduled, so its node's agent is unknown");
 	else if (route->kind == ROUTE_NODE)
 		judge_no_host_port(judge, route);
 	else if (route->kind == ROUTE_SERVICE)
@@ -261,7 +263,8 @@ bool judge_broken_route(const struct judge *judge, const struct app_route *route
 	} else if (!route->pod) {
 		judge_no_pod(judge, route);
 	} else if (route->target_port == 0) {
-		step_set(judge, APP_FAILED, "%s lacks the targetPort of service/%s", pod, route->service_name);
+		step_set(judge, APP_FAILED, "%s does not define the targetPort of service/%s", pod,
+		         route->service_name);
 		step_next(judge, target_of_object(judge, route->pod), "kubectl get services -o yaml {namespace}");
 	} else if (route->ready == 0 && route->kind != ROUTE_OWN_POD) {
 		step_set(judge, APP_FAILED, "%s leads to %s, which is not ready", route->host, pod);

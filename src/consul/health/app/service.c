@@ -102,13 +102,13 @@ static void explain_unregistered(const struct judge *judge)
 	JSON_FOR_EACH (service, app->services)
 		has_service |= app_is_selected_by(app, service);
 	if (app_is_in_mesh(app) && !has_service) {
-		step_cause(judge,
-		           "The injector registers a pod only if a Kubernetes Service selects the pod, and none does.");
+		step_cause(judge, "The injector registers a pod only if a Kubernetes Service selects the pod, and no "
+		                  "Service selects this pod.");
 		step_next(judge, judge->own, "kubectl get services -o wide {namespace}");
 	} else if (has_earlier_failure(judge) && !app_is_in_mesh(app)) {
 		step_set(judge, APP_NOT_CHECKED, "the pod is not registered, probably because an earlier step failed");
 	} else if (app_is_in_mesh(app)) {
-		step_cause(judge, "The injector registers the pods of the mesh.");
+		step_cause(judge, "The connect injector is responsible for registering mesh pods.");
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 	} else if (agent_is_newer(app)) {
 		step_cause(judge,

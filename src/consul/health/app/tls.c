@@ -91,8 +91,8 @@ static void explain_mesh_ca(const struct judge *judge)
 
 	step_cause(
 	    judge,
-	    "The CA of the service mesh issued the agent's certificate, as it does with auto_encrypt or auto_config. "
-	    "The application needs the roots of that CA, and needs them again after that CA is rotated.");
+	    "The service mesh CA issued the agent's certificate, which is normal with auto_encrypt or auto_config. The "
+	    "application needs the root certificates of that CA, and they must be updated whenever the CA is rotated.");
 	step_next(judge, judge->servers,
 	          "kubectl consul exec --local {set} -- sh -c 'curl -fsSk \"$CONSUL_HTTP_ADDR/v1/connect/ca/roots\"' | "
 	          "jq -r '.Roots[].RootCert' > mesh-ca.pem");
@@ -118,14 +118,16 @@ static void judge_without_ca(const struct judge *judge, const struct certificate
 	}
 	step_set(judge,
 	         is_private || log_has(judge, WORDS("x509", "certificate", "PKIX")) ? APP_FAILED : APP_NOT_CHECKED,
-	         "the pod's spec names no CA");
+	         "the pod's spec contains no CA");
 	if (judge->step->result != APP_FAILED)
 		return;
 	if (is_from_mesh_ca(judge)) {
 		explain_mesh_ca(judge);
 		return;
 	}
-	step_cause(judge, "The agent's certificate is issued by %s. It verifies only if the image contains that CA.",
+	step_cause(judge,
+	           "The agent's certificate is issued by %s. It can be verified only if the application's image "
+	           "contains that CA.",
 	           leaf->issuer);
 	next_client_app(judge, &judge->app->settings.ca);
 }
@@ -226,8 +228,9 @@ void judge_tls(const struct judge *judge)
 	           !settings->uses_grpc) {
 		step_set(judge, settings->has_own_trust_store ? APP_NOT_CHECKED : APP_FAILED,
 		         "the servers require a client certificate");
-		step_cause(judge,
-		           "They have verify_incoming for HTTPS, and the pod's spec names no client certificate.");
+		step_cause(
+		    judge,
+		    "The servers enable verify_incoming for HTTPS, and the pod's spec contains no client certificate.");
 		next_edit(judge, NULL);
 	} else if (settings->skips_verification) {
 		step_set(judge, APP_NOT_USED, "the application does not verify the certificate");

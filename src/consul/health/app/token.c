@@ -42,16 +42,16 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	const bool is_anonymous = route_server(&app->route, judge->state) || (agents && agents->is_ours);
 
 	if (!app->settings.host) {
-		step_set(judge, judge->report->steps[APP_ADDRESS].result, "the pod's spec names no token");
+		step_set(judge, judge->report->steps[APP_ADDRESS].result, "the pod's spec contains no token");
 	} else if (self->acls_allow == 1) {
 		step_set(judge, APP_NOT_USED, "the ACLs allow requests without a token");
 	} else if (log_has_denial(judge) || (is_anonymous && grants_nothing(app->token.json))) {
-		step_set(judge, APP_FAILED, "the pod's spec names no token, and the ACLs deny by default");
+		step_set(judge, APP_FAILED, "the pod's spec contains no token, and the ACLs deny by default");
 		step_cause(judge, "Unless the application gets a token in another way, Consul denies its requests or "
 		                  "returns empty results.");
 		next_client_app(judge, secret ? &app->settings.address : &app->settings.token);
 	} else {
-		step_set(judge, APP_NOT_CHECKED, "the pod's spec names no token, so a default token applies");
+		step_set(judge, APP_NOT_CHECKED, "the pod's spec contains no token, so a default token applies");
 	}
 }
 
@@ -125,7 +125,7 @@ static void judge_given(const struct judge *judge, const struct self *self)
 		                  "`echo` without -n adds a line break.");
 		next_edit(judge, token);
 	} else if (!app_may_send_token(app, judge->state)) {
-		step_set(judge, APP_NOT_CHECKED, "nothing shows that the token belongs to these servers");
+		step_set(judge, APP_NOT_CHECKED, "cannot confirm that the token belongs to these servers");
 		step_cause(judge,
 		           "The token was not sent. If the application uses these servers, select them with -n.");
 		step_next(judge, judge->servers, "kubectl consul health --from %s/%s {set}",
@@ -134,11 +134,13 @@ static void judge_given(const struct judge *judge, const struct self *self)
 		judge_valid(judge, self);
 	} else if (app->token.words && judge->assessment->leader &&
 	           (access_is_unknown_token(app->token.words) || strstr(app->token.words, "token does not exist"))) {
-		step_set(judge, APP_FAILED, "Consul does not know the token in %s", origin);
+		step_set(judge, APP_FAILED, "Consul does not recognize the token in %s", origin);
 		step_cause(judge, "The token was deleted, has expired, was lost in a snapshot restore, or belongs to "
 		                  "another cluster.");
 		if (app_client_secret(app, token))
-			step_cause(judge, "If `client app` had the options --key-prefix or --policy, add them again.");
+			step_cause(
+			    judge,
+			    "If you ran `client app` with --key-prefix or --policy, specify those options again.");
 		next_client_app(judge, token);
 	} else {
 		judge_unanswered(judge, &app->token);

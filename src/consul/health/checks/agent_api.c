@@ -120,8 +120,10 @@ static void check_connection_limit(struct diagnosis *diagnosis)
 	                        group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
 	number = limit > 0 ? xasprintf(" (%" PRId64 ")", limit) : xstrdup("");
-	finding_guess(finding, "clients in the pod, or behind a proxy there, have used up http_max_conns_per_client%s",
-	              number);
+	finding_guess(
+	    finding,
+	    "clients in the pod, or behind a proxy in the pod, have reached the limit http_max_conns_per_client%s",
+	    number);
 	remedy_connections(diagnosis, limit, finding);
 }
 
@@ -163,14 +165,15 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *user = NULL, *right = NULL;
 	const struct err *err;
-	struct finding *finding =
-	    add_together(diagnosis, FAILURE_EXEC_DENIED, FINDING_EXEC_DENIED, "you may not exec into", false, &err);
+	struct finding *finding = add_together(diagnosis, FAILURE_EXEC_DENIED, FINDING_EXEC_DENIED,
+	                                       "permission denied for exec into", false, &err);
 
 	if (!finding)
 		return;
 	user = refused_user(err);
 	right = permission_error_right(err, "pods/exec");
-	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->state->namespace_name);
+	finding_set_cause(finding, "%s is missing the permission %s in namespace %s", user, right,
+	                  diagnosis->state->namespace_name);
 	remedy_grant_stream(diagnosis, err, "exec", finding);
 }
 
@@ -183,7 +186,7 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 	_cleanup_free_ char *user = NULL, *forward = NULL, *exec = NULL;
 	const struct err *err;
 	struct finding *finding = add_together(diagnosis, FAILURE_FORWARD_DENIED, FINDING_PORTFORWARD_DENIED,
-	                                       "you may not forward ports to", false, &err);
+	                                       "permission denied for port forwarding to", false, &err);
 
 	if (!finding)
 		return;
@@ -194,8 +197,8 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
 		                  diagnosis->state->namespace_name);
 	else
-		finding_set_cause(finding, "%s lacks %s in namespace %s%s%s", user, forward,
-		                  diagnosis->state->namespace_name, err->parts ? "; by exec: " : "",
+		finding_set_cause(finding, "%s is missing the permission %s in namespace %s%s%s", user, forward,
+		                  diagnosis->state->namespace_name, err->parts ? "; exec also failed: " : "",
 		                  err->parts ? err->parts[PART_EXEC].message : "");
 	remedy_grant_stream(diagnosis, err, "portforward", finding);
 }
@@ -237,7 +240,8 @@ static void check_client_certificate(struct diagnosis *diagnosis)
 
 	if (!finding)
 		return;
-	finding_set_cause(finding, "verify_incoming is on: clients need a certificate from the servers' authority");
+	finding_set_cause(finding,
+	                  "verify_incoming is enabled, so clients need a certificate signed by the servers' CA");
 	if (cluster_state_server_by_name(diagnosis->state, finding->servers.items[0])->view.via == VIA_EXEC)
 		remedy_describe_set(diagnosis, finding);
 	else
@@ -248,11 +252,11 @@ static void check_other_agent(struct diagnosis *diagnosis)
 {
 	const struct err *err;
 	struct finding *finding = add_together(diagnosis, FAILURE_OTHER_AGENT, FINDING_OTHER_AGENT,
-	                                       "a client agent answers in place of", false, &err);
+	                                       "a client agent responds instead of", false, &err);
 
 	if (!finding)
 		return;
-	finding_set_cause(finding, "the pod runs a client agent too, and the server's own port is not known");
+	finding_set_cause(finding, "the pod also runs a client agent, and the server's own port is unknown");
 	remedy_describe_set(diagnosis, finding);
 }
 
@@ -260,11 +264,11 @@ static void check_tls_mismatch(struct diagnosis *diagnosis)
 {
 	const struct err *err;
 	struct finding *finding =
-	    add_together(diagnosis, FAILURE_TLS, FINDING_TLS_MISMATCH, "the HTTP connection fails to", true, &err);
+	    add_together(diagnosis, FAILURE_TLS, FINDING_TLS_MISMATCH, "cannot open an HTTP connection to", true, &err);
 
 	if (!finding)
 		return;
-	finding_guess(finding, "the agent's port speaks HTTPS, and HTTP was tried, or the reverse; or its "
+	finding_guess(finding, "the agent's port uses HTTPS but the plugin tried HTTP, or the reverse; or the agent's "
 	                       "certificate is not trusted");
 	remedy_health("--via exec", finding);
 }
@@ -303,31 +307,31 @@ static char *silence_of(const struct err *err)
 	const struct err *closed = err ? err_with_cause(err, ERR_CAUSE_PORT_CLOSED) : NULL;
 
 	if (!err)
-		return xstrdup("does not answer: no answer");
+		return xstrdup("does not respond");
 	if (has_just_ended(err))
-		return xstrdup("does not answer: its container has just ended");
+		return xstrdup("does not respond: its container has just exited");
 	if (closed)
-		return xasprintf("does not answer: nothing listens on port %s (connection refused)", closed->detail);
+		return xasprintf("does not respond: nothing listens on port %s (connection refused)", closed->detail);
 	if (is_refused(err))
-		return xstrdup("does not answer: nothing listens on its port (connection refused)");
-	return xasprintf("does not answer: %s", err->message);
+		return xstrdup("does not respond: nothing listens on its port (connection refused)");
+	return xasprintf("does not respond: %s", err->message);
 }
 
 /* Returns the probable reason why a server does not respond, or NULL if there is nothing to add to the error. */
 static const char *silent_guess(const struct err *err)
 {
 	if (!err)
-		return "it was not asked";
+		return "the server was not queried";
 	if (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"))
-		return "the process hangs, its disk is stuck, or its node is lost";
+		return "the process is hung, its disk is stuck, or its node is unreachable";
 	if (has_just_ended(err))
-		return "its process has just ended; Kubernetes starts it again";
+		return "its process has just exited; Kubernetes will restart it";
 	if (is_refused(err))
 		return "the agent is still starting, or listens on another port or address than expected";
 	if (exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI))
 		return "the image has no consul command, or no shell, in the usual places";
 	if (err->cause == ERR_CAUSE_UNKNOWN_CONTAINER)
-		return "it is not known which container runs Consul";
+		return "the plugin cannot determine which container runs Consul";
 	return NULL;
 }
 
@@ -342,8 +346,8 @@ static void explain_long_start(const struct diagnosis *diagnosis, const struct k
 
 	if (container->started_at > 0 && diagnosis->state->taken_at - container->started_at >= STARTING_S)
 		finding_guess(finding,
-		              "its container has run for %s: Consul or a script before it waits for something, or "
-		              "Consul listens on another port or address than expected",
+		              "its container has been running for %s: Consul or a startup script is waiting for "
+		              "something, or Consul listens on an unexpected port or address",
 		              age);
 }
 
@@ -356,7 +360,7 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 	if (total_failure(info) != FAILURE_SILENT)
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_AGENT_SILENT, info, "%s %s%s", server_name(info),
-	                        has_just_ended(err) ? "" : "runs but ", silence);
+	                        has_just_ended(err) ? "" : "is running but ", silence);
 	if (silent_guess(err))
 		finding_guess(finding, "%s", silent_guess(err));
 	if (err && is_refused(err) && !has_just_ended(err) && info->server->container)
@@ -397,7 +401,7 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 			group_add(&group, info);
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_ACL_LIMITED, NULL, "Consul's ACLs refuse some questions to %s: %s",
+	finding = diagnosis_add(diagnosis, FINDING_ACL_LIMITED, NULL, "Consul's ACLs deny some queries to %s: %s",
 	                        group_names(&group), permission_error_first(&group.infos[0]->server->view)->message);
 	group_mark(&group, finding, false);
 	cause = acl_denial_cause(diagnosis);
@@ -420,7 +424,7 @@ static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *in
 	} planes[] = {
 		{ "its own state", view->self_known, &view->self_err },
 		{ "its members", view->members_known, &view->members_err },
-		{ "its raft peers", view->peers_known, &view->peers_err },
+		{ "its Raft peers", view->peers_known, &view->peers_err },
 	};
 
 	for (size_t i = 0; info->answered && i < ARRAY_SIZE(planes); i++) {
@@ -456,10 +460,10 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	if (group.count == 0 || !diagnosis->leader_address)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
-	                        "the raft peers of %s come from the servers' own logs%s%s", group_names(&group),
+	                        "the Raft peers of %s were read from the servers' own logs%s%s", group_names(&group),
 	                        err ? ": " : "", err ? err->message : "");
-	finding_guess(finding, "these servers have no leader, or this Consul has no such "
-	                       "command");
+	finding_guess(finding,
+	              "these servers have no leader, or this Consul version has no command that lists the peers");
 }
 
 /*
@@ -471,7 +475,7 @@ static void add_unchecked(struct strv *list, const char *what, bool known, const
 	if (known || !err_is_set(err))
 		return;
 	if (err->kind == ERR_FORBIDDEN)
-		strv_addf(list, "%s (you may not list them)", what);
+		strv_addf(list, "%s (no permission to list them)", what);
 	else
 		strv_addf(list, "%s (%s)", what, err->message);
 }
@@ -501,27 +505,27 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 			room = &own->usage_err;
 	}
 	if (diagnostics->stall.is_undecided)
-		strv_add(list, "whether writes commit (the leader did not answer again)");
-	add_unread(list, "elections and errors in the logs", log, "you may not get pods/log");
-	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
-	add_unread(list, "Services", &diagnostics->clients.services_err, "you may not list them");
-	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "you may not forward ports");
+		strv_add(list, "whether writes commit (the leader did not respond to a second query)");
+	add_unread(list, "elections and errors in the logs", log, "no permission to get pods/log");
+	add_unread(list, "volume and memory usage", room, "no permission to exec into the pods");
+	add_unread(list, "Services", &diagnostics->clients.services_err, "no permission to list them");
+	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "no permission to forward ports");
 	add_unread(list, diagnostics->instances.known ? "some service instances" : "service instances",
 	           &diagnostics->instances.err, NULL);
 	add_unread(list, "whether services have healthy instances", &diagnostics->clients.unhealthy_err, NULL);
 	add_unread(list, "the ACL tokens of some clients", &diagnostics->tokens.err, NULL);
-	add_unread(list, "events", &diagnostics->investigation.events_err, "you may not list them");
+	add_unread(list, "events", &diagnostics->investigation.events_err, "no permission to list them");
 	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
-	           "you may not list controllerrevisions");
+	           "no permission to list controllerrevisions");
 	add_unread(list, "connections between the servers", &diagnostics->investigation.tests_err,
-	           "you may not exec into the pods");
+	           "no permission to exec into the pods");
 	if (diagnostics->is_deep) {
-		add_unread(list, "NetworkPolicies", &diagnostics->policies.err, "you may not list them");
+		add_unread(list, "NetworkPolicies", &diagnostics->policies.err, "no permission to list them");
 		add_unread(list, "the NetworkPolicies of agents in other namespaces",
-		           &diagnostics->policies.foreign_err, "you may not list them");
+		           &diagnostics->policies.foreign_err, "no permission to list them");
 	}
 	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
-	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
+	add_unread(list, "the service mesh CA", &diagnostics->certs.mesh_err, NULL);
 	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);
 	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
 }
@@ -533,8 +537,9 @@ static void add_unread_clients(const struct inventory *inventory, struct strv *l
 
 	ARRAY_FOR_EACH (pod, pods->items, pods->count)
 		log = err_is_set(&pod->log.err) ? &pod->log.err : log;
-	add_unread(list, "the logs of client agents", log, "you may not get pods/log");
-	add_unread(list, "which pods of other namespaces have clients' addresses", &pods->err, "you may not list them");
+	add_unread(list, "the logs of client agents", log, "no permission to get pods/log");
+	add_unread(list, "which pods in other namespaces have the clients' addresses", &pods->err,
+	           "no permission to list them");
 	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
 		strv_addf(list, "%s (%s)", gap->subject, inventory_gap_reason(gap));
 }
@@ -552,7 +557,8 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	if (state->mounts_unknown && state->inventory.count > 0)
 		strv_add(&names, "the logs of ready agents and controllers (the namespace has too many pods)");
 	if (state->diagnostics.is_deep && state->inventory.inspected.unread_agents > 0)
-		strv_addf(&names, "the logs of further client agents (%zu)", state->inventory.inspected.unread_agents);
+		strv_addf(&names, "the logs of the remaining client agents (%zu)",
+		          state->inventory.inspected.unread_agents);
 	if (names.count == 0)
 		return;
 	list = strv_join(&names, ", ", " and ");

@@ -112,13 +112,14 @@ static void check_budget_size(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, FINDING_BUDGET_BLOCKING, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows no eviction of a server", budget->name,
 		                        field, value);
-		finding_set_cause(finding, "with this %s all %" PRId64 " servers must be there", field, replicas);
+		finding_set_cause(finding, "with this %s, all %" PRId64 " servers must stay available", field,
+		                  replicas);
 	} else if (allows > (replicas - 1) / 2) {
 		finding = diagnosis_add(diagnosis, FINDING_BUDGET_PERMISSIVE, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows the eviction of %" PRId64 " of %" PRId64
 		                        " servers at once",
 		                        budget->name, field, value, allows, replicas);
-		finding_set_cause(finding, "the cluster tolerates the loss of %" PRId64, (replicas - 1) / 2);
+		finding_set_cause(finding, "the cluster tolerates the loss of only %" PRId64, (replicas - 1) / 2);
 	} else {
 		return;
 	}
@@ -142,7 +143,7 @@ static void check_budgets_overlap(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_BUDGETS_OVERLAP, NULL, "%zu PodDisruptionBudgets select %s: %s",
 	                        budgets.count, pods, list);
 	finding_set_cause(
-	    finding, "Kubernetes evicts no pod that two budgets select: every drain of %s fails%s%s%s",
+	    finding, "Kubernetes does not evict a pod that two budgets select, so every drain of %s fails%s%s%s",
 	    state->at_limit.count == 1 ? "its node" : "their nodes", state->rival_has_others ? "; budget " : "",
 	    state->rival_has_others ? state->rivals.items[0] : "",
 	    state->rival_has_others ? " also selects other pods: exclude the servers in its selector" : "");

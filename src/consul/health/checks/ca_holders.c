@@ -78,7 +78,7 @@ static void check_certificates(struct diagnosis *diagnosis, const struct ca_hold
 			continue;
 		name = inventory_workload_text(workload, state->namespace_name);
 		finding = diagnosis_add(diagnosis, FINDING_AGENT_CERTIFICATE_UNTRUSTED, NULL,
-		                        "the servers do not trust the certificate of the client agents of %s", name);
+		                        "the servers do not trust the certificate of the client agents in %s", name);
 		finding_set_cause(finding,
 		                  "the servers' CA has not signed the certificate in secret/%s; open connections keep "
 		                  "working, but an agent that loads this certificate cannot open new ones",
@@ -192,16 +192,16 @@ static void check_unknown(struct diagnosis *diagnosis, const struct ca_holders *
 	_cleanup_strv_ struct strv machines = STRV_INIT;
 
 	if (workloads)
-		remedy_explain(diagnosis_add(diagnosis, FINDING_CA_HOLDERS_UNCHECKED, NULL,
-		                             "not checked whether the CA has kept its key since the pods of %s started",
-		                             workloads));
+		remedy_explain(diagnosis_add(
+		    diagnosis, FINDING_CA_HOLDERS_UNCHECKED, NULL,
+		    "did not check whether the CA's key has changed since the pods of %s started", workloads));
 	if (holders->has_new_key)
 		ca_holders_machines(diagnosis->state, &machines);
 	if (machines.count == 0)
 		return;
 	list = list_names(&machines);
 	remedy_explain(diagnosis_add(diagnosis, FINDING_CA_HOLDERS_UNCHECKED, NULL,
-	                             "not checked whether the client agents without a pod have the current CA: %s",
+	                             "did not check whether the client agents without a pod have the current CA: %s",
 	                             list));
 }
 

@@ -35,12 +35,13 @@ static void check_full(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < group.count && !words; i++)
 		words = group.infos[i]->server->diagnostics.log.of[LOG_ERROR_FULL].words;
 	if (words)
-		finding_set_cause(finding, "Consul says: %s", words);
+		finding_set_cause(finding, "Consul reports: %s", words);
 	else if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
-		finding_set_cause(finding, "df shows less than the %d MiB that the write-ahead log takes at a time",
-		                  WAL_SEGMENT_MIB);
+		finding_set_cause(
+		    finding, "df shows less free space than the %d MiB that the write-ahead log allocates at a time",
+		    WAL_SEGMENT_MIB);
 	else
-		finding_set_cause(finding, "df shows no room: writes fail as soon as raft's log grows");
+		finding_set_cause(finding, "df shows no free space; writes fail as soon as the Raft log grows");
 	remedy_volumes(diagnosis, &group, finding);
 }
 
@@ -76,7 +77,7 @@ static void check_sealed(struct diagnosis *diagnosis)
 	_cleanup_strv_ struct strv with_room = STRV_INIT;
 	struct finding *finding =
 	    add_logged(diagnosis, LOG_ERROR_SEALED, FINDING_STORE_SEALED,
-	               "raft stores nothing until Consul restarts with room on its volume", &sealed);
+	               "Raft cannot store entries until Consul restarts with free space on its volume", &sealed);
 	_cleanup_free_ char *words = NULL;
 
 	condition_group(diagnosis, condition_is_full, &full);
@@ -98,7 +99,7 @@ static void check_checksums(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding = add_logged(diagnosis, LOG_ERROR_CHECKSUM, FINDING_LOG_DAMAGED,
-	                                     "Consul's log verifier has found damage", &group);
+	                                     "Consul's log verifier has found a damaged Raft log", &group);
 
 	if (group.count == 1)
 		(void)remedy_replace(diagnosis, group.infos[0], finding);
@@ -155,11 +156,14 @@ static void check_filling(struct diagnosis *diagnosis)
 	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
 	if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
-		finding_set_cause(finding, "the write-ahead log has no room for its next %d MiB; it will stop storing",
-		                  WAL_SEGMENT_MIB);
+		finding_set_cause(
+		    finding,
+		    "the write-ahead log has no space for its next %d MiB segment, and will stop storing entries",
+		    WAL_SEGMENT_MIB);
 	else
-		finding_set_cause(finding,
-		                  "raft's log and snapshots grow with the data; on full volumes no write commits");
+		finding_set_cause(
+		    finding,
+		    "the Raft log and snapshots grow with the data; if the volumes fill up, writes cannot commit");
 	remedy_volumes(diagnosis, &group, finding);
 }
 
@@ -176,7 +180,8 @@ static void check_memory(struct diagnosis *diagnosis)
 	                        "%s %s %" PRId64 " %% of the memory limit: %s", group_names(&group),
 	                        group.count == 1 ? "uses" : "use up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "Consul keeps all data in memory; at the limit the kernel kills the server");
+	finding_set_cause(finding,
+	                  "Consul keeps all data in memory, and the kernel kills a server that reaches the limit");
 	remedy_memory(diagnosis, group.infos[0], finding);
 }
 
@@ -217,7 +222,7 @@ static void check_cpu(struct diagnosis *diagnosis)
 
 static void check_repeated_errors(struct diagnosis *diagnosis)
 {
-	condition_report(diagnosis, LOG_ERROR_STORAGE, FINDING_STORAGE_ERRORS, "raft cannot use the data volume of");
+	condition_report(diagnosis, LOG_ERROR_STORAGE, FINDING_STORAGE_ERRORS, "Raft cannot use the data volume of");
 	condition_report(diagnosis, LOG_ERROR_FILES, FINDING_OUT_OF_FILES, "too many files are open on");
 }
 

@@ -25,12 +25,13 @@ static bool is_presented(const struct diagnosis *diagnosis, const struct cert_in
 static const char *effect_of(const struct cert_in_use *cert, bool has_expired)
 {
 	if (cert->uses & 1u << CERT_USE_RPC)
-		return has_expired ? "open connections go on, but a server that restarts cannot connect to the others"
-		                   : "after that day a server that restarts cannot connect to the others";
+		return has_expired
+		           ? "open connections keep working, but a server that restarts cannot connect to the others"
+		           : "after that date, a server that restarts cannot connect to the others";
 	if (cert->uses == 1u << CERT_USE_MESH)
-		return has_expired ? "services of the mesh refuse each other's certificates"
-		                   : "after that day services of the mesh refuse each other's certificates";
-	return has_expired ? "new connections to that port fail" : "after that day new connections to that port fail";
+		return has_expired ? "mesh services reject each other's certificates"
+		                   : "after that date, mesh services reject each other's certificates";
+	return has_expired ? "new connections to that port fail" : "after that date, new connections to that port fail";
 }
 
 static void advise_reissue(const struct early_expiry *expiry, const char *reason, struct finding *finding)
@@ -113,7 +114,7 @@ static void check_early_expiry(struct diagnosis *diagnosis)
 	     is_listed(certs, &expiry->authority)))
 		return;
 	text = early_expiry_text(expiry, diagnosis->state->taken_at);
-	advise_reissue(expiry, "between these dates a server that restarts cannot connect to the others",
+	advise_reissue(expiry, "between these dates, a server that restarts cannot connect to the others",
 	               diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
 }
 
@@ -143,11 +144,11 @@ static void check_untrusted(struct diagnosis *diagnosis)
 	if (group.count == 0 || expired || err_is_set(&diagnosis->state->diagnostics.certs.unusable))
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_LOADED, group_single(&group),
-	                        "%s still use%s a certificate that the new authority has not signed",
-	                        group_names(&group), group.count == 1 ? "s" : "");
+	                        "%s still use%s a certificate that the new CA has not signed", group_names(&group),
+	                        group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "the Secret was changed, and pods see that after a minute or two; until they have "
-	                           "loaded it, a server that restarts cannot connect");
+	finding_set_cause(finding, "the Secret was changed, and pods see the change after a minute or two; until the "
+	                           "servers have loaded it, a server that restarts cannot connect");
 	remedy_reload(&group, finding);
 }
 
@@ -159,7 +160,7 @@ static void check_unusable(struct diagnosis *diagnosis)
 	if (!err_is_set(&certs->unusable))
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_UNUSABLE, NULL,
-	                        "a server that restarts would not start, or would get no vote");
+	                        "a server that restarts would fail to start, or would not become a voter");
 	finding_set_cause(finding, "%s", certs->unusable.message);
 	remedy_describe_certificates(diagnosis, finding);
 }
@@ -201,7 +202,7 @@ static void check_mesh(struct diagnosis *diagnosis)
 			return;
 	if (diagnosis->state->diagnostics.certs.mesh_lacks_root && diagnosis_works(diagnosis))
 		remedy_errors(diagnosis_add(diagnosis, FINDING_MESH_NO_AUTHORITY, NULL,
-		                            "the service mesh has no authority: no service gets a certificate"));
+		                            "the service mesh has no CA, so no service can get a certificate"));
 }
 
 const struct diagnosis_check certificate_checks[] = {

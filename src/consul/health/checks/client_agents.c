@@ -143,8 +143,8 @@ static void describe_failed(const struct diagnosis *diagnosis, const struct memb
 		                     still_logs(diagnosis, pod) ? "runs an agent at" : "has", member->name,
 		                     member->address);
 	if (stay)
-		finding_add_evidence(finding, EVIDENCE_STATE, "%s failed %" PRId64 " s after it had joined",
-		                     member->name, stay->failed_at - stay->joined_at);
+		finding_add_evidence(finding, EVIDENCE_STATE, "%s failed %" PRId64 " s after it joined", member->name,
+		                     stay->failed_at - stay->joined_at);
 	if (!pod)
 		return;
 	log_quotes_add(&quotes, diagnosis, pod->pod.name, &pod->log);
@@ -191,8 +191,9 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	}
 	if (sighting == SEEN_GONE) {
 		finding->is_advisory = true;
-		finding_guess(finding, "an agent's pod or node is gone, and the agent did not leave; agents outside "
-		                       "Kubernetes were not checked. Remove only agents that will not return");
+		finding_guess(finding,
+		              "an agent's pod or node was deleted, and the agent did not leave the cluster; agents "
+		              "outside Kubernetes were not checked. Remove only agents that will not return");
 		if (names->count > CLIENTS_NAMED_MAX)
 			finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
 		else
@@ -201,8 +202,8 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	}
 	if (sighting == SEEN_UNCHECKED) {
 		finding->is_advisory = true;
-		finding_guess(finding, "an agent has stopped without leaving, or is cut off; it was not checked "
-		                       "whether a pod has its address");
+		finding_guess(finding, "an agent stopped without leaving the cluster, or is unreachable; the plugin "
+		                       "did not check whether a pod has its address");
 		finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
 		return;
 	}
@@ -214,13 +215,12 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 		remedy_find_address(first->address, finding);
 	if (sighting != SEEN_POD)
 		finding_guess(finding,
-		              "the network: gossip (port 8301, TCP and UDP) does not get through between the addresses "
-		              "that this agent and the others advertise%s",
-		              pod ? "" : "; or the agent ran only for a moment");
+		              "the network blocks gossip (port 8301, TCP and UDP) between the addresses that this "
+		              "agent and the other agents advertise%s",
+		              pod ? "" : "; or the agent ran only briefly");
 	else
-		finding_guess(
-		    finding,
-		    "the agent there has ended, hangs or is cut off by the network; or the address was reused");
+		finding_guess(finding, "the agent in that pod has exited, is hung or is unreachable; or another pod "
+		                       "has reused the address");
 }
 
 static void check_failed(struct diagnosis *diagnosis)
@@ -427,8 +427,9 @@ static void explain_wrong_address(const struct diagnosis *diagnosis, const struc
 	names = list_names(&addresses);
 	list = redact_quote(names);
 	if (diagnosis->state->set.service_name)
-		finding_guess(finding, "the agents join %s, but the Service of these servers is %s.%s.svc", list,
-		              diagnosis->state->set.service_name, diagnosis->state->namespace_name);
+		finding_guess(finding,
+		              "the agents are configured to join %s, but the Service of these servers is %s.%s.svc",
+		              list, diagnosis->state->set.service_name, diagnosis->state->namespace_name);
 }
 
 static struct finding *finding_for(struct diagnosis *diagnosis, const struct agents *agents)

@@ -75,7 +75,7 @@ static char *fault_of(const struct service_view *service, const struct service_p
 		return xasprintf("the pods have no port named %s", port->target_name);
 	if (is_for_clients && listening == LISTENS_NOWHERE && is_alone &&
 	    (service->port_count == 1 || !port_is_consuls(target)))
-		return xasprintf("it leads to port %" PRId64 ", where Consul does not listen", target);
+		return xasprintf("the Service targets port %" PRId64 ", where Consul does not listen", target);
 	return NULL;
 }
 
@@ -140,7 +140,7 @@ static void check_services(struct diagnosis *diagnosis)
 
 	if (clients->lacks_governing) {
 		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL,
-		                        "Service %s, which gives the servers' pods their names, does not exist",
+		                        "Service %s, which provides the DNS names of the server pods, does not exist",
 		                        state->set.service_name);
 		remedy_own_object(diagnosis, finding);
 	}
@@ -169,17 +169,18 @@ static void check_dns(struct diagnosis *diagnosis)
 	if (!clients->dns_name || clients->dns_code == 0 || !leader || !diagnosis_works(diagnosis))
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_DNS_FAILS, NULL,
-	                        "Consul's DNS does not find %s, which always exists", clients->dns_name);
-	finding_add_evidence(finding, EVIDENCE_TEST, "%s answers %s; no other name was tried", clients->dns_server,
+	                        "Consul's DNS does not resolve %s, which should always exist", clients->dns_name);
+	finding_add_evidence(finding, EVIDENCE_TEST, "%s responds with %s; no other name was tried",
+	                     clients->dns_server,
 	                     clients->dns_code == DNS_NXDOMAIN   ? "NXDOMAIN"
 	                     : clients->dns_code == DNS_SERVFAIL ? "SERVFAIL"
-	                                                         : "with an error");
+	                                                         : "an error");
 	finding_set_lookup(finding, "kubectl consul logs {set}");
 	if (clients->dns_code != DNS_NXDOMAIN || leader->view.self.acls_enabled != 1 ||
 	    leader->view.self.acls_allow != 0)
 		return;
-	finding_set_cause(finding, "ACLs deny by default, and DNS has no token that may read services and nodes; the "
-	                           "next command lets every client read them, also by HTTP");
+	finding_set_cause(finding, "ACLs deny by default, and DNS has no token with permission to read services and "
+	                           "nodes; the next command allows every client to read them, including over HTTP");
 	finding_set_command(finding, "kubectl consul client dns {set}");
 }
 
@@ -200,9 +201,11 @@ static void check_dead_instances(struct diagnosis *diagnosis)
 		                        PLURAL(dead), names);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_DEAD_INSTANCES, NULL,
-		                        "the catalog has %zu dead service instance%s, none passing: %s", dead,
+		                        "the catalog has %zu dead service instance%s, none of them passing: %s", dead,
 		                        PLURAL(dead), names);
-	finding_set_cause(finding, "their pods are gone, have ended or were replaced, and were not deregistered");
+	finding_set_cause(
+	    finding,
+	    "their pods were deleted, have terminated or were replaced, but the instances were not deregistered");
 	finding_set_command(finding, "kubectl consul reap --services {set}");
 }
 
@@ -238,7 +241,7 @@ static void check_unhealthy_services(struct diagnosis *diagnosis)
 	                        "lookups find no healthy instance of service%s %s", PLURAL(names.count), list);
 	ARRAY_FOR_EACH (service, clients->unhealthy, clients->unhealthy_count)
 		if (service->output)
-			finding_add_evidence(finding, EVIDENCE_STATE, "a check of %s says: %s", service->name,
+			finding_add_evidence(finding, EVIDENCE_STATE, "a health check of %s reports: %s", service->name,
 			                     service->output);
 	finding_set_lookup(finding, "kubectl consul reap --services --dry-run -o wide {set}");
 }
@@ -261,7 +264,7 @@ static bool check_client_connections(struct diagnosis *diagnosis, struct server_
 	    parse_address_is_loopback(seen->busiest_client))
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_CLIENT_AT_LIMIT, info,
-	                        "%s accepts no further connection from one client", server_name(info));
+	                        "%s accepts no more connections from one of its clients", server_name(info));
 	strv_add(&addresses, seen->busiest_client);
 	client = finding_name_senders(finding, diagnosis, &addresses, diagnosis->state->taken_at);
 	finding_set_cause(finding, "%s holds %" PRId64 " connections, and http_max_conns_per_client is %" PRId64,

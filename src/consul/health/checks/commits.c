@@ -49,8 +49,9 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 		finding_set_cause(finding, "%s: %s", group_names(&failing),
 		                  failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].sign->cause);
 	} else {
-		finding_guess(finding,
-		              "too few voters store the leader's entries: their disks are full, broken or stuck");
+		finding_guess(
+		    finding,
+		    "too few voters can store the leader's log entries, because their disks are full, broken or stuck");
 	}
 }
 
@@ -97,12 +98,12 @@ static void explain_elections(const struct diagnosis *diagnosis, struct finding 
 		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
 	} else if (deposed.count > 0) {
 		finding_guess(finding,
-		              "a server came back with a newer raft term, and %s stepped down for it; that ends "
-		              "when the server votes again",
+		              "a server rejoined with a newer Raft term, which made %s step down; the elections stop "
+		              "when that server becomes a voter again",
 		              group_names(&deposed));
 		remedy_health("--wait", finding);
 	} else {
-		finding_guess(finding, "no server restarted in that time: the leader stalls for lack of CPU, or its "
+		finding_guess(finding, "no server restarted during that time, so the leader is short of CPU, or its "
 		                       "disk or network is slow");
 	}
 }
@@ -151,9 +152,9 @@ static void check_datacenters(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, FINDING_DATACENTER_LOST, NULL, "datacenter%s %s %s lost: no server there is alive",
 	                  PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
-	finding_guess(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
-	              primary ? "; " : "", primary ? primary : "",
-	              primary ? " is the primary datacenter, which ACLs and config entries come from" : "");
+	finding_guess(finding, "the servers there are down, or are unreachable on port 8302%s%s%s", primary ? "; " : "",
+	              primary ? primary : "",
+	              primary ? " is the primary datacenter, which is the source of ACLs and config entries" : "");
 	finding_set_command(finding, "kubectl consul exec {set} -- members -wan");
 }
 
@@ -177,10 +178,10 @@ static void check_replication(struct diagnosis *diagnosis)
 	                        federation->replicated_at > 0 ? "; its last success was " : ", and has never succeeded",
 	                        federation->replicated_at > 0 ? age : "", federation->replicated_at > 0 ? " ago" : "");
 	if (federation->replication_words)
-		finding_set_cause(finding, "Consul says: %s", federation->replication_words);
+		finding_set_cause(finding, "Consul reports: %s", federation->replication_words);
 	else
-		finding_guess(finding, "the replication token is missing or was deleted, or port 8300 does not reach "
-		                       "the primary datacenter");
+		finding_guess(finding, "the replication token is missing or was deleted, or the primary datacenter is "
+		                       "unreachable on port 8300");
 	remedy_errors(finding);
 }
 

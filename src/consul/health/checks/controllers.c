@@ -38,8 +38,8 @@ static void explain_missing_injector(const struct inventory_webhook *webhook, st
 	_cleanup_free_ char *word = shell_quote(webhook->configuration);
 
 	finding_set_cause(finding,
-	                  "no pod serves the webhook, and found no Deployment of the connect injector in namespace %s; "
-	                  "install the chart again, or delete the webhook if the mesh is no longer used",
+	                  "no pod serves the webhook, and namespace %s appears to have no Deployment of the connect "
+	                  "injector; reinstall the chart, or delete the webhook if the mesh is no longer used",
 	                  webhook->injector_namespace);
 	finding_set_command(finding, "kubectl delete mutatingwebhookconfiguration %s {context}", word);
 }
@@ -155,8 +155,8 @@ static void explain_rejection(const struct diagnosis *diagnosis, const struct cl
 		    account);
 		finding_set_lookup(finding, "kubectl auth can-i --list --as %s {namespace}", word);
 	} else if (strstr(words, "ACL not found") && !strstr(words, "auth method")) {
-		finding_set_cause(finding,
-		                  "Consul does not know its ACL token, and it gets a token only when it starts");
+		finding_set_cause(finding, "Consul does not recognize the controller's ACL token, and the controller "
+		                           "gets a token only when it starts");
 		remedy_restart_workload(diagnosis, workload, finding);
 	} else if (strstr(words, "unknown authority")) {
 		finding_guess(finding,

@@ -82,9 +82,9 @@ static void report_lost_logins(struct diagnosis *diagnosis, const struct restart
 		pods += count;
 	}
 	list = list_names(&names);
-	finding =
-	    diagnosis_add(diagnosis, FINDING_LOGIN_TOKEN_LOST, NULL,
-	                  "Consul does not know the login token of at least %zu pod%s of %s", pods, PLURAL(pods), list);
+	finding = diagnosis_add(diagnosis, FINDING_LOGIN_TOKEN_LOST, NULL,
+	                        "Consul does not recognize the login token of at least %zu pod%s of %s", pods,
+	                        PLURAL(pods), list);
 	finding_guess(finding, "a snapshot restore removed the token, or the token was deleted or has expired; a pod "
 	                       "logs in only when it starts");
 	if (step->commands.count > 0)
@@ -108,7 +108,7 @@ static void check_login_tokens(struct diagnosis *diagnosis)
 static struct finding *add_lost_secret(struct diagnosis *diagnosis, const char *place, const char *command)
 {
 	struct finding *finding = diagnosis_add(diagnosis, FINDING_SECRET_TOKEN_LOST, NULL,
-	                                        "Consul does not know the ACL token in %s", place);
+	                                        "Consul does not recognize the ACL token in %s", place);
 
 	finding_guess(finding,
 	              "a snapshot restore removed the token, or the token was deleted; unless it was revoked on "
@@ -135,7 +135,7 @@ static void check_secret_tokens(struct diagnosis *diagnosis)
 	if (!last || further.count == 0)
 		return;
 	list = list_names(&further);
-	finding_add_evidence(last, EVIDENCE_STATE, "the tokens in these Secrets are unknown too: %s", list);
+	finding_add_evidence(last, EVIDENCE_STATE, "the tokens in these Secrets are not recognized either: %s", list);
 }
 
 /*

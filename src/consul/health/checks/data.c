@@ -37,9 +37,9 @@ static void check_no_volume(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	data_dir = data_volume_path(group.infos[0]->server);
-	finding =
-	    diagnosis_add(diagnosis, FINDING_DATA_ON_NO_VOLUME, NULL,
-	                  "the data of %s is on no volume: it is erased when the container ends", group_names(&group));
+	finding = diagnosis_add(diagnosis, FINDING_DATA_ON_NO_VOLUME, NULL,
+	                        "the data of %s is not on a volume, and is erased when the container exits",
+	                        group_names(&group));
 	if (group.infos[0]->server->agent.in_memory)
 		finding_set_cause(finding, "Consul runs with -dev, and keeps its data in memory");
 	else
@@ -57,7 +57,7 @@ static void check_pod_volume(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_DATA_IN_POD, NULL,
 	                        "the data of %s is erased when the pod is deleted or evicted", group_names(&group));
-	finding_set_cause(finding, "volume %s belongs to the pod, like an emptyDir",
+	finding_set_cause(finding, "volume %s is deleted together with the pod, like an emptyDir",
 	                  data_volume_of(diagnosis->state, group.infos[0]->server).volume);
 	remedy_save(diagnosis, finding);
 }
@@ -73,7 +73,7 @@ static void check_unknown(struct diagnosis *diagnosis)
 		return;
 	data_dir = data_volume_path(group.infos[0]->server);
 	finding = diagnosis_add(diagnosis, FINDING_DATA_VOLUME_UNKNOWN, NULL,
-	                        "the volume with the data of %s is not known", group_names(&group));
+	                        "cannot determine which volume holds the data of %s", group_names(&group));
 	finding_set_cause(finding, "the server does not report its data directory, and no volume is mounted at %s",
 	                  data_dir);
 	remedy_describe_pod(group.infos[0], finding);
@@ -93,7 +93,7 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 		strv_add(&names, data_volume_of(diagnosis->state, group.infos[i]->server).claim);
 	claims = list_names(&names);
 	finding = diagnosis_add(diagnosis, FINDING_CLAIM_BEING_DELETED, NULL,
-	                        "the data of %s is erased when the pod is deleted: claim%s %s %s being deleted",
+	                        "the data of %s is erased when the pod is deleted: PVC%s %s %s being deleted",
 	                        group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the PersistentVolumeClaim%s deleted; Kubernetes keeps %s while the pod exists",
 	                  names.count == 1 ? " was" : "s were", names.count == 1 ? "it" : "each");
@@ -124,9 +124,9 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	age = diagnosis_age(diagnosis, oldest_at);
 	finding = diagnosis_add(diagnosis, FINDING_FORMER_CLAIMS, NULL,
-	                        "the servers' claims are only %s old, and no pod mounts the older %s", age, list);
-	finding_guess(finding, "the StatefulSet or its claim template was renamed, and the servers started without "
-	                       "their data; what the older claims hold was not checked");
+	                        "the servers' PVCs are only %s old, and no pod mounts the older %s", age, list);
+	finding_guess(finding, "the StatefulSet or its volumeClaimTemplate was renamed, and the servers started "
+	                       "without their data; the contents of the older PVCs were not checked");
 	words = shell_quote_all(&names);
 	finding_set_lookup(finding, "kubectl describe pvc%s {namespace}", words);
 }

@@ -118,8 +118,8 @@ static void check_certificate_expired(struct diagnosis *diagnosis)
 		advise_loading(diagnosis, renewal, &group, finding);
 		return;
 	}
-	finding_set_cause(finding, "the certificate was not replaced in time: clients and servers refuse new "
-	                           "connections with it");
+	finding_set_cause(
+	    finding, "the certificate was not renewed in time; clients and servers reject new connections that use it");
 	advise_rotation(diagnosis, finding);
 }
 
@@ -176,7 +176,7 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 		advise_loading(diagnosis, renewal, &group, finding);
 		return;
 	}
-	finding_set_cause(finding, "after that day the servers refuse each other");
+	finding_set_cause(finding, "after that date, the servers reject each other's connections");
 	advise_rotation(diagnosis, finding);
 }
 
@@ -228,7 +228,7 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, FINDING_CERTIFICATES_DIFFER, NULL, "%s %s not use the newest certificate yet",
 	                  group_names(&group), group.count == 1 ? "does" : "do");
-	finding_guess(finding, "a rotation of certificates is in progress, or was interrupted");
+	finding_guess(finding, "a certificate rotation is in progress, or was interrupted");
 	remedy_plugin(diagnosis, "rotate certs", finding);
 }
 
@@ -264,10 +264,10 @@ static void check_certificate_name(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_NAME, NULL,
-	                        "the certificate of %s does not name server.%s.consul", group_names(&group),
+	                        "the certificate of %s is not valid for server.%s.consul", group_names(&group),
 	                        group.infos[0]->server->view.self.datacenter);
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "verify_server_hostname is on: the other servers refuse this certificate");
+	finding_set_cause(finding, "verify_server_hostname is enabled, so the other servers reject this certificate");
 	advise_rotation(diagnosis, finding);
 }
 
@@ -284,7 +284,7 @@ static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption
 		remedy_plugin(diagnosis, "deploy --tls", finding);
 	} else {
 		finding_set_cause(finding,
-		                  "the servers' configuration has no certificates, or `verify_outgoing` is off");
+		                  "the servers' configuration has no certificates, or `verify_outgoing` is disabled");
 		remedy_explain(finding);
 	}
 }
@@ -303,10 +303,11 @@ static void add_unverified(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_RPC_UNVERIFIED, NULL,
 	                        "unencrypted or unverified RPC is possible on %s", group_names(&group));
 	if (encryption_has_our_certificates(&diagnosis->state->set)) {
-		finding_guess(finding, "a deploy is turning TLS on or off, or was interrupted");
+		finding_guess(finding,
+		              "a run of deploy that enables or disables TLS is in progress, or was interrupted");
 		remedy_plugin(diagnosis, "deploy", finding);
 	} else {
-		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is off in their configuration");
+		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is disabled in their configuration");
 		remedy_explain(finding);
 	}
 }

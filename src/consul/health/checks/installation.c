@@ -208,7 +208,8 @@ static void check_mesh_pods(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	explain(diagnosis, first,
 	        diagnosis_add(diagnosis, FINDING_MESH_PODS_WAITING, NULL,
-	                      "mesh pods cannot start, because a container of Consul does not complete: %s", list));
+	                      "mesh pods cannot start, because an injected Consul container does not complete: %s",
+	                      list));
 }
 
 const struct diagnosis_check installation_checks[] = {

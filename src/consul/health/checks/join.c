@@ -43,10 +43,10 @@ static bool check_node_id(struct diagnosis *diagnosis, struct server_info *info)
 
 	if (!other)
 		return false;
-	finding = diagnosis_add(diagnosis, FINDING_NODE_ID_SHARED, info, "%s and %s have the same node id, %s",
+	finding = diagnosis_add(diagnosis, FINDING_NODE_ID_SHARED, info, "%s and %s have the same node ID, %s",
 	                        server_name(info), server_name(other), node_id_of(info));
-	finding_guess(finding, "a copied volume, or a node id in the configuration; Consul refuses a second server "
-	                       "with the same id");
+	finding_guess(finding, "a volume was copied, or the configuration sets a node ID; Consul rejects a second "
+	                       "server with the same ID");
 	remedy_node_id(diagnosis, info, finding);
 	return true;
 }
@@ -58,7 +58,7 @@ static bool check_gossip_key(struct diagnosis *diagnosis, struct server_info *in
 	if (!info->server->other_key || !diagnosis->members_of)
 		return false;
 	finding =
-	    diagnosis_add(diagnosis, FINDING_GOSSIP_KEY, info, "%s has another gossip key than %s, and cannot join",
+	    diagnosis_add(diagnosis, FINDING_GOSSIP_KEY, info, "%s has a different gossip key than %s, and cannot join",
 	                  server_name(info), diagnosis->members_of->name);
 	finding_guess(finding, "it started with the key in its configuration, which the other servers no longer "
 	                       "have");
@@ -74,10 +74,9 @@ static void check_service(struct diagnosis *diagnosis)
 	if (!diagnosis->state->hides_unready)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_SERVICE_HIDES_UNREADY, NULL,
-	                        "Service %s has no names for pods that are not ready", service);
-	finding_set_cause(finding,
-	                  "without publishNotReadyAddresses the servers find each other only when they are ready, "
-	                  "and they are ready only with a leader");
+	                        "Service %s publishes no DNS names for pods that are not ready", service);
+	finding_set_cause(finding, "without publishNotReadyAddresses, the servers can find each other only when they "
+	                           "are ready, but they become ready only when they have a leader");
 	remedy_publish(diagnosis, finding);
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && info->answered && !info->member)

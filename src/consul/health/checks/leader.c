@@ -144,12 +144,14 @@ static void explain_gone(const struct diagnosis *diagnosis, const struct loss *l
 	const struct strv *names = loss->empty.count > 0 ? &loss->empty : &loss->renewed;
 	_cleanup_free_ char *list = list_names(names), *back = list_names(&loss->back), *rest = NULL;
 
-	rest = loss->back.count > 0 ? xasprintf("; %s can return, which is not enough", back) : xstrdup("");
+	rest = loss->back.count > 0 ? xasprintf("; %s can return, but that is not enough for a quorum", back)
+	                            : xstrdup("");
 	if (loss->empty.count > 0)
-		finding_set_cause(finding, "%s run%s without data, on new volumes, in place of voters that are lost%s",
-		                  list, names->count == 1 ? "s" : "", rest);
+		finding_set_cause(finding, "%s run%s without data, on new volumes, in place of lost voters%s", list,
+		                  names->count == 1 ? "s" : "", rest);
 	else if (loss->renewed.count > 0)
-		finding_set_cause(finding, "%s got new volumes, in place of voters that are lost%s", list, rest);
+		finding_set_cause(finding, "the volumes of %s are new, and do not have the data of the lost voters%s",
+		                  list, rest);
 	else
 		finding_set_cause(finding, "the lost voters have no pods, and cannot return by themselves%s", rest);
 	remedy_plugin(diagnosis, "recover", finding);
@@ -204,35 +206,39 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
 
 	if (diagnosis->leader_address) {
-		finding_guess(finding, "%s is still the leader: some of them may be alive, but do not answer",
-		              diagnosis->assessment->leader_name);
+		finding_guess(
+		    finding,
+		    "%s is still the leader, so some of these voters may be alive although they do not respond",
+		    diagnosis->assessment->leader_name);
 		remedy_list_pods(finding);
 	} else if (too_old) {
-		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: run the "
-		                           "image that wrote it");
+		finding_set_cause(finding, "this Consul version cannot read the servers' data; the data is intact, so "
+		                           "run the image that wrote it");
 		remedy_newer_image(diagnosis, too_old, finding);
 	} else if (killed) {
-		finding_set_cause(finding, "the kernel kills them at their memory limit; their data is whole");
+		finding_set_cause(finding,
+		                  "the kernel kills these servers at their memory limit; their data is intact");
 		remedy_memory(diagnosis, killed, finding);
 	} else if (only_moved(diagnosis)) {
-		finding_guess(finding, "they run again with new addresses; raft needs some seconds to find them");
+		finding_guess(
+		    finding,
+		    "these servers are running again with new addresses; Raft needs a few seconds to find them");
 		remedy_health("--wait", finding);
 	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
-		finding_set_cause(finding, "they crash at every start");
+		finding_set_cause(finding, "these servers crash at every start");
 		remedy_plugin(diagnosis, "recover", finding);
 		finding->is_lookup = true; /* `recover` reports whether the servers' data causes the crashes. */
 	} else if (loss->back.count == loss->dead.count) {
-		finding_set_cause(finding,
-		                  "their pods do not run or do not answer; when they are back with their claims, "
-		                  "the cluster recovers by itself");
+		finding_set_cause(finding, "their pods are not running or not responding; the cluster recovers by "
+		                           "itself when they return with their PVCs");
 		remedy_list_pods(finding);
 	} else if (with_back >= quorum->quorum) {
-		finding_set_cause(finding, "%s can return with data, which is enough: the cluster recovers by itself",
-		                  back);
+		finding_set_cause(
+		    finding, "%s can return with data, which is enough for the cluster to recover by itself", back);
 		remedy_list_pods(finding);
 	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
 		finding_set_cause(
-		    finding, "scaled away without leaving the cluster: %s; their claims still have the data", scaled);
+		    finding, "a scale-down removed %s without a graceful leave; the PVCs still have the data", scaled);
 		command = remedy_scale_back(diagnosis->state, &loss->scaled);
 		finding_set_command(finding, "%s", command);
 	} else {
@@ -252,7 +258,7 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
 	find_loss(diagnosis, &loss);
 	list = list_names(&loss.dead);
 	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
-	                        "%" PRId64 " voter%s alive, %" PRId64 " are needed; dead or silent: %s",
+	                        "%" PRId64 " voter%s alive, %" PRId64 " are needed; dead or not responding: %s",
 	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum, list);
 	explain_loss(diagnosis, &loss, finding);
 }
@@ -282,14 +288,15 @@ static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding 
 		                  expect, other);
 	else if (expect > (int64_t)diagnosis->answered)
 		finding_set_cause(
-		    finding, "never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s answer%s", expect,
+		    finding, "never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s respond%s", expect,
 		    diagnosis->answered, PLURAL(diagnosis->answered), diagnosis->answered == 1 ? "s" : "");
 	else if (members < (int64_t)diagnosis->answered)
-		finding_guess(finding, "never bootstrapped: the servers do not find each other (retry_join)");
+		finding_guess(finding, "never bootstrapped: the servers cannot find each other (retry_join)");
 	else if (expect == 0)
 		finding_guess(finding, "never bootstrapped: the servers have no bootstrap_expect");
 	else
-		finding_guess_network(finding, "not bootstrapped yet, or the servers do not reach each other's port %d",
+		finding_guess_network(finding,
+		                      "not bootstrapped yet, or the servers cannot reach each other on port %d",
 		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 	if (other == 0 && expect > cluster_state_size(diagnosis->state) && diagnosis->state->other_count == 0)
 		remedy_edit_set(diagnosis, "bootstrap_expect to the number of servers", finding);
@@ -314,7 +321,8 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	condition_group(diagnosis, condition_is_full, &full);
 	if (full.count > 0) {
 		finding_set_cause(
-		    finding, "a leader that cannot write steps down, and there is no room on the data volume of %s",
+		    finding,
+		    "a leader that cannot write steps down, and there is no free space on the data volume of %s",
 		    group_names(&full));
 		remedy_volumes(diagnosis, &full, finding);
 		return;
@@ -328,7 +336,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	remedy_errors(finding);
 	if (!explain_bootstrap(diagnosis, finding))
 		finding_guess_network(finding,
-		                      "an election is in progress, or the servers do not reach each other's port %d",
+		                      "an election is in progress, or the servers cannot reach each other on port %d",
 		                      node_addresses_ports_of(diagnosis->state->agent.container).rpc);
 }
 
@@ -371,11 +379,11 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_LEADERS_DISAGREE, NULL, "%s", list);
 	stranger = diagnosis_find_stranger(diagnosis);
 	if (stranger)
-		finding_set_cause(finding, "%s clusters: the raft peers of %s and %s have nothing in common",
+		finding_set_cause(finding, "%s clusters: %s and %s have no Raft peer in common",
 		                  has_third_cluster(diagnosis, stranger) ? "several" : "two", server_name(stranger),
 		                  diagnosis->peers_of->name);
 	else
-		finding_guess_network(finding, "the leadership is changing now, or the network is cut in two");
+		finding_guess_network(finding, "the leader is changing right now, or the network is partitioned");
 	if (stranger)
 		remedy_explain(finding); /* The user must choose which cluster's data to keep. */
 	else

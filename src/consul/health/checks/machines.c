@@ -127,7 +127,7 @@ static void report_unreachable(struct diagnosis *diagnosis, const struct affecte
 	quote_connection(machine, finding);
 	if (affected->fault == FAULT_CONNECTS)
 		finding_guess(finding,
-		              "the agent hangs, has another gossip key, or has only just become reachable again");
+		              "the agent is hung, has a different gossip key, or has only just become reachable again");
 	else if (affected->fault == FAULT_REFUSES)
 		finding_guess(finding, "the agent or the machine has stopped, or a firewall rejects TCP and UDP to %s",
 		              port);
@@ -213,10 +213,10 @@ static void advise_renewal(const struct affected *affected, const char *effect, 
 {
 	_cleanup_free_ char *command = machine_renew_command(affected->first, finding->target);
 
-	finding_set_cause(finding, "%s; write the directory again%s, copy its files to the machine, and %s the agent",
-	                  effect, affected->is_one ? "" : " for each machine",
-	                  affected->fault == FAULT_LACKS_TLS || affected->fault == FAULT_LACKS_TOKEN ? "restart"
-	                                                                                             : "reload");
+	finding_set_cause(
+	    finding, "%s; regenerate the configuration directory%s, copy its files to the machine, and %s the agent",
+	    effect, affected->is_one ? "" : " for each machine",
+	    affected->fault == FAULT_LACKS_TLS || affected->fault == FAULT_LACKS_TOKEN ? "restart" : "reload");
 	finding_set_command(finding, "%s", command);
 }
 

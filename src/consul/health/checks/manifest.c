@@ -55,8 +55,8 @@ static void check_data(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_DATA_SHARED, NULL, "%s have the same data directory: %s",
 	                        group_names(&group), place);
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "the pod template names one volume for all, and only one server can use it; a "
-	                           "StatefulSet's volumeClaimTemplates give each server its own claim");
+	finding_set_cause(finding, "the pod template specifies one volume for all servers, but only one server can use "
+	                           "it; use a StatefulSet's volumeClaimTemplates to give each server its own PVC");
 	remedy_describe_set(diagnosis, finding);
 }
 

@@ -11,7 +11,7 @@
 /* Explains that the member list still has the address of the server's previous pod. */
 static void set_former_cause(struct finding *finding, const struct server_info *info)
 {
-	finding_set_cause(finding, "%s is its old address; it has not joined with its new one, %s, yet",
+	finding_set_cause(finding, "%s is its old address; it has not yet joined with its new address, %s",
 	                  info->member->address, server_address(info->server));
 }
 
@@ -63,8 +63,8 @@ static bool explain_stuck(const struct diagnosis *diagnosis, const struct server
 	if (!diagnosis->members_of->pod.ip || diagnosis->members_of == info->server || !is_stuck(diagnosis, info) ||
 	    is_trying(info))
 		return false;
-	finding_guess(finding, "it sees only itself, and does not try again: retry_join stops after its first "
-	                       "success, even at its own address");
+	finding_guess(finding, "it sees only itself, and no longer tries to join: retry_join stops after its first "
+	                       "success, even if the server joined only its own address");
 	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0)
 		finding_set_cause(finding, "it has no retry_join, and so does not look for the other servers");
 	address = node_addresses_join_server(info->server, diagnosis->members_of);
@@ -81,8 +81,8 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	    (info->member->status != MEMBER_FAILED && info->member->status != MEMBER_UNKNOWN))
 		return false;
 	finding =
-	    diagnosis_add(diagnosis, FINDING_MEMBER_FAILED, info, "%s answers, but %s has it as %s", server_name(info),
-	                  diagnosis->members_of->name, member_status_name(info->member->status));
+	    diagnosis_add(diagnosis, FINDING_MEMBER_FAILED, info, "%s responds, but %s lists it as %s",
+	                  server_name(info), diagnosis->members_of->name, member_status_name(info->member->status));
 	if (is_former && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_former)
@@ -107,16 +107,15 @@ static bool explain_left(const struct diagnosis *diagnosis, const struct server_
 	if (!believer)
 		return false;
 	if (!server_has_settled(diagnosis, info)) {
-		finding_guess(finding,
-		              "it started or was cut off a moment ago, and %s does not know yet that it is "
-		              "back",
-		              believer->name);
+		finding_guess(
+		    finding, "it has just started or was briefly unreachable, and %s does not know yet that it is back",
+		    believer->name);
 		remedy_health("--wait", finding);
 		return true;
 	}
 	finding_guess(finding,
-	              "it did not leave; %s may have that from the server before it. That can last "
-	              "for minutes; scale makes it join at once",
+	              "it did not leave; %s may still have that status from the previous server with this name. This "
+	              "can last for minutes; scale makes the server join immediately",
 	              believer->name);
 	remedy_scale(diagnosis, diagnosis->state->set.replicas, finding);
 	return true;
@@ -130,10 +129,10 @@ static bool explain_return(const struct diagnosis *diagnosis, const struct serve
 {
 	if (!server_has_lost(info, diagnosis->members_of))
 		return false;
-	finding_guess(finding,
-	              "it was cut off from %s, or still is; when the network works, it joins again by "
-	              "itself within a minute",
-	              diagnosis->members_of->name);
+	finding_guess(
+	    finding,
+	    "it was, or still is, disconnected from %s; once the network works, it rejoins by itself within a minute",
+	    diagnosis->members_of->name);
 	remedy_health("--wait", finding);
 	return true;
 }
@@ -145,7 +144,7 @@ static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
 	if (!info->answered || !info->member ||
 	    (info->member->status != MEMBER_LEFT && info->member->status != MEMBER_LEAVING))
 		return false;
-	finding = diagnosis_add(diagnosis, FINDING_MEMBER_LEFT, info, "%s runs, but has left the cluster (%s)",
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_LEFT, info, "%s is running, but has left the cluster (%s)",
 	                        server_name(info), member_status_name(info->member->status));
 	if (explain_stuck(diagnosis, info, finding) || explain_return(diagnosis, info, finding) ||
 	    explain_left(diagnosis, info, finding))
@@ -167,19 +166,19 @@ static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 
 	if (!info->answered || info->member || !diagnosis->members_of)
 		return false;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_MEMBER_MISSING, info, "%s runs, but is not a member of the cluster of %s",
-	                  server_name(info), diagnosis->members_of->name);
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_MISSING, info,
+	                        "%s is running, but is not a member of the cluster of %s", server_name(info),
+	                        diagnosis->members_of->name);
 	if (!is_leader && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_leader)
 		finding_guess(finding, "it leads a separate cluster: it started without data, with `bootstrap` or "
 		                       "bootstrap_expect 1");
 	else if (diagnosis_is_stranger(diagnosis, info))
-		finding_set_cause(finding, "two clusters: its raft peers and those of %s have nothing in common",
+		finding_set_cause(finding, "two clusters: this server and %s have no Raft peer in common",
 		                  diagnosis->peers_of->name);
 	else
-		finding_guess_network(finding, "retry_join does not reach the other servers, or the gossip key, the "
+		finding_guess_network(finding, "retry_join cannot reach the other servers, or the gossip key, the "
 		                               "datacenter or the TLS settings differ");
 	if (diagnosis_is_stranger(diagnosis, info))
 		finding_set_lookup(finding, "kubectl consul explain CON403");
@@ -246,10 +245,10 @@ static void check_leftover_failed(struct diagnosis *diagnosis)
 	voting = list_failed_nodes(diagnosis, &nodes);
 	if (names.count == 1)
 		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL, "failed and without a pod: %s%s",
-		                        list, voting == 1 ? ", still a voter in raft" : "");
+		                        list, voting == 1 ? ", still a voter in Raft" : "");
 	else
 		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL,
-		                        "failed and without a pod: %s; %zu of them still %s in raft", list, voting,
+		                        "failed and without a pod: %s; %zu of them still %s in Raft", list, voting,
 		                        voting == 1 ? "votes" : "vote");
 	finding_guess(finding, "the pod was removed without leaving the cluster, and autopilot has not removed the "
 	                       "server");
@@ -268,8 +267,8 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 		return;
 	list = list_names(&names);
 	finding =
-	    diagnosis_add(diagnosis, FINDING_LEFTOVER_LEFT, NULL, "left the cluster, and is still listed: %s", list);
-	finding_guess(finding, "after a scale-down; Consul forgets such servers after 72 hours");
+	    diagnosis_add(diagnosis, FINDING_LEFTOVER_LEFT, NULL, "still listed after leaving the cluster: %s", list);
+	finding_guess(finding, "the cluster was scaled down; Consul removes such servers from the list after 72 hours");
 }
 
 /*
@@ -300,8 +299,8 @@ static void check_elsewhere(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	finding = diagnosis_add(diagnosis, FINDING_MEMBER_ELSEWHERE, NULL, "live servers outside these pods: %s", list);
 	if (are_of_this_set(diagnosis, statuses))
-		finding_guess(finding, "scaled away a moment ago; or a pod with that name in another namespace joined "
-		                       "this cluster");
+		finding_guess(finding, "the cluster was just scaled down; or a pod with that name in another namespace "
+		                       "joined this cluster");
 	else
 		finding_set_cause(finding, "a server on a machine, or in another StatefulSet or namespace, joined this "
 		                           "cluster");
@@ -416,8 +415,8 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		list = list_names(&comparison.differences);
 		finding = diagnosis_add(diagnosis, FINDING_VIEWS_DISAGREE, NULL, "%s", list);
 		finding_guess_network(finding,
-		                      "a change a few seconds ago; or the network blocks gossip (port %d, TCP and "
-		                      "UDP) between some pods",
+		                      "the membership changed a few seconds ago; or the network blocks gossip (port "
+		                      "%d, TCP and UDP) between some pods",
 		                      node_addresses_ports_of(diagnosis->state->agent.container).gossip);
 		remedy_health("--members", finding);
 		FOR_EACH_SERVER (info, diagnosis)

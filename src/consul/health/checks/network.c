@@ -157,7 +157,7 @@ static void check_connections(struct diagnosis *diagnosis)
 	center = find_center(diagnosis, all.failed, &is_cut_off);
 	ports = list_names(&all.ports);
 	finding = diagnosis_add(
-	    diagnosis, FINDING_CANNOT_CONNECT, center, "%s%sTCP connections %s fail now on port%s %s",
+	    diagnosis, FINDING_CANNOT_CONNECT, center, "%s%sTCP connections %s currently fail on port%s %s",
 	    center && is_cut_off ? server_name(center) : "", center && is_cut_off ? " is cut off: " : "",
 	    center && is_cut_off ? "with the other servers" : "between servers", PLURAL(all.ports.count), ports);
 	guess_barrier(diagnosis, finding);
@@ -175,7 +175,7 @@ static void check_connections(struct diagnosis *diagnosis)
 	if (center && center->server->pod.ready && center->server->view.self_known &&
 	    !center->server->view.self.leader_address)
 		finding_add_evidence(finding, EVIDENCE_STATE,
-		                     "%s knows no leader, but is Ready: Services send clients to it",
+		                     "%s has no leader, but is Ready, so Services send clients to it",
 		                     server_name(center));
 }
 
@@ -213,7 +213,7 @@ void evidence_of_connections(struct diagnosis *diagnosis)
 		finding_drop_guess(finding);
 		finding_add_evidence(
 		    finding, EVIDENCE_TEST,
-		    "TCP connections between the servers succeed; UDP, which gossip needs, was not tried");
+		    "TCP connections between the servers succeed; UDP, which gossip needs, was not tested");
 	}
 }
 
@@ -259,15 +259,17 @@ static void check_names(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_NAME_UNRESOLVED, group_single(&group),
 	                        "no name in retry_join resolves in %s", group_names(&group));
 	group_mark(&group, finding, false);
-	finding_add_evidence(finding, EVIDENCE_TEST, "the lookup of %s in %s gives %s", test->host, test->from,
+	finding_add_evidence(finding, EVIDENCE_TEST, "the lookup of %s in %s failed: %s", test->host, test->from,
 	                     test->failure);
 	if (test->is_silent) {
-		finding_guess(finding,
-		              "the cluster's DNS is down, or port 53 is blocked; a join by address is only a stopgap");
+		finding_guess(
+		    finding,
+		    "the cluster DNS is down, or port 53 is blocked; joining by IP address is only a temporary fix");
 		finding_set_lookup(finding, "kubectl get pods -A -l k8s-app=kube-dns -o wide {context}");
 	} else {
-		finding_guess(finding,
-		              "a wrong Service, namespace or cluster domain in the name, or the pod's dnsPolicy");
+		finding_guess(
+		    finding,
+		    "the name has a wrong Service, namespace or cluster domain, or the pod's dnsPolicy is wrong");
 		finding_set_lookup(finding, "kubectl get services,endpoints {namespace}");
 	}
 }

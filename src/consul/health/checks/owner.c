@@ -22,7 +22,7 @@ static void add_other_number(struct diagnosis *diagnosis)
 		                        owner->title, owner->replicas);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
-		                        "%s has set replicas: %" PRId64 ", and the number of %s cannot be read",
+		                        "%s has set replicas: %" PRId64 ", and the replica count of %s cannot be read",
 		                        owner->scaled_by, replicas, owner->title);
 	finding_set_cause(finding, "%s%s", owner->replicas_known ? "" : "if they differ, ", warning);
 	remedy_owner(diagnosis, values, field, finding);
@@ -42,9 +42,8 @@ static void check_replicas(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_OWNER_FIELD_TAKEN, NULL, "%s has set the replicas of %s",
 	                        owner->scaled_by, owner->title);
-	finding_set_cause(finding,
-	                  "the numbers agree, but a `helm upgrade` to another one fails with a conflict; scale "
-	                  "gives the field back to Helm");
+	finding_set_cause(finding, "the replica counts match, but a `helm upgrade` to a different count fails with a "
+	                           "conflict; scale returns ownership of the field to Helm");
 	remedy_scale(diagnosis, replicas, finding);
 }
 
@@ -68,7 +67,7 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	    diagnosis_add(diagnosis, FINDING_MIN_QUORUM, NULL,
 	                  "autopilot's min_quorum is %" PRId64 ", but the quorum of %" PRId64 " server%s is %" PRId64,
 	                  min_quorum, size, PLURAL(size), size / 2 + 1);
-	finding_set_cause(finding, "%s; scale corrects it, and restarts no server",
+	finding_set_cause(finding, "%s; scale corrects the setting without restarting a server",
 	                  min_quorum > size / 2 + 1 ? "autopilot may keep dead servers as voters"
 	                                            : "autopilot may remove too many voters");
 	remedy_scale(diagnosis, state->set.replicas, finding);
@@ -87,7 +86,8 @@ static void check_unfinished(struct diagnosis *diagnosis)
 	finding = diagnosis_add(
 	    diagnosis, FINDING_RESTART_UNFINISHED, NULL, "a restart is in progress, or was interrupted%s%s",
 	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");
-	finding_set_cause(finding, "it has lifted the partition of the StatefulSet, and puts it back at its end");
+	finding_set_cause(finding,
+	                  "the restart has overridden the StatefulSet's partition, and restores it when it finishes");
 	remedy_plugin(diagnosis, "restart", finding);
 }
 

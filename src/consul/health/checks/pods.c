@@ -78,8 +78,9 @@ static void check_missing(struct diagnosis *diagnosis)
 		finding_set_cause(finding, "the StatefulSet was changed a moment ago, and its controller has not seen "
 		                           "the change yet");
 	else
-		finding_guess(finding, "deleted a moment ago; or Kubernetes cannot create it (quota, admission, Pod "
-		                       "Security)");
+		finding_guess(
+		    finding,
+		    "the pod was just deleted; or Kubernetes cannot create it (quota, admission, Pod Security)");
 	remedy_describe_set(diagnosis, finding);
 }
 
@@ -101,13 +102,14 @@ static void check_waiting(struct diagnosis *diagnosis)
 	                        group_names(&group), server_name(first));
 	group_mark(&group, finding, true);
 	if (first->running && !diagnosis->leader_address && server_has_settled(diagnosis, first)) {
-		finding_set_cause(finding,
-		                  "podManagementPolicy OrderedReady: a deadlock, if %s is ready only with a leader",
-		                  server_name(first));
+		finding_set_cause(
+		    finding,
+		    "podManagementPolicy is OrderedReady, which causes a deadlock if %s needs a leader to become ready",
+		    server_name(first));
 		remedy_parallel(diagnosis, finding);
 		return;
 	}
-	finding_set_cause(finding, "podManagementPolicy OrderedReady: Kubernetes creates one pod after the other");
+	finding_set_cause(finding, "podManagementPolicy is OrderedReady, so Kubernetes creates one pod at a time");
 	if (first->server->has_pod)
 		remedy_describe_pod(first, finding);
 	else
@@ -134,8 +136,8 @@ static void check_node_lost(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	while ((finding = add_alike(diagnosis, FINDING_NODE_LOST, on_lost_node, &info))) {
-		finding_guess(finding, "the node is off, or has no connection to the control plane; Kubernetes "
-		                       "replaces the pod only when the node is back, or deleted");
+		finding_guess(finding, "the node is down, or has no connection to the control plane; Kubernetes "
+		                       "replaces the pod only when the node returns or is deleted");
 		remedy_describe_node(info, finding);
 	}
 }
@@ -165,7 +167,7 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 
 	if (!info->server->has_pod || (!str_equal(pod->phase, "Failed") && !str_equal(pod->phase, "Succeeded")))
 		return false;
-	finding = diagnosis_add(diagnosis, FINDING_POD_ENDED, info, "pod %s has ended (%s)%s", server_name(info),
+	finding = diagnosis_add(diagnosis, FINDING_POD_ENDED, info, "pod %s has terminated (%s)%s", server_name(info),
 	                        pod->phase, reason);
 	finding_guess(finding, str_equal(pod->status_reason, "Evicted")
 	                           ? "its node ran out of memory or disk, and evicted it"
@@ -179,9 +181,9 @@ static const char *unscheduled_cause(const char *message)
 	if (strstr(message, "existing pods anti-affinity"))
 		return "a running pod has a required anti-affinity rule that keeps this pod off its node";
 	if (strstr(message, "anti-affinity") || strstr(message, "topology spread"))
-		return "too few nodes: anti-affinity or topology spread allows one server on each";
+		return "too few nodes: anti-affinity or topology spread allows only one server per node";
 	if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim"))
-		return "its claim has no volume: the StorageClass does not exist, or its provisioner fails";
+		return "its PVC is not bound to a volume: the StorageClass does not exist, or its provisioner fails";
 	if (strstr(message, "free ports"))
 		return "other pods hold a hostPort that the pod needs";
 	if (strstr(message, "Insufficient"))
@@ -248,8 +250,8 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 	} else if (claim && claim->node && claim->node_state == KUBE_NODE_THERE) {
 		finding_set_cause(finding, "its volume is on node %s, which does not accept the pod", claim->node);
 	} else {
-		finding_guess(finding, "its volume is on a node, or in a zone, that accepts no pods: cordoned, full "
-		                       "or gone");
+		finding_guess(finding, "its volume is on a node, or in a zone, that accepts no pods because it is "
+		                       "cordoned, full or deleted");
 		finding_set_lookup(finding, "kubectl get nodes {context}");
 	}
 }
@@ -279,9 +281,8 @@ static void advise_on_scheduling(const struct diagnosis *diagnosis, const char *
 {
 	finding_guess(finding, "%s", unscheduled_cause(message));
 	if (may_share_nodes(diagnosis, message)) {
-		finding_guess(finding,
-		              "too few nodes: anti-affinity allows one server on each. Add nodes, or remove the "
-		              "rule and accept that the failure of one node can stop the cluster");
+		finding_guess(finding, "too few nodes: anti-affinity allows only one server per node. Add nodes, or "
+		                       "remove the rule and accept that the failure of one node can stop the cluster");
 		remedy_share_nodes(diagnosis, finding);
 	} else if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim")) {
 		finding_set_lookup(finding, "kubectl get pvc,storageclasses {namespace}");
@@ -408,7 +409,7 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 		strv_add(&parts, container->terminated_reason);
 	}
 	if (parts.count == 0)
-		strv_add(&parts, "Kubernetes does not say how it ended");
+		strv_add(&parts, "Kubernetes does not report how it exited");
 	return strv_join(&parts, ", ", ", ");
 }
 
@@ -416,11 +417,11 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 static const char *guess_of_end(const struct kube_container *container)
 {
 	if (container->was_terminated && container->last_exit_code == 137)
-		return "killed (SIGKILL): out of memory, by a liveness probe, or by a user";
+		return "it was killed (SIGKILL) for lack of memory, by a liveness probe, or by a user";
 	if (container->was_terminated && (container->last_exit_code == 126 || container->last_exit_code == 127))
 		return "the command is not in the image, or is not executable";
 	if (container->was_terminated && container->last_exit_code == 0)
-		return "it stopped normally: after `consul leave`, or a signal";
+		return "it exited normally, after `consul leave` or a signal";
 	return NULL;
 }
 
@@ -456,7 +457,7 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 	struct finding *finding =
 	    diagnosis_add(diagnosis, FINDING_VERSION_TOO_OLD, info, "%s does not start: %s", server_name(info), text);
 
-	finding_set_cause(finding, "keep the data, and run the image that wrote it; Consul says: %s",
+	finding_set_cause(finding, "keep the data, and run the image that wrote it; Consul reports: %s",
 	                  server->exit_message);
 	remedy_newer_image(diagnosis, info, finding);
 	info->explained = true;
@@ -481,7 +482,7 @@ static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 		return false;
 	finding = diagnosis_add(diagnosis, kinds[server->startup_error], info, "%s does not start: %s",
 	                        server_name(info), startup_error_text(server->startup_error));
-	finding_set_cause(finding, "Consul says: %s", server->exit_message);
+	finding_set_cause(finding, "Consul reports: %s", server->exit_message);
 	if (server->startup_error != STARTUP_CORRUPT || !remedy_replace(diagnosis, info, finding))
 		remedy_plugin(diagnosis, "recover", finding);
 	info->explained = true;
@@ -558,9 +559,9 @@ static void explain_waiting(const struct diagnosis *diagnosis, const struct kube
 	_cleanup_free_ char *state = NULL;
 
 	if (blocker->was_terminated || blocker->terminated_reason)
-		state = xasprintf("; its last end: %s", end);
+		state = xasprintf("; its last termination: %s", end);
 	else if (blocker->running)
-		state = xasprintf("; it has run for %s", age);
+		state = xasprintf("; it has been running for %s", age);
 	finding_set_cause(finding, "Consul starts when the %s %s has %s%s",
 	                  blocker->always ? "sidecar" : "init container", blocker->name,
 	                  blocker->always ? "started up" : "succeeded", state ? state : "");
@@ -578,10 +579,10 @@ static void check_not_starting(struct diagnosis *diagnosis)
 			explain_waiting(diagnosis, late_container(info), finding);
 		else
 			finding_guess(finding,
-			              "%sKubernetes cannot attach a volume, the network plugin gives no address, or "
-			              "the image is still being pulled",
+			              "%sKubernetes cannot attach a volume, the network plugin has not assigned an "
+			              "address, or the image is still being pulled",
 			              diagnosis->state->taken_at - info->server->pod.created_at < STARTING_S
-			                  ? "just created; or "
+			                  ? "the pod was just created; or "
 			                  : "");
 		remedy_describe_pod(info, finding);
 	}
@@ -612,7 +613,7 @@ static void check_restarted(struct diagnosis *diagnosis)
 			continue;
 		end = last_end(diagnosis, container);
 		finding = diagnosis_add(diagnosis, FINDING_POD_RESTARTED, info,
-		                        "%s restarted recently (%" PRId64 " in all): %s", server_name(info),
+		                        "%s restarted recently (%" PRId64 " in total): %s", server_name(info),
 		                        container->restarts, end);
 		explain_end(diagnosis, info, true, finding);
 	}

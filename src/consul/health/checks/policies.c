@@ -39,11 +39,10 @@ static void check_servers(struct diagnosis *diagnosis)
 		return;
 	witness = traffic_find_witness(state, policies->items, &denied);
 	if (witness)
-		finding_add_evidence(
-		    finding, EVIDENCE_STATE,
-		    "%s started later and has joined: either the policies are not enforced, or a policy "
-		    "that allowed it was deleted since",
-		    witness->name);
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "%s started after the policies last changed, and has joined: either the policies "
+		                     "are not enforced, or a policy that allowed the traffic has since been deleted",
+		                     witness->name);
 }
 
 /* --------------------------------------------------------------------------------------- client agents */

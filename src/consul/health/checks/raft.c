@@ -36,7 +36,7 @@ static void compare_pair(const struct peer *here, const struct peer *there, cons
 	if (!here || !there)
 		strv_addf(ret_differences, "only %s has %s", here ? who : other, (here ? here : there)->address);
 	else if (here->voter != there->voter)
-		strv_addf(ret_differences, "only for %s %s votes", here->voter ? who : other, here->address);
+		strv_addf(ret_differences, "only %s lists %s as a voter", here->voter ? who : other, here->address);
 }
 
 /*
@@ -64,13 +64,13 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 {
 	_cleanup_free_ char *list = list_names(differences);
 	struct finding *finding =
-	    diagnosis_add(diagnosis, FINDING_PEERS_DISAGREE, info, "the raft peers of %s and %s differ: %s",
+	    diagnosis_add(diagnosis, FINDING_PEERS_DISAGREE, info, "the Raft peers of %s and %s differ: %s",
 	                  server_name(info), diagnosis->peers_of->name, list);
 
 	if (info->server->view.peer_count == 0)
-		finding_guess(finding, "it lost its data directory, or the leader's entries do not reach it");
+		finding_guess(finding, "it lost its data directory, or the leader's log entries do not reach it");
 	else
-		finding_guess_network(finding, "it lags, or the leader does not reach its port %d",
+		finding_guess_network(finding, "it is lagging, or the leader cannot reach it on port %d",
 		                      node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
 	info->explained = true;
@@ -107,13 +107,15 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	FOR_EACH_SERVER (info, diagnosis)
 		if (!err && info->answered && err_is_set(&info->server->view.peers_err))
 			err = &info->server->view.peers_err;
-	finding = diagnosis_add(diagnosis, FINDING_RAFT_UNKNOWN, NULL, "%s%s%s",
-	                        diagnosis_has_only_status(diagnosis)
-	                            ? "the servers tell only their leader and their peers, which all count as voters"
-	                            : "no server reports the voters",
-	                        err ? ": " : "", err ? err->message : "");
-	finding_guess(finding, err && permission_error_is_acl(err) ? "no token, or one that lacks operator = \"read\""
-	                                                           : "this Consul may be too old to report them");
+	finding = diagnosis_add(
+	    diagnosis, FINDING_RAFT_UNKNOWN, NULL, "%s%s%s",
+	    diagnosis_has_only_status(diagnosis)
+	        ? "the servers report only their leader and their peers, so all peers are assumed to be voters"
+	        : "no server reports the voters",
+	    err ? ": " : "", err ? err->message : "");
+	finding_guess(finding, err && permission_error_is_acl(err)
+	                           ? "there is no token, or the token does not have operator = \"read\""
+	                           : "this Consul version may be too old to report the voters");
 	finding_set_lookup(finding, "kubectl consul exec {set} -- operator raft list-peers -stale");
 }
 
@@ -166,11 +168,12 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 
 		if (diagnosis->peer_taken[i] || is_told_by_member(diagnosis, peer))
 			continue;
-		finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, NULL, "raft peer %s%s%s%s belongs to no server%s",
+		finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, NULL, "Raft peer %s%s%s%s belongs to no server%s",
 		                        peer->address, peer->name ? " (" : "", peer->name ? peer->name : "",
 		                        peer->name ? ")" : "", peer->voter ? ", and counts as a dead voter" : "");
 		if (former)
-			finding_set_cause(finding, "the old address of %s; the leader removes it within a minute",
+			finding_set_cause(finding,
+			                  "this is the old address of %s; the leader removes it within a minute",
 			                  server_name(former));
 		else
 			finding_guess(finding, "a server was removed without leaving the cluster");
@@ -201,13 +204,14 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 	if (!info->answered || info->peer || !diagnosis->peers_of || !diagnosis_works(diagnosis))
 		return false;
 	finding =
-	    diagnosis_add(diagnosis, FINDING_NOT_IN_RAFT, info, "%s is alive, but not a raft peer", server_name(info));
+	    diagnosis_add(diagnosis, FINDING_NOT_IN_RAFT, info, "%s is alive, but not a Raft peer", server_name(info));
 	if (info->server->view.self_known && !info->server->view.self.is_server)
 		finding_set_cause(finding, "its agent runs as a client, without -server");
 	else if (running_for(diagnosis, info) < STABILIZATION_S)
 		finding_set_cause(finding, "it started a moment ago; the leader adds it within a minute");
 	else
-		finding_guess(finding, "the leader does not add it (datacenter, raft protocol or node id)");
+		finding_guess(finding,
+		              "the leader does not add it because of its datacenter, Raft protocol version or node ID");
 	if (running_for(diagnosis, info) < STABILIZATION_S)
 		remedy_health("--wait", finding);
 	else
@@ -223,15 +227,17 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct server_info *inf
 	if (!info->answered || !info->peer || info->peer->voter || info->reserve || !diagnosis_works(diagnosis))
 		return false;
 	finding =
-	    diagnosis_add(diagnosis, FINDING_NOT_VOTER, info, "%s is a raft peer but does not vote", server_name(info));
+	    diagnosis_add(diagnosis, FINDING_NOT_VOTER, info, "%s is a Raft peer but not a voter", server_name(info));
 	if (running_s < STABILIZATION_S) {
 		finding_set_cause(finding,
-		                  "it started %" PRId64 " s ago, and votes after 10 s of stability "
-		                  "(server_stabilization_time)%s",
+		                  "it started %" PRId64
+		                  " s ago, and becomes a voter after 10 s of stability (server_stabilization_time)%s",
 		                  running_s, running_s > 20 ? ", counted from the last election" : "");
 		remedy_health("--wait", finding);
 	} else {
-		finding_guess(finding, "autopilot does not find it stable: it lags, or often loses the leader");
+		finding_guess(
+		    finding,
+		    "autopilot does not consider it stable: it is lagging, or often loses contact with the leader");
 		remedy_logs(info, false, finding);
 	}
 	return true;
@@ -244,9 +250,9 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_inf
 
 	if (!view->self_known || view->self.leader_address || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, FINDING_NO_LEADER_KNOWN, info, "%s knows no leader (%s)", server_name(info),
-	                        raft_role_name(view->self.role));
-	finding_guess_network(finding, "%sit and %s do not reach each other's port %d (network)",
+	finding = diagnosis_add(diagnosis, FINDING_NO_LEADER_KNOWN, info, "%s knows of no leader (%s)",
+	                        server_name(info), raft_role_name(view->self.role));
+	finding_guess_network(finding, "%sit and %s cannot reach each other on port %d",
 	                      running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
 	                      diagnosis->assessment->leader_name, node_addresses_ports_of(info->server->container).rpc);
 	remedy_logs(info, false, finding);
@@ -260,7 +266,7 @@ static bool check_old_address(struct diagnosis *diagnosis, struct server_info *i
 
 	if (!info->answered || !info->peer || info->live || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, info, "raft has %s at %s, but its pod has %s",
+	finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, info, "Raft lists %s at %s, but its pod has %s",
 	                        server_name(info), info->peer->address, ip ? ip : "no address");
 	finding_guess(finding, "its pod was recreated; the leader replaces the address within a minute");
 	remedy_health("--wait", finding);
@@ -284,7 +290,7 @@ static bool check_lag(struct diagnosis *diagnosis, struct server_info *info)
 		finding =
 		    diagnosis_add(diagnosis, FINDING_LAG, info, "%s has not heard from the leader for %" PRId64 " s",
 		                  server_name(info), self->last_contact_ms / 1000);
-	finding_guess(finding, "after a start it catches up; otherwise its disk, CPU or network is too slow");
+	finding_guess(finding, "it is catching up after a start, or its disk, CPU or network is too slow");
 	remedy_health("--deep", finding);
 	return false;
 }
@@ -300,10 +306,11 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct server_info *inf
 	if (!info->unhealthy || info->worst >= SEVERITY_WARNING)
 		return false;
 	finding = diagnosis_add(
-	    diagnosis, FINDING_VOTER_UNHEALTHY, info, "autopilot finds %s unhealthy at this moment%s",
+	    diagnosis, FINDING_VOTER_UNHEALTHY, info, "autopilot currently reports %s as unhealthy%s",
 	    server_name(info),
 	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
-	finding_guess(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
+	finding_guess(
+	    finding, "its last contact with the leader is too old (last_contact_threshold), or its Raft log is behind");
 	remedy_health("--deep", finding);
 	return false;
 }
@@ -332,7 +339,7 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding_set_cause(finding, "voters that are not among these pods count as dead: %s", list);
+	finding_set_cause(finding, "voters that are not among these pods are treated as dead: %s", list);
 }
 
 static void check_even_voters(struct diagnosis *diagnosis)

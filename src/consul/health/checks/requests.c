@@ -150,10 +150,10 @@ static void explain_not_registered(const struct diagnosis *diagnosis, const stru
 
 	if (reaches_several_servers(diagnosis, failure))
 		finding_set_cause(finding, "the requests of one client reach several servers, but a service or check "
-		                           "is known only to the agent that has registered it");
+		                           "is known only to the agent where it was registered");
 	else
-		finding_guess(finding, "it was registered with another agent or with another id; or this agent has "
-		                       "lost it in a restart, or removed it after a critical check");
+		finding_guess(finding, "the service or check was registered with another agent or under another ID; or "
+		                       "this agent lost it in a restart, or removed it after a critical check");
 	if (instances->doubtful > 0)
 		finding_add_evidence(finding, EVIDENCE_STATE,
 		                     "%zu service instance%s may be dead, with a failing check or no pod: %s",
@@ -177,7 +177,8 @@ static void advise(const struct diagnosis *diagnosis, const struct failure *fail
 	    !strstr(failure->request->error_pattern, "ACL not found"))
 		return;
 	finding_set_workload(finding, component->namespace_name, component->name);
-	finding_set_cause(finding, "Consul does not know the ACL token of %s, which gets a token only when it starts",
+	finding_set_cause(finding,
+	                  "Consul does not recognize the ACL token of %s, which gets a token only when it starts",
 	                  component->name);
 	remedy_restart_workload(diagnosis, component, finding);
 }
@@ -220,7 +221,7 @@ static void note_the_rest(struct diagnosis *diagnosis, struct log_quotes *quotes
 			continue;
 		if (!finding)
 			finding = diagnosis_add(diagnosis, FINDING_CLIENT_ERRORS, NULL,
-			                        "some requests, connections or health checks fail again and again");
+			                        "some requests, connections or health checks fail repeatedly");
 		if (!log_quotes_repeat(quotes, quote, finding))
 			finding_add_quote(finding, diagnosis, quote);
 		add_part(&all, quote);

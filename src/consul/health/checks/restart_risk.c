@@ -26,7 +26,9 @@ static void check_objects(struct diagnosis *diagnosis)
 			continue;
 		finding = diagnosis_add(diagnosis, FINDING_OBJECT_MISSING, NULL, "%s: no server can start in a new pod",
 		                        blocker->text);
-		finding_set_cause(finding, "the pod template needs the object; pods that run keep what they have read");
+		finding_set_cause(
+		    finding,
+		    "the pod template needs the object; running pods keep the data that they have already read");
 		if (statefulset_is_ours(&diagnosis->state->set) &&
 		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
@@ -48,14 +50,15 @@ static void check_rotations(struct diagnosis *diagnosis)
 {
 	/* `rotate certs` also finishes a rotation of the CA, and never starts a new one. */
 	if (diagnosis->state->pauses_authority)
-		add_rotation(diagnosis, "the CA", "it was paused; finish it only when all clients have both CAs",
-		             "rotate ca");
+		add_rotation(diagnosis, "the CA",
+		             "the rotation was paused; finish it only when all clients have both CAs", "rotate ca");
 	else if (diagnosis->state->rotates_certs)
 		add_rotation(diagnosis, "the certificates",
-		             "until it ends, the old certificate or CA may still be in use", "rotate certs");
+		             "until the rotation finishes, the old certificate or CA may still be in use",
+		             "rotate certs");
 	if (diagnosis->state->rotates_gossip_key)
 		add_rotation(diagnosis, "the gossip key",
-		             "until it ends, the agents may have two keys, and accept the old one",
+		             "until the rotation finishes, the agents may have two keys, and accept the old key",
 		             "rotate gossip-key");
 }
 

@@ -44,7 +44,7 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 		return false;
 	others = unready_containers(&server->pod, server->container);
 	finding = diagnosis_add(diagnosis, FINDING_POD_NOT_READY, info,
-	                        "pod %s is not ready, although Consul in it answers", server_name(info));
+	                        "pod %s is not ready, although its Consul server responds", server_name(info));
 	if (server->pod.node_lost) {
 		finding_set_cause(finding,
 		                  "Kubernetes reports its node %s as NotReady: the node has just returned, or its "
@@ -56,7 +56,7 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 	if (server->container && server->container->ready && others)
 		finding_set_cause(finding, "another of its containers is not ready: %s", others);
 	else
-		finding_guess(finding, "its readiness probe fails, or has not succeeded yet");
+		finding_guess(finding, "its readiness probe is failing, or has not succeeded yet");
 	if (other && other->was_terminated)
 		finding_add_evidence(finding, EVIDENCE_STATE,
 		                     "container %s has restarted %" PRId64 " time%s; its last exit code was %" PRId64,
@@ -79,11 +79,11 @@ static void check_few_replicas(struct diagnosis *diagnosis)
 		    diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL, "the %s is scaled to %" PRId64 " servers",
 		                  kube_workload_kind(diagnosis->state->set.workload), replicas);
 	else if (replicas == 1)
-		finding =
-		    diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL, "a single server: any restart is an outage");
+		finding = diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL,
+		                        "there is only one server, so any restart causes an outage");
 	else
 		finding = diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL,
-		                        "two servers need each other: any failure is an outage");
+		                        "there are only two servers, so any failure causes an outage");
 	if (diagnosis->state->other_count == 0)
 		remedy_scale(diagnosis, 3, finding);
 }
@@ -113,7 +113,7 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	list = strv_join(&groups, "; ", "; ");
 	finding = diagnosis_add(diagnosis, FINDING_VERSION_SKEW, NULL, "%s", list);
 	finding_guess(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
-	                           ? "updateStrategy OnDelete: pods keep their version until they are deleted"
+	                           ? "updateStrategy is OnDelete, so pods keep their version until they are deleted"
 	                           : "an upgrade is in progress, or was interrupted");
 	if (cluster_state_has_held_update(diagnosis->state))
 		remedy_plugin(diagnosis, "restart", finding);
@@ -141,9 +141,9 @@ static void check_rollout(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL, "%s still %s the older revision",
 		                        group_names(&group), group.count == 1 ? "has" : "have");
 	else
-		finding =
-		    diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL,
-		                  "changes of the StatefulSet do not reach its pods: its updateStrategy is OnDelete");
+		finding = diagnosis_add(
+		    diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL,
+		    "changes to the StatefulSet are not applied to its pods: its updateStrategy is OnDelete");
 	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and "
 	                           "upgrade --rollback reverts it");
 	remedy_plugin(diagnosis, "deploy", finding);
@@ -184,10 +184,12 @@ static void check_node_spread(struct diagnosis *diagnosis)
 		finding =
 		    diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL, "all %zu servers run on node %s", most, node);
 	else
-		finding = diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL,
-		                        "%zu of %" PRId64 " servers run on node %s: without it there is no quorum",
-		                        most, replicas, node);
-	finding_guess(finding, "no required anti-affinity or topology spread, or too few nodes");
+		finding =
+		    diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL,
+		                  "%zu of %" PRId64 " servers run on node %s: if it fails, the cluster loses quorum",
+		                  most, replicas, node);
+	finding_guess(finding,
+	              "the pods have no required anti-affinity or topology spread, or there are too few nodes");
 	remedy_list_pods(finding);
 }
 
@@ -208,7 +210,7 @@ static void check_gossip(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_GOSSIP_UNENCRYPTED, NULL, "gossip is not encrypted on %s",
 	                        group_names(&group));
-	finding_set_cause(finding, "no `encrypt` key in the servers' configuration");
+	finding_set_cause(finding, "the servers' configuration has no `encrypt` key");
 	remedy_explain(finding);
 }
 
@@ -229,12 +231,12 @@ static void check_acls(struct diagnosis *diagnosis)
 	}
 	if (!off && !allow)
 		return;
-	finding =
-	    off ? diagnosis_add(diagnosis, FINDING_ACLS_OFF, NULL,
-	                        "every program that reaches the servers may read and write everything: ACLs are off")
-	        : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
-	                        "every program that reaches the servers may read and write everything: the default "
-	                        "policy of ACLs is allow");
+	finding = off ? diagnosis_add(
+	                    diagnosis, FINDING_ACLS_OFF, NULL,
+	                    "every program that reaches the servers may read and write everything: ACLs are disabled")
+	              : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
+	                              "every program that reaches the servers may read and write everything: the "
+	                              "default ACL policy is allow");
 	if (statefulset_is_ours(&diagnosis->state->set))
 		finding_set_command(finding, "kubectl consul deploy %s {set}",
 		                    off ? "--acls" : "--acl-default-policy deny");
@@ -249,13 +251,13 @@ static void check_leave_on_terminate(struct diagnosis *diagnosis)
 		enum finding_id kind;
 		const char *message, *cause;
 	} rows[] = {
-		{ STOP_HOOK_NONE, FINDING_LEAVE_ON_TERMINATE_OFF, "leave_on_terminate is off on",
-		  "Consul's default for servers: each planned restart causes one or two elections" },
+		{ STOP_HOOK_NONE, FINDING_LEAVE_ON_TERMINATE_OFF, "leave_on_terminate is disabled on",
+		  "this is Consul's default for servers; each planned restart causes one or two elections" },
 		{ STOP_HOOK_REFUSED, FINDING_LEAVE_ON_TERMINATE_OFF, "the preStop hook cannot run `consul leave` on",
-		  "ACLs are on, and the container has no CONSUL_HTTP_TOKEN: each planned restart causes one or two "
-		  "elections" },
+		  "ACLs are enabled, and the container has no CONSUL_HTTP_TOKEN; each planned restart causes one or "
+		  "two elections" },
 		{ STOP_HOOK_LEAVES, FINDING_LEAVE_BY_HOOK, "a preStop hook runs `consul leave` on",
-		  "each planned stop is a clean leave, as with leave_on_terminate" },
+		  "the server leaves gracefully at each planned stop, as with leave_on_terminate" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -325,9 +327,9 @@ static void add_claims(struct diagnosis *diagnosis, enum finding_id kind, const 
 		return;
 	list = list_names(names);
 	words = strv_join(names, " ", " ");
-	finding = diagnosis_add(diagnosis, kind, NULL, "claims of removed servers: %s (%screated %s ago)", list,
+	finding = diagnosis_add(diagnosis, kind, NULL, "PVCs of removed servers: %s (%screated %s ago)", list,
 	                        names->count == 1 ? "" : "the oldest was ", age);
-	finding_set_cause(finding, "a scale-down keeps them; a scale-up uses them again, with their data");
+	finding_set_cause(finding, "a scale-down keeps the PVCs, and a scale-up reuses them with their data");
 	if (names->count == 1 && strchr(words, '\'') == NULL) {
 		_cleanup_free_ char *word = shell_quote(words);
 

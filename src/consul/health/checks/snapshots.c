@@ -33,12 +33,13 @@ static char *schedule_message(const struct schedule_state *schedule, const char 
 	if (schedule->copied_at > 0)
 		return xasprintf("the last snapshot was copied to %s %s ago", schedule->remote, age);
 	if (schedule->saved_at == 0)
-		return xasprintf("no snapshot job has completed since the schedule was made, %s ago", age);
+		return xasprintf("no snapshot job has completed since the schedule was created %s ago", age);
 	if (!schedule->remote)
 		return xasprintf("the last scheduled snapshot was saved %s ago", age);
 	return xasprintf("the last scheduled snapshot was saved %s ago; %s %s", age,
-	                 schedule->jobs_known ? "no job is seen that has copied one to"
-	                                      : "the jobs could not be listed, so it was not checked that it is in",
+	                 schedule->jobs_known
+	                     ? "found no job that has copied a snapshot to"
+	                     : "the jobs could not be listed, so the plugin did not check that it was copied to",
 	                 schedule->remote);
 }
 
@@ -65,11 +66,11 @@ static void check_schedule(struct diagnosis *diagnosis)
 		return;
 	if (has_words && !(is_overdue && schedule->job_fails))
 		quote_job(schedule,
-		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last job for a snapshot %s; %s",
+		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last snapshot job %s; %s",
 		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
 	if (schedule->suspended && !is_overdue)
 		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
-		                                  "the schedule for snapshots is suspended; %s", message),
+		                                  "the snapshot schedule is suspended; %s", message),
 		                    SCHEDULE_RESUME_COMMAND, diagnosis->set_word);
 	if ((has_words || schedule->suspended) && !is_overdue)
 		return;
@@ -80,7 +81,7 @@ static void check_schedule(struct diagnosis *diagnosis)
 	finding_set_cause(finding,
 	                  schedule->suspended   ? "the CronJob is suspended (schedule \"%s\")"
 	                  : schedule->job_fails ? "its last job has not succeeded (schedule \"%s\")"
-	                                        : "its jobs fail, do not start, or do not end (schedule \"%s\")",
+	                                        : "its jobs fail, do not start, or do not finish (schedule \"%s\")",
 	                  schedule->cron);
 	if (schedule->suspended)
 		finding_set_command(finding, SCHEDULE_RESUME_COMMAND, diagnosis->set_word);
@@ -106,7 +107,7 @@ static void check_held(struct diagnosis *diagnosis)
 
 	if (schedule->held_because)
 		finding_set_lookup(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_HELD, NULL,
-		                                 "%lld snapshot%s held, since data may have been lost: %s",
+		                                 "%lld snapshot%s held, because data may have been lost: %s",
 		                                 (long long)schedule->held_count,
 		                                 schedule->held_count == 1 ? " is" : "s are", schedule->held_because),
 		                   "kubectl consul snapshot list {set}");

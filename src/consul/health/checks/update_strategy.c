@@ -41,7 +41,8 @@ static void check_at_once(struct diagnosis *diagnosis)
 	    "an update of the StatefulSet stops %" PRId64 " of %" PRId64 " servers at the same time: %s%s", at_once,
 	    size, recreates ? "updateStrategy Recreate" : "maxUnavailable ", recreates ? "" : set->max_unavailable);
 	finding_set_cause(finding,
-	                  "the cluster tolerates the loss of %" PRId64 ": until the others are back there is no quorum",
+	                  "the cluster tolerates the loss of only %" PRId64
+	                  ", so it has no quorum until the stopped servers return",
 	                  spare);
 	set_strategy_command(diagnosis,
 	                     recreates ? "{\"type\":\"RollingUpdate\"}" : "{\"rollingUpdate\":{\"maxUnavailable\":1}}",
@@ -60,9 +61,10 @@ static void check_held_back(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_UPDATES_HELD_BACK, NULL,
 	                        "updates of the StatefulSet do not reach %s", group_names(&group));
-	finding_set_cause(
-	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
-	    diagnosis->state->set.partition);
+	finding_set_cause(finding,
+	                  "its updateStrategy has partition %" PRId64
+	                  ", so Kubernetes does not update pods with a lower ordinal",
+	                  diagnosis->state->set.partition);
 	/*
 	 * If a pending update were released by removing the partition, Kubernetes would stop the next server as soon as
 	 * the previous server is ready, which can be before that server is a voter.

@@ -22,7 +22,7 @@ static void check_too_few_pods(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_POD_MISSING, NULL, "%s %s has %" PRId64 " of %" PRId64 " pods",
 	                        kube_workload_kind(set->workload), set->name, pods, set->replicas);
-	finding_guess(finding, "deleted a moment ago; or Kubernetes cannot create them (quota, admission, Pod "
+	finding_guess(finding, "the pods were just deleted; or Kubernetes cannot create them (quota, admission, Pod "
 	                       "Security): see the events");
 	remedy_describe_set(diagnosis, finding);
 }
@@ -39,7 +39,7 @@ static void check_no_statefulset(struct diagnosis *diagnosis)
 	                  kube_workload_kind(set->workload), set->name);
 	finding_set_cause(finding, "%s; the commands that change a cluster work with StatefulSets only",
 	                  set->workload == KUBE_DAEMONSET
-	                      ? "the number of nodes decides how many servers there are"
+	                      ? "the number of nodes determines the number of servers"
 	                      : "each new pod is a new server, and an update may replace all of them at once");
 	remedy_explain(finding);
 }
@@ -66,7 +66,7 @@ static void check_scaled_to_zero(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, FINDING_SCALED_TO_ZERO, NULL, "%s %s scaled to 0, and the data of %s still exists",
 	                  set_list, sets.count == 1 ? "is" : "are", pod_list);
-	finding_set_cause(finding, "after a scale-up %s with the existing claims",
+	finding_set_cause(finding, "after a scale-up, %s with the existing PVCs",
 	                  pods.count == 1 ? "the server continues" : "the servers continue");
 	finding_set_command(finding, "%s", command);
 }
@@ -105,7 +105,8 @@ static void check_several_sets(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_SEVERAL_SETS, NULL, "the cluster has its servers in %zu %s: %s",
 	                        sets.count, mixed ? "workloads" : "StatefulSets", list);
 	if (state->set.workload == KUBE_STATEFULSET)
-		finding_set_cause(finding, "all voters count together; scale changes only StatefulSet %s",
+		finding_set_cause(finding,
+		                  "the voters of all of them form one quorum; scale changes only StatefulSet %s",
 		                  state->set.name);
 }
 

@@ -81,9 +81,9 @@ static char *name_token(const struct diagnosis *diagnosis)
 	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
 
 	if (diagnosis->state->token.source == TOKEN_GIVEN)
-		return xstrdup("the given token");
+		return xstrdup("the specified token");
 	if (diagnosis->state->token.source == TOKEN_FOUND)
-		return xasprintf("the token of secret/%s", secret);
+		return xasprintf("the token in secret/%s", secret);
 	return xstrdup("the container's own token");
 }
 
@@ -99,8 +99,8 @@ static char *missing_token(const struct diagnosis *diagnosis)
 	if (!err_is_set(err))
 		return xstrdup("");
 	if (err->kind == ERR_FORBIDDEN)
-		return xasprintf(", and you may not get secret/%s, which has one", secret);
-	return xasprintf(", and Kubernetes has none: %s", err->message);
+		return xasprintf(", and you have no permission to get secret/%s, which contains one", secret);
+	return xasprintf(", and none could be read from Kubernetes: %s", err->message);
 }
 
 /*
@@ -112,29 +112,31 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
 
 	if (acl_denial_lacks_leader(diagnosis))
-		return xasprintf("no leader: a server without a leader since its start knows no token, and so not %s",
+		return xasprintf("there is no leader; a server that has had no leader since it started recognizes no "
+		                 "token, including %s",
 		                 token);
 	if (diagnosis->state->token.source == TOKEN_FOUND)
 		return xasprintf(
-		    "Consul does not know %s: the set-up of ACLs is not complete, or they were reset%s; the "
-		    "servers refuse what needs %s",
-		    token, !diagnosis->leader_address ? "; or there has been no leader since their start" : "", rules);
+		    "Consul does not recognize %s: the ACL setup is incomplete, or the ACLs were reset%s; the servers "
+		    "deny queries that need %s",
+		    token, !diagnosis->leader_address ? "; or the servers have had no leader since they started" : "",
+		    rules);
 	/*
 	 * Until a leader has created the anonymous token, Consul also responds with "ACL not found" to a request
 	 * without a token.
 	 */
 	if (acl_denial_is_unknown_token(diagnosis) && diagnosis->state->token.source == TOKEN_NONE)
-		return xstrdup(
-		    "no token was given; the servers have had no leader since their start, or do not know the "
-		    "container's own token");
+		return xstrdup("no token was specified; the servers have had no leader since they started, or do not "
+		               "recognize the container's own token");
 	if (acl_denial_is_unknown_token(diagnosis))
-		return xasprintf("Consul does not know %s: it was deleted, or belongs to another cluster", token);
+		return xasprintf("Consul does not recognize %s: it was deleted, or belongs to another cluster", token);
 	if (diagnosis->state->token.source == TOKEN_GIVEN)
-		return xasprintf("%s lacks %s", token, rules);
+		return xasprintf("%s is missing %s", token, rules);
 	missing = missing_token(diagnosis);
-	return xasprintf("no token was given%s; give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s%s",
-	                 missing, rules,
-	                 !*missing && diagnosis_has_only_status(diagnosis)
-	                     ? "; if all tokens are lost, the leader can give a new one"
-	                     : "");
+	return xasprintf(
+	    "no token was specified%s; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s%s",
+	    missing, rules,
+	    !*missing && diagnosis_has_only_status(diagnosis)
+	        ? "; if all tokens are lost, the leader can issue a new one"
+	        : "");
 }

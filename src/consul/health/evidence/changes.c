@@ -237,7 +237,7 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		                     differences);
 	if (sound->count > 0 && count_if(comparison, sound, is_held) == 0)
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
-		                     "%s would get that template in a new pod, and may then fail, too",
+		                     "%s would get that template in a new pod, and may then also fail",
 		                     group_names(sound));
 	if (fell_apart_later(comparison))
 		return;
@@ -248,8 +248,8 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 }
 
 /*
- * Returns whether the pod cannot be scheduled because of its own rules. The scheduler checks a pod's own rules first,
- * and mentions the rules of existing pods only if the pod's own rules are met.
+ * Returns whether the pod is unschedulable under its own scheduling rules. The scheduler checks those rules first, and
+ * mentions the rules of existing pods only if the first check passes.
  */
 static bool fails_own_rules(const struct comparison *comparison, const struct server *server)
 {
@@ -304,7 +304,7 @@ static void compare_templates(struct comparison *comparison)
 	if (broken > 0 || (sound == 0 && comparison->sound.count > 0))
 		return;
 	finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
-	                     "the last change of the pod template%s has not reached %s: %s", made,
+	                     "the last change to the pod template%s has not reached %s: %s", made,
 	                     group_names(&comparison->broken), differences);
 	if (!finding_has_cure(comparison->finding))
 		remedy_renew_pods(diagnosis, &comparison->broken, comparison->finding);
@@ -340,8 +340,8 @@ static void compare_object(struct comparison *comparison, const struct object_ch
 	if (sound->count > 0)
 		finding_add_evidence(
 		    comparison->finding, EVIDENCE_CHANGE,
-		    "%s was changed%s, and only %s %s started since; %s may fail, too, after a restart", change->object,
-		    made, group_names(broken), broken->count == 1 ? "has" : "have", group_names(sound));
+		    "%s was changed%s, and only %s %s started since then; %s may also fail after a restart",
+		    change->object, made, group_names(broken), broken->count == 1 ? "has" : "have", group_names(sound));
 	else
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
 		                     "%s was changed%s, before these servers started", change->object, made);

@@ -138,7 +138,7 @@ void finding_add_quote(struct finding *finding, const struct diagnosis *diagnosi
 void finding_add_container_quote(struct finding *finding, const struct container_quote *quote)
 {
 	if (quote->states_error)
-		finding_add_evidence(finding, EVIDENCE_LOG, "container %s says: %s", quote->container, quote->words);
+		finding_add_evidence(finding, EVIDENCE_LOG, "container %s reports: %s", quote->container, quote->words);
 	else
 		finding_add_evidence(finding, EVIDENCE_LOG, "the last log lines of container %s: %s", quote->container,
 		                     quote->words);

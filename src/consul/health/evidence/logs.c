@@ -133,8 +133,7 @@ static struct finding *own_finding(struct diagnosis *diagnosis, const struct log
 	FOR_EACH_FINDING (finding, diagnosis)
 		if (finding_is(finding, FINDING_LOG_ERRORS) && str_equal(finding->cause, cause))
 			return finding;
-	added = diagnosis_add(diagnosis, FINDING_LOG_ERRORS, NULL,
-	                      "the same warnings or errors are logged again and again");
+	added = diagnosis_add(diagnosis, FINDING_LOG_ERRORS, NULL, "the same warnings or errors are logged repeatedly");
 	remedy_errors(added);
 	if (cause)
 		take_sign(diagnosis, group->sign, added);

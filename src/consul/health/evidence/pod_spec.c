@@ -200,7 +200,7 @@ static bool blame_entry_point(const struct search *search, const char *path)
 	else if (path && says(search, "chown:"))
 		step = xasprintf("change the owner of %s, which is in %s", path, source);
 	else if (says(search, "su-exec:") && says_denied(search))
-		step = xstrdup("switch to the user consul, because the container lacks the privileges of root");
+		step = xstrdup("switch to the user consul, because the container does not have root privileges");
 	else
 		return false;
 	search->lookup->cause = xasprintf("the image's entry point cannot %s. With " SPEC_SKIP_PERMISSIONS

@@ -95,7 +95,7 @@ static void advise(const struct diagnosis *diagnosis, const struct server_info *
 	if (finding_has_cure(finding))
 		return;
 	if (is_about_probe(event) || strstr(event->message, "PodSecurity")) {
-		remedy_edit_set(diagnosis, is_about_probe(event) ? "another probe" : "another securityContext",
+		remedy_edit_set(diagnosis, is_about_probe(event) ? "a different probe" : "a different securityContext",
 		                finding);
 		return;
 	}
@@ -140,7 +140,7 @@ static void add_events(const struct diagnosis *diagnosis, const struct server_in
 		    is_refuted(event, server) || !says_more(event, finding))
 			continue;
 		strv_add(&reasons, event->reason);
-		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes says (%s, %s ago): %s", event->reason, age,
+		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes reports (%s, %s ago): %s", event->reason, age,
 		                     event->message);
 		if (finding_take_as_cause(finding) && !blame_webhook(diagnosis, server, event, finding))
 			advise(diagnosis, info, event, finding);
@@ -188,7 +188,7 @@ static void quote_consul(const struct diagnosis *diagnosis, const struct server_
 	if (server->exit_message && is_of_exit) {
 		_cleanup_free_ char *words = redact_quote(server->exit_message);
 
-		finding_add_evidence(finding, EVIDENCE_LOG, "Consul says: %s", words);
+		finding_add_evidence(finding, EVIDENCE_LOG, "Consul reports: %s", words);
 		(void)finding_take_as_cause(finding);
 		look_up(diagnosis, server, server->container, words, finding);
 	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {

@@ -182,7 +182,8 @@ void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, s
 
 	finding_set_command(finding, "kubectl edit %s {namespace}", word);
 	if (diagnosis->state->owner.kind != OWNER_NONE)
-		finding_add_evidence(finding, EVIDENCE_STATE, "the servers belong to %s: correct it there, too",
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "the servers are managed by %s, so make the same correction there",
 		                     diagnosis->state->owner.title);
 }
 

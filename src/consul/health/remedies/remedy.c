@@ -248,7 +248,7 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 	if (replicas != running && syncs_our_render(diagnosis->state)) {
 		replace_string(&finding->cause,
 		               xasprintf("%s%spause %s, run deploy with replicas: %" PRId64
-		                         " in the values file, and then commit the new render",
+		                         " in the values file, and then commit the newly rendered manifests",
 		                         finding->cause ? finding->cause : "", finding->cause ? "; " : "",
 		                         diagnosis->state->owner.title, replicas));
 		finding_set_command(finding, "kubectl consul explain gitops");
@@ -373,7 +373,7 @@ void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info 
 	_cleanup_free_ char *data_dir = data_volume_path(info->server), *directory = shell_quote(data_dir);
 	bool is_configured = !container || configures_node_id(container);
 
-	if (is_configured && remedy_owner(diagnosis, NULL, "another -node-id for each server", finding))
+	if (is_configured && remedy_owner(diagnosis, NULL, "a different -node-id for each server", finding))
 		return;
 	if (is_configured)
 		finding_set_command(finding, "kubectl edit %s %s {namespace}",

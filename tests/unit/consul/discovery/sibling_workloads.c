@@ -78,8 +78,7 @@ Test(several_sets, sets_at_0_are_scaled_up_again)
 	finding = sample_finding(&assessment, "quorum-lost");
 	cr_expect_str_eq(
 	    finding->cause,
-	    "scaled away without leaving the cluster: consul-b-0 and consul-c-0; their claims still have the "
-	    "data");
+	    "a scale-down removed consul-b-0 and consul-c-0 without a graceful leave; the PVCs still have the data");
 	cr_expect_str_eq(finding->command, "kubectl scale statefulset/consul-b --replicas=1 -n ns && kubectl scale "
 	                                   "statefulset/consul-c --replicas=1 -n ns");
 	assessment_release(&assessment);

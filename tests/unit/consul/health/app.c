@@ -341,7 +341,7 @@ Test(app, does_not_blame_an_agent_that_listens_only_on_the_pod_address)
 	err_set_cause(&probe->leader.err, ERR_CAUSE_PORT_CLOSED, "8500");
 	expect_step(scene, APP_ADDRESS, APP_FAILED, "nothing listens on port 8500 of consul-0");
 	strv_add(&probe->listeners, "10.1.0.2:8500");
-	expect_step(scene, APP_ADDRESS, APP_NOT_CHECKED, "where tunnels end");
+	expect_step(scene, APP_ADDRESS, APP_NOT_CHECKED, "which does not listen on its loopback address");
 }
 
 Test(app, takes_the_address_from_the_log_and_names_the_services_of_the_servers)
@@ -389,7 +389,7 @@ Test(app, gives_the_reason_why_a_container_ended_as_the_only_cause)
 	expect_step(scene, APP_SERVICE, APP_NOT_CHECKED, "until the pod is ready");
 	stop_container(scene, CRASHED("reason: Error, exitCode: 2"));
 	container_quote_read("starting\nerror: disk full\n", &scene->app.last_words);
-	expect_step(scene, APP_POD, APP_FAILED, "exit code 2. Its last error is: error: disk full");
+	expect_step(scene, APP_POD, APP_FAILED, "exited with code 2. Its last error is: error: disk full");
 	stop_container(scene, "state: {waiting: {reason: CreateContainerConfigError, message: secret db not found}}");
 	expect_step(scene, APP_POD, APP_FAILED, "secret db not found");
 }
@@ -470,7 +470,7 @@ Test(app, verifies_the_certificate_with_the_ca_and_name_of_the_application)
 	           APP_FAILED, "CONSUL_TLS_SERVER_NAME=server.dc1.consul");
 	expect_tls(CA_FILE("/c/tls.crt"), root.certificate, chain, APP_FAILED, "/c/tls.crt does not exist");
 	expect_tls(CA_FILE("/image/ca.crt"), root.certificate, chain, APP_NOT_CHECKED, "/image/ca.crt");
-	expect_tls("", root.certificate, chain, APP_FAILED, "names no CA");
+	expect_tls("", root.certificate, chain, APP_FAILED, "contains no CA");
 	expect_tls("{name: CONSUL_HTTP_SSL_VERIFY, value: 'false'}", root.certificate, chain, APP_NOT_USED,
 	           "does not verify");
 	pki_pair_release(&root);
@@ -520,7 +520,7 @@ Test(app, judges_the_token_and_its_age)
 		const char *text;
 	} rows[] = {
 		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "", 200, APP_OK, "secret/creds is valid" },
-		{ WRITTEN("me", "09:00:00"), "ACL not found", "", 403, APP_FAILED, "does not know the token" },
+		{ WRITTEN("me", "09:00:00"), "ACL not found", "", 403, APP_FAILED, "does not recognize the token" },
 		{ WRITTEN("me", "09:00:00"), "No cluster leader", "", 500, APP_NOT_CHECKED, "status 500" },
 		{ WRITTEN("me", "09:00:00"), "{AccessorID: a}", "", 200, APP_FAILED, "no permissions" },
 		{ WRITTEN("me", "09:00:00"), TOKEN("09:00:00"), "Permission denied", 200, APP_WARNING,

@@ -165,7 +165,7 @@ Test(assess, pods_that_do_not_run_say_why)
 		{ "Pending", "ContainerCreating", "DEGRADED pod-not-starting(consul-2)", "ContainerCreating" },
 		{ "Pending", "CreateContainerConfigError", "DEGRADED pod-not-starting(consul-2)",
 		  "CreateContainerConfigError" },
-		{ "Failed", NULL, "DEGRADED pod-ended(consul-2)", "has ended (Failed)" },
+		{ "Failed", NULL, "DEGRADED pod-ended(consul-2)", "has terminated (Failed)" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -280,7 +280,7 @@ Test(assess, unusable_data_is_the_cause)
 		snapshot.servers[2].exit_message = xstrdup("panic: oh");
 		assess(&snapshot, &assessment);
 		cr_assert_str_eq(assessment.findings.items[0].message, cases[i / 2].message);
-		cr_expect_str_eq(assessment.findings.items[0].cause, "Consul says: panic: oh");
+		cr_expect_str_eq(assessment.findings.items[0].cause, "Consul reports: panic: oh");
 		cr_expect_str_eq(assessment.findings.items[0].command, "kubectl consul recover -n ns");
 		assessment_release(&assessment);
 		sample_expect(&snapshot, cases[i / 2].judgement);
@@ -425,7 +425,7 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 			sample_silence_cause(&snapshot, k, cases[i].cause, cases[i].message, NULL);
 		}
 		assess(&snapshot, &assessment);
-		cr_expect_str_eq(assessment.summary, "none of 3 servers answers");
+		cr_expect_str_eq(assessment.summary, "none of 3 servers responds");
 		cr_expect_not_null(strstr(assessment.findings.items[0].message, "consul-0, consul-1 and consul-2"));
 		cr_expect_eq(assessment.servers[1].worst, SEVERITY_DEGRADED);
 		assessment_release(&assessment);
@@ -441,7 +441,7 @@ Test(assess, the_summary_of_one_silent_server_is_singular)
 	sample_init(&snapshot, 1);
 	sample_silence(&snapshot, 0, ERR_TIMEOUT, "timed out");
 	assess(&snapshot, &assessment);
-	cr_expect_str_eq(assessment.summary, "no server answers");
+	cr_expect_str_eq(assessment.summary, "no server responds");
 }
 
 Test(assess, a_token_without_operator_read_is_a_warning)
@@ -555,7 +555,7 @@ Test(assess, failed_leftovers_lead_to_reap)
 	finding = sample_finding(&assessment, "leftover-failed");
 	cr_expect_str_eq(
 	    finding->message,
-	    "failed and without a pod: consul-3 (10.0.0.13) and consul-4 (10.0.0.14); 1 of them still votes in raft");
+	    "failed and without a pod: consul-3 (10.0.0.13) and consul-4 (10.0.0.14); 1 of them still votes in Raft");
 	cr_expect_str_eq(finding->command, "kubectl consul reap -n ns");
 	cr_expect_str_eq(assessment.summary, "3/4 voters \xc2\xb7 leader consul-0 \xc2\xb7 tolerates no failure");
 	assessment_release(&assessment);

@@ -194,7 +194,7 @@ Test(ca_holders, reports_own_agents_with_a_certificate_of_the_old_ca)
 	add_agents(true, &old_ca, "client.dc1.consul");
 	state.diagnostics.certs.renewer = "cert-manager";
 	expect_findings(
-	    "CON640 the servers do not trust the certificate of the client agents of daemonset/agent -> kubectl "
+	    "CON640 the servers do not trust the certificate of the client agents in daemonset/agent -> kubectl "
 	    "consul deploy --secrets=only -n ns --tls-ca-cert CA-FILE --tls-ca-key CA-KEY-FILE\n");
 }
 
@@ -263,8 +263,9 @@ Test(ca_holders, a_renewal_with_the_same_key_is_no_finding)
 	replace_string(&state.set.managed_by, xstrdup(MANIFEST_MANAGED_BY));
 	expect_findings("");
 	replace_string(&state.set.managed_by, xstrdup("Helm"));
-	expect_findings("CON644 not checked whether the CA has kept its key since the pods of deployment/injector and "
-	                "deployment/sync started -> kubectl consul explain ca-holders-unchecked\n");
+	expect_findings(
+	    "CON644 did not check whether the CA's key has changed since the pods of deployment/injector and "
+	    "deployment/sync started -> kubectl consul explain ca-holders-unchecked\n");
 }
 
 Test(ca_holders, a_paused_or_abandoned_rotation_is_no_finding)
@@ -292,7 +293,7 @@ Test(ca_holders, names_machines_as_not_checked_after_a_change)
 	expect_findings("");
 	record_change(HOUR_S);
 	expect_findings(
-	    "CON644 not checked whether the client agents without a pod have the current CA: vm1 -> kubectl "
+	    "CON644 did not check whether the client agents without a pod have the current CA: vm1 -> kubectl "
 	    "consul explain ca-holders-unchecked\n");
 }
 

@@ -243,7 +243,7 @@ Test(assess_encryption, a_certificate_must_name_a_server_if_hostnames_are_verifi
 			sample_expect(&snapshot, "HEALTHY");
 		else
 			expect_finding(&snapshot, "certificate-name",
-			               "the certificate of consul-1 does not name server.dc1.consul", NULL,
+			               "the certificate of consul-1 is not valid for server.dc1.consul", NULL,
 			               "kubectl consul explain certificate-name", "HEALTHY certificate-name");
 	}
 }
@@ -400,7 +400,7 @@ Test(assess_encryption, a_refusal_names_the_missing_rule)
 		                             "agent_prefix \"\" { policy = \"read\" }", "operator = \"read\"" };
 
 	for (size_t plane = 0; plane < 3; plane++) {
-		_cleanup_free_ char *cause = xasprintf("the given token lacks %s", rules[plane]);
+		_cleanup_free_ char *cause = xasprintf("the specified token is missing %s", rules[plane]);
 		struct cluster_state snapshot;
 		struct assessment assessment;
 
@@ -444,9 +444,9 @@ Test(assess_encryption, a_leader_hidden_by_acls_is_not_missing)
 		refuse(&view->peers_err, "Permission denied");
 	}
 	assess(&snapshot, &assessment);
-	cr_expect_str_eq(assessment.summary, "3/3 servers answer \xc2\xb7 leader unknown");
+	cr_expect_str_eq(assessment.summary, "3/3 servers respond \xc2\xb7 leader unknown");
 	cr_expect_str_eq(sample_finding(&assessment, "raft-unknown")->cause,
-	                 "no token, or one that lacks operator = \"read\"");
+	                 "there is no token, or the token does not have operator = \"read\"");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED raft-unknown acl-limited");
 }
@@ -457,31 +457,33 @@ Test(assess_encryption, a_refusal_names_the_token)
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
-	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was given; give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
-	               "kubectl consul health --via exec -n ns", "UNKNOWN acl-denied");
+	expect_finding(
+	    &snapshot, "acl-denied", NULL,
+	    "no token was specified; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
+	    "kubectl consul health --via exec -n ns", "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
 	snapshot.token.source = TOKEN_GIVEN;
-	expect_finding(&snapshot, "acl-denied", NULL, "the given token lacks " ALL_RULES,
+	expect_finding(&snapshot, "acl-denied", NULL, "the specified token is missing " ALL_RULES,
 	               "kubectl consul explain acl-denied", "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	snapshot.token.source = TOKEN_GIVEN;
 	expect_finding(&snapshot, "acl-denied", NULL,
-	               "Consul does not know the given token: it was deleted, or belongs to another cluster",
+	               "Consul does not recognize the specified token: it was deleted, or belongs to another cluster",
 	               "kubectl consul explain acl-denied", "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	snapshot.token.source = TOKEN_FOUND;
 	expect_finding(
 	    &snapshot, "acl-denied", NULL,
-	    "Consul does not know the token of secret/consul-acl-bootstrap: the set-up of ACLs is not complete, or "
-	    "they were reset; or there has been no leader since their start; the servers refuse what needs " ALL_RULES,
+	    "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is incomplete, or "
+	    "the ACLs were reset; or the servers have had no leader since they started; the servers deny "
+	    "queries that need " ALL_RULES,
 	    "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
 }
 
-/* Until its first leader, Consul does not know the anonymous token. */
+/* Until its first leader, Consul does not recognize the anonymous token. */
 Test(assess_encryption, no_token_is_not_called_a_deleted_token)
 {
 	struct cluster_state snapshot;
@@ -489,8 +491,8 @@ Test(assess_encryption, no_token_is_not_called_a_deleted_token)
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was given; the servers have had no leader since their "
-	               "start, or do not know the container's own token",
+	               "no token was specified; the servers have had no leader since they started, or do not recognize "
+	               "the container's own token",
 	               NULL, "UNKNOWN acl-denied");
 }
 
@@ -528,8 +530,8 @@ Test(assess_encryption, a_token_that_the_leader_does_not_know_is_unknown)
 		get_round(&snapshot.servers[i].view);
 	expect_finding(
 	    &snapshot, "acl-limited", NULL,
-	    "Consul does not know the token of secret/consul-acl-bootstrap: the set-up of ACLs is not complete, or "
-	    "they were reset; the servers refuse what needs operator = \"read\"",
+	    "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is incomplete, or "
+	    "the ACLs were reset; the servers deny queries that need operator = \"read\"",
 	    "kubectl consul deploy -n ns", "HEALTHY acl-limited");
 }
 
@@ -544,11 +546,12 @@ Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 		snapshot.token.source = given ? TOKEN_GIVEN : TOKEN_FOUND;
 		sample_silence(&snapshot, 2, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
 		expect_finding(&snapshot, "acl-denied", NULL,
-		               given
-		                   ? "no leader: a server without a leader since its start knows no token, and so not "
-		                     "the given token"
-		                   : "no leader: a server without a leader since its start knows no token, and so not "
-		                     "the token of secret/consul-acl-bootstrap",
+		               given ? "there is no leader; a server that has had no leader since it started "
+		                       "recognizes no token, including "
+		                       "the specified token"
+		                     : "there is no leader; a server that has had no leader since it started "
+		                       "recognizes no token, including "
+		                       "the token in secret/consul-acl-bootstrap",
 		               "kubectl consul logs --errors -n ns", "CRITICAL no-leader acl-denied(consul-2)");
 	}
 }
@@ -581,8 +584,8 @@ Test(assess_encryption, names_the_secret_that_could_not_be_read)
 	        "secrets \"consul-acl-bootstrap\" is forbidden: User \"jane d\" cannot get "
 	        "resource \"secrets\"");
 	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was given, and you may not get secret/consul-acl-bootstrap, which has one; give one "
-	               "with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
+	               "no token was specified, and you have no permission to get secret/consul-acl-bootstrap, which "
+	               "contains one; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
 	               "kubectl create role consul-token -n ns --verb=get --resource=secrets "
 	               "--resource-name=consul-acl-bootstrap && kubectl create rolebinding consul-token -n ns "
 	               "--role=consul-token --user='jane d'",
@@ -590,8 +593,9 @@ Test(assess_encryption, names_the_secret_that_could_not_be_read)
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
 	err_set(&snapshot.token.err, ERR_NOT_FOUND, "secret/consul-acl-bootstrap has no token yet");
-	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was given, and Kubernetes has none: secret/consul-acl-bootstrap has no token yet; "
-	               "give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
-	               "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
+	expect_finding(
+	    &snapshot, "acl-denied", NULL,
+	    "no token was specified, and none could be read from Kubernetes: secret/consul-acl-bootstrap has no "
+	    "token yet; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
+	    "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
 }

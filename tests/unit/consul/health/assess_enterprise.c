@@ -100,7 +100,7 @@ Test(assess_enterprise, an_unhealthy_voter_lowers_the_tolerance)
 	cr_expect_eq(assessment.quorum.tolerance, 0);
 	cr_expect_str_eq(
 	    sample_finding(&assessment, "voter-unhealthy")->message,
-	    "autopilot finds consul-2 unhealthy at this moment, and without it the cluster tolerates no failure");
+	    "autopilot currently reports consul-2 as unhealthy, and without it the cluster tolerates no failure");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "HEALTHY voter-unhealthy(consul-2)");
 }

@@ -38,7 +38,7 @@ static void expect(struct cluster_state *snapshot, const char *kind, const char 
 
 Test(assess_apart, two_servers_with_one_node_id)
 {
-	static const char message[] = "consul-2 and consul-1 have the same node id, id-1";
+	static const char message[] = "consul-2 and consul-1 have the same node ID, id-1";
 	struct cluster_state snapshot;
 
 	begin(&snapshot);
@@ -57,7 +57,7 @@ Test(assess_apart, a_gossip_key_that_the_others_do_not_have)
 
 	begin(&snapshot);
 	snapshot.servers[2].other_key = true;
-	expect(&snapshot, "gossip-key", "consul-2 has another gossip key than consul-0, and cannot join",
+	expect(&snapshot, "gossip-key", "consul-2 has a different gossip key than consul-0, and cannot join",
 	       "kubectl exec consul-0 -n ns -c consul -- sh -c 'cd /consul/data/serf && tar cf - *.keyring' | kubectl "
 	       "exec "
 	       "-i consul-2 -n ns -c consul -- tar xf - -C /consul/data/serf && kubectl delete pod consul-2 -n ns");
@@ -71,7 +71,8 @@ Test(assess_apart, a_service_without_names_for_pods_that_are_not_ready)
 	sample_no_leader(&snapshot);
 	replace_string(&snapshot.set.service_name, xstrdup("registry"));
 	snapshot.hides_unready = true;
-	expect(&snapshot, "service-hides-unready", "Service registry has no names for pods that are not ready",
+	expect(&snapshot, "service-hides-unready",
+	       "Service registry publishes no DNS names for pods that are not ready",
 	       "kubectl patch service registry -n ns -p '{\"spec\":{\"publishNotReadyAddresses\":true}}'");
 }
 

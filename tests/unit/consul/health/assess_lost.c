@@ -41,9 +41,9 @@ Test(assess_lost, a_majority_without_data_is_one_finding)
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "quorum-lost");
 	cr_expect_str_eq(finding->message,
-	                 "1 voter is alive, 2 are needed; dead or silent: 10.0.0.11:8300 and 10.0.0.12:8300");
+	                 "1 voter is alive, 2 are needed; dead or not responding: 10.0.0.11:8300 and 10.0.0.12:8300");
 	cr_expect_str_eq(finding->cause,
-	                 "consul-1 and consul-2 run without data, on new volumes, in place of voters that are lost");
+	                 "consul-1 and consul-2 run without data, on new volumes, in place of lost voters");
 	cr_expect_str_eq(finding->command, "kubectl consul recover -n ns");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL quorum-lost");
@@ -76,18 +76,19 @@ Test(assess_lost, a_downgrade_of_the_majority_goes_back_to_the_newer_image)
 	sample_no_leader(&snapshot);
 	stop_too_old(&snapshot, 1);
 	stop_too_old(&snapshot, 2);
-	expect_lost(&snapshot, "this Consul cannot read the servers' data, which is whole: run the image that wrote it",
-	            "kubectl rollout undo statefulset/consul -n ns");
+	expect_lost(
+	    &snapshot,
+	    "this Consul version cannot read the servers' data; the data is intact, so run the image that wrote it",
+	    "kubectl rollout undo statefulset/consul -n ns");
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
 	lose_data(&snapshot, 1);
 	lose_data(&snapshot, 2);
 	lose_data(&snapshot, 3);
 	stop_too_old(&snapshot, 4);
-	expect_lost(
-	    &snapshot,
-	    "consul-1, consul-2 and consul-3 run without data, on new volumes, in place of voters that are lost",
-	    "kubectl consul recover -n ns");
+	expect_lost(&snapshot,
+	            "consul-1, consul-2 and consul-3 run without data, on new volumes, in place of lost voters",
+	            "kubectl consul recover -n ns");
 }
 
 /* Addresses are used again: a server without data is not the voter that had its address. */
@@ -99,8 +100,7 @@ Test(assess_lost, an_empty_server_with_a_voters_address_is_not_that_voter)
 	sample_no_leader(&snapshot);
 	lose_data(&snapshot, 1);
 	lose_data(&snapshot, 2);
-	expect_lost(&snapshot,
-	            "consul-1 and consul-2 run without data, on new volumes, in place of voters that are lost",
+	expect_lost(&snapshot, "consul-1 and consul-2 run without data, on new volumes, in place of lost voters",
 	            "kubectl consul recover -n ns");
 }
 
@@ -116,7 +116,7 @@ Test(assess_lost, waits_if_enough_voters_can_return)
 	sample_add_claim(&snapshot, "data-consul-3", 5000);
 	sample_add_claim(&snapshot, "data-consul-4", 5000);
 	expect_lost(&snapshot,
-	            "consul-3 and consul-4 can return with data, which is enough: the cluster recovers by itself",
+	            "consul-3 and consul-4 can return with data, which is enough for the cluster to recover by itself",
 	            "kubectl get pods -n ns -o wide");
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
@@ -124,11 +124,10 @@ Test(assess_lost, waits_if_enough_voters_can_return)
 		lose_data(&snapshot, i);
 	sample_stop(&snapshot, 4, "ContainerCreating");
 	sample_add_claim(&snapshot, "data-consul-4", 5000);
-	expect_lost(
-	    &snapshot,
-	    "consul-1, consul-2 and consul-3 run without data, on new volumes, in place of voters that are lost; "
-	    "consul-4 can return, which is not enough",
-	    "kubectl consul recover -n ns");
+	expect_lost(&snapshot,
+	            "consul-1, consul-2 and consul-3 run without data, on new volumes, in place of lost voters; "
+	            "consul-4 can return, but that is not enough for a quorum",
+	            "kubectl consul recover -n ns");
 }
 
 /* Its claim was made when there was no leader any more. */
@@ -146,12 +145,12 @@ Test(assess_lost, a_voter_with_a_new_volume_cannot_return)
 		}
 		if (is_new)
 			expect_lost(&snapshot,
-			            "consul-1 and consul-2 got new volumes, in place of voters that are lost",
+			            "consul-1 and consul-2 are new, and do not have the data of the lost voters",
 			            "kubectl consul recover -n ns");
 		else
 			expect_lost(&snapshot,
-			            "their pods do not run or do not answer; when they are back with their claims, the "
-			            "cluster recovers by itself",
+			            "their pods are not running or not responding; the cluster recovers by itself when "
+			            "they return with their PVCs",
 			            "kubectl get pods -n ns -o wide");
 	}
 }
@@ -167,7 +166,7 @@ Test(assess_lost, a_crashing_majority_leads_to_recover)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
 		sample_add_claim(&snapshot, i == 1 ? "data-consul-1" : "data-consul-2", 5000);
 	}
-	expect_lost(&snapshot, "they crash at every start", "kubectl consul recover -n ns");
+	expect_lost(&snapshot, "these servers crash at every start", "kubectl consul recover -n ns");
 }
 
 /* `kubectl scale`, faster than servers can leave; gossip may have forgotten their names since. */
@@ -191,9 +190,8 @@ Test(assess_lost, a_majority_that_was_scaled_away_is_scaled_back)
 		sample_add_claim(&snapshot, "data-consul-3", 5000);
 		sample_add_claim(&snapshot, "data-consul-4", 5000);
 		expect_lost(&snapshot,
-		            "scaled away without leaving the cluster: consul-2, consul-3 and consul-4; their claims "
-		            "still have the "
-		            "data",
+		            "a scale-down removed consul-2, consul-3 and consul-4 without a graceful leave; the PVCs "
+		            "still have the data",
 		            "kubectl scale statefulset/consul --replicas=5 -n ns");
 	}
 }
@@ -238,7 +236,8 @@ Test(assess_lost, waits_if_the_voters_only_have_new_addresses)
 	}
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "quorum-lost");
-	cr_expect_str_eq(finding->cause, "they run again with new addresses; raft needs some seconds to find them");
+	cr_expect_str_eq(finding->cause,
+	                 "these servers are running again with new addresses; Raft needs a few seconds to find them");
 	cr_expect_str_eq(finding->command, "kubectl consul health --wait -n ns");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL quorum-lost");

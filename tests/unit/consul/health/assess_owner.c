@@ -125,7 +125,8 @@ Test(assess_owner, the_partition_goes_only_after_restart)
 	init_helm(&snapshot, 3);
 	sample_new_template(&snapshot);
 	snapshot.owner.is_rolling = true;
-	expect_advice(&snapshot, "restart-unfinished", "lifted the partition", "kubectl consul restart -n ns");
+	expect_advice(&snapshot, "restart-unfinished", "overridden the StatefulSet's partition",
+	              "kubectl consul restart -n ns");
 }
 
 Test(assess_owner, a_helm_command_leads_to_the_same_cluster_or_is_not_printed)
@@ -187,7 +188,8 @@ Test(assess_owner, lost_data_is_seen_without_a_token)
 		expect_advice(&snapshot, "quorum-lost", "consul-1 and consul-2 run without data",
 		              "kubectl consul recover -n ns");
 		lose_two(&snapshot, has_restarted);
-		expect_advice(&snapshot, "acl-denied", "a server without a leader since its start knows no token",
+		expect_advice(&snapshot, "acl-denied",
+		              "a server that has had no leader since it started recognizes no token",
 		              "kubectl consul logs --errors -n ns");
 	}
 }

@@ -41,7 +41,7 @@ Test(assess_raft, two_of_three_gone_is_no_quorum)
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(assessment.summary, "1/3 voters \xc2\xb7 no leader \xc2\xb7 quorum of 2 lost");
 	cr_expect_str_eq(sample_finding(&assessment, "quorum-lost")->message,
-	                 "1 voter is alive, 2 are needed; dead or silent: consul-0 and consul-2");
+	                 "1 voter is alive, 2 are needed; dead or not responding: consul-0 and consul-2");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL quorum-lost pod-missing(consul-0) pod-crashing(consul-2)");
 }
@@ -187,7 +187,7 @@ Test(assess_raft, peer_sets_that_disagree)
 	sample_forget_peer(&snapshot, 2, "consul-1");
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(sample_finding(&assessment, "peers-disagree")->message,
-	                 "the raft peers of consul-2 and consul-0 differ: only consul-0 has 10.0.0.11:8300");
+	                 "the Raft peers of consul-2 and consul-0 differ: only consul-0 has 10.0.0.11:8300");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED peers-disagree(consul-2)");
 }
@@ -204,7 +204,7 @@ Test(assess_raft, a_dead_peer_counts)
 	cr_expect_eq(assessment.quorum.live_voters, 3);
 	cr_expect_eq(assessment.quorum.tolerance, 0);
 	cr_expect_str_eq(sample_finding(&assessment, "dead-peer")->message,
-	                 "raft peer 10.0.0.77:8300 belongs to no server, and counts as a dead voter");
+	                 "Raft peer 10.0.0.77:8300 belongs to no server, and counts as a dead voter");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED dead-peer");
 }

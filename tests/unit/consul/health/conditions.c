@@ -179,9 +179,9 @@ Test(conditions, elections_for_a_returning_server_are_not_blamed_on_the_leader)
 		int64_t ago_s;
 		const char *said, *command;
 	} rows[] = {
-		{ "Nonvoter", 6, "newer raft term, and consul-1 stepped down", "health --wait" },
-		{ "Voter", 6, "the leader stalls", "logs --errors" },
-		{ "Nonvoter", 200, "the leader stalls", "logs --errors" },
+		{ "Nonvoter", 6, "newer Raft term, which made consul-1 step down", "health --wait" },
+		{ "Voter", 6, "the leader is short of CPU", "logs --errors" },
+		{ "Nonvoter", 200, "the leader is short of CPU", "logs --errors" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -420,7 +420,7 @@ Test(conditions, a_datacenter_is_lost_when_none_of_its_servers_lives)
 	sample_expect(&snapshot, "DEGRADED datacenter-lost");
 
 	federate(&snapshot, "[" WAN("b", "dc1", 1) "]", fails);
-	expect_finding(&snapshot, "acl-replication", "Consul says: ACL not found", "logs --errors");
+	expect_finding(&snapshot, "acl-replication", "Consul reports: ACL not found", "logs --errors");
 	sample_expect(&snapshot, "DEGRADED acl-replication");
 }
 

@@ -183,10 +183,10 @@ Test(evidence, a_server_that_goes_on_trying_is_not_said_to_have_stopped)
 	sample_forget_member(&state, -1, "consul-2");
 	sample_forget_member(&state, 2, "consul-0");
 	sample_forget_member(&state, 2, "consul-1");
-	cr_expect(strstr(find("member-missing")->cause, "does not try again"));
+	cr_expect(strstr(find("member-missing")->cause, "no longer tries to join"));
 	cr_expect_eq(find("member-missing")->basis, CAUSE_GUESS);
 	say(2, "[WARN]  agent: Join cluster failed, will retry: error=\"lookup consul.svc: i/o timeout\"");
-	cr_expect_null(strstr(find("member-missing")->cause, "does not try again"));
+	cr_expect_null(strstr(find("member-missing")->cause, "no longer tries to join"));
 	cr_expect(has_seen(find("member-missing"), "lookup consul.svc: i/o timeout"));
 }
 
@@ -199,7 +199,7 @@ Test(evidence, the_last_words_are_the_cause_of_a_crash_and_of_the_outage)
 	sample_add_claim(&state, "data-consul-1", 5000);
 	sample_add_claim(&state, "data-consul-2", 5000);
 	sample_no_leader(&state);
-	cr_expect_str_eq(find("pod-crashing")->cause, "Consul says: open raft.db: permission denied token=<hidden>");
+	cr_expect_str_eq(find("pod-crashing")->cause, "Consul reports: open raft.db: permission denied token=<hidden>");
 	cr_expect_null(strstr(find("pod-crashing")->command, "logs"));
 	cr_expect_str_eq(cause_of("quorum-lost"), "pod-crashing");
 }
@@ -221,7 +221,7 @@ Test(evidence, an_event_replaces_the_guess)
 	add_event("consul-2", "FailedCreate", "pods \"consul-2\" is forbidden: exceeded quota: small");
 	cr_expect_str_eq(
 	    find("pod-missing")->cause,
-	    "Kubernetes says (FailedCreate, 5s ago): pods \"consul-2\" is forbidden: exceeded quota: small");
+	    "Kubernetes reports (FailedCreate, 5s ago): pods \"consul-2\" is forbidden: exceeded quota: small");
 	cr_expect_eq(find("pod-missing")->evidence_count, 1);
 	cr_expect(strstr(find("pod-missing")->command, "resourcequotas"));
 }
@@ -348,7 +348,7 @@ Test(evidence, a_server_that_is_cut_off_has_that_as_the_cause_of_the_rest)
 	sample_set_leader(&state, 2, NULL);
 	try_connections("consul-2");
 	cr_expect_str_eq(find("cannot-connect")->message,
-	                 "consul-2 is cut off: TCP connections with the other servers fail now on port 8300");
+	                 "consul-2 is cut off: TCP connections with the other servers currently fail on port 8300");
 	cr_expect(has_seen(find("cannot-connect"), "from consul-2 (on node-2) to consul-0 (on node-0) and consul-1"));
 	cr_expect(has_seen(find("cannot-connect"), "but is Ready"));
 	cr_expect_str_eq(cause_of("member-failed"), "cannot-connect");
@@ -516,7 +516,7 @@ Test(evidence, an_agent_that_fails_after_each_join_is_not_removed)
 	recent_log_read("2023-11-14T22:12:00Z [INFO]  agent.server.serf.lan: serf: EventMemberJoin: vm-1 192.0.2.1\n"
 	                "2023-11-14T22:12:07Z [INFO]  agent.server.serf.lan: serf: EventMemberFailed: vm-1 192.0.2.1\n",
 	                &(struct log_context){ 0 }, &state.servers[0].diagnostics.log);
-	cr_expect(has_seen(find("clients-failed"), "vm-1 failed 7 s after it had joined"));
+	cr_expect(has_seen(find("clients-failed"), "vm-1 failed 7 s after it joined"));
 	cr_expect_null(strstr(find("clients-failed")->command, "force-leave"));
 }
 
@@ -547,7 +547,7 @@ Test(evidence, an_init_container_is_quoted_and_refutes_an_old_failed_mount)
 	state.servers[2].diagnostics.other =
 	    (struct container_quote){ xstrdup("tls"), xstrdup("bad key"), true, false };
 	cr_expect_not(has_seen(find("pod-not-starting"), "FailedMount"));
-	cr_expect(has_seen(find("pod-not-starting"), "container tls says: bad key"));
+	cr_expect(has_seen(find("pod-not-starting"), "container tls reports: bad key"));
 	cr_expect_str_eq(find("pod-not-starting")->command, "kubectl logs consul-2 -n ns -c tls");
 }
 
@@ -557,7 +557,7 @@ Test(evidence, only_a_young_container_is_still_starting)
 	state.servers[2].pod.containers[0].started_at = SAMPLE_NOW - 10;
 	cr_expect(strstr(find("agent-silent")->cause, "still starting"));
 	state.servers[2].pod.containers[0].started_at = SAMPLE_NOW - 600;
-	cr_expect(strstr(find("agent-silent")->cause, "has run for 10m"));
+	cr_expect(strstr(find("agent-silent")->cause, "has been running for 10m"));
 }
 
 Test(evidence, dropped_packets_are_not_blamed_on_a_change_that_cannot_drop_them)

@@ -116,17 +116,17 @@ Test(remedy, a_refused_connection_is_short)
 		{ "8500",
 		  "by tunnel: pod consul-2 port 8500: nothing listens on that port (connection refused); by exec: Get "
 		  "\"http://127.0.0.1:8500/v1/agent/self\": dial tcp 127.0.0.1:8500: connect: connection refused",
-		  "consul-2 runs but does not answer: nothing listens on port 8500 (connection refused)",
+		  "consul-2 is running but does not respond: nothing listens on port 8500 (connection refused)",
 		  "kubectl logs consul-2 -n ns -c consul" },
 		{ NULL, "dial tcp 127.0.0.1: connect: connection refused",
-		  "consul-2 runs but does not answer: nothing listens on its port (connection refused)",
+		  "consul-2 is running but does not respond: nothing listens on its port (connection refused)",
 		  "kubectl logs consul-2 -n ns -c consul" },
 		{ "8500",
 		  "by tunnel: pod consul-2 port 8500: nothing listens on that port (connection refused); by exec: pod "
 		  "consul-2: "
 		  "an error on the server (\"container not found (\\\"consul\\\")\") has prevented the request from "
 		  "succeeding",
-		  "consul-2 does not answer: its container has just ended", "kubectl consul health --wait -n ns" },
+		  "consul-2 does not respond: its container has just exited", "kubectl consul health --wait -n ns" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -267,7 +267,7 @@ Test(remedy, a_voter_without_contact_to_the_leader_is_dead)
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(assessment.summary, "2/3 voters \xc2\xb7 leader consul-0 \xc2\xb7 tolerates no failure");
 	cr_expect_str_eq(sample_finding(&assessment, "no-leader-known")->cause,
-	                 "it and consul-0 do not reach each other's port 8300 (network)");
+	                 "it and consul-0 cannot reach each other on port 8300 (network)");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED no-leader-known(consul-1)");
 }
@@ -288,7 +288,7 @@ Test(remedy, refusals_of_kubernetes_are_short)
 		    "forbidden: User \"jane\" cannot get resource \"pods/exec\" in API group \"\"");
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "portforward-denied");
-	cr_expect_str_eq(finding->message, "you may not forward ports to consul-0, consul-1 and consul-2");
+	cr_expect_str_eq(finding->message, "permission denied for port forwarding to consul-0, consul-1 and consul-2");
 	cr_expect_str_eq(finding->cause,
 	                 "user \"jane\" has neither get on pods/portforward nor get on pods/exec in namespace ns");
 	cr_expect(strstr(finding->command, "--resource=pods/portforward --resource-name=consul-0 --resource-name="));
@@ -309,7 +309,7 @@ Test(remedy, names_the_missing_verb)
 		               "\"\" in the namespace \"ns\"");
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(sample_finding(&assessment, "exec-denied")->cause,
-	                 "your Kubernetes user lacks create on pods/exec in namespace ns");
+	                 "your Kubernetes user is missing the permission create on pods/exec in namespace ns");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "UNKNOWN exec-denied");
 }
@@ -321,9 +321,9 @@ Test(remedy, a_former_address_explains_why_a_server_failed_or_left)
 		const char *finding, *cause;
 	} cases[] = {
 		{ MEMBER_FAILED, "member-failed",
-		  "10.0.0.11 is its old address; it has not joined with its new one, 10.0.0.71, yet" },
+		  "10.0.0.11 is its old address; it has not yet joined with its new address, 10.0.0.71" },
 		{ MEMBER_LEFT, "member-left",
-		  "10.0.0.11 is its old address; it has not joined with its new one, 10.0.0.71, yet" },
+		  "10.0.0.11 is its old address; it has not yet joined with its new address, 10.0.0.71" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -376,7 +376,7 @@ Test(remedy, a_server_that_was_cut_off_joins_again_by_itself)
 	sample_see(&snapshot, 2, "consul-1", MEMBER_FAILED);
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "member-left");
-	cr_expect_not_null(strstr(finding->cause, "it was cut off from consul-0"), "%s", finding->cause);
+	cr_expect_not_null(strstr(finding->cause, "disconnected from consul-0"), "%s", finding->cause);
 	cr_expect_str_eq(finding->command, "kubectl consul health --wait -n ns");
 	assessment_release(&assessment);
 	cluster_state_release(&snapshot);
@@ -403,11 +403,12 @@ Test(remedy, a_server_that_was_just_scaled_away_is_not_foreign)
 	sample_add_member(&snapshot, "consul-3", "10.0.0.13", MEMBER_ALIVE, true);
 	sample_add_peer(&snapshot, "consul-3", "10.0.0.13", true);
 	assess(&snapshot, &assessment);
-	cr_expect_not_null(strstr(sample_finding(&assessment, "member-elsewhere")->cause, "scaled away a moment ago"));
+	cr_expect_not_null(
+	    strstr(sample_finding(&assessment, "member-elsewhere")->cause, "the cluster was just scaled down"));
 	cr_expect_str_eq(sample_finding(&assessment, "member-elsewhere")->command,
 	                 "kubectl get pods -A -o wide --field-selector=status.podIP=10.0.0.13");
 	cr_expect_str_eq(sample_finding(&assessment, "redundancy-lost")->cause,
-	                 "voters that are not among these pods count as dead: consul-3");
+	                 "voters that are not among these pods are treated as dead: consul-3");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED redundancy-lost member-elsewhere");
 }
