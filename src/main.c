@@ -1,9 +1,11 @@
 /*
- * Runs a command, prints its error, and sets the exit code.
+ * This is the entry point. It runs a command, prints the command's error, and sets the exit code.
  *
- * Under the name kubectl_complete-consul (a link) it is kubectl's completion for this plugin: cmd/cli/complete.h.
+ * When the binary is invoked through a link named kubectl_complete-consul, it provides kubectl's shell completion for
+ * this plugin instead (cmd/cli/complete.h).
  *
- * Exit codes: 0 fine, 1 error, 2 critical, 3 degraded, 4 refused by a safety rule, 124 timeout, 130 interrupted.
+ * The exit codes are 0 (success), 1 (error), 2 (critical), 3 (degraded), 4 (refused by a safety rule), 124 (timeout)
+ * and 130 (interrupted).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +21,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Opens closed standard descriptors to /dev/null, so that a file opened later does not become standard output. */
+/*
+ * Opens /dev/null for any standard descriptor that is closed, so that a file opened later does not become standard
+ * output.
+ */
 static void open_standard_descriptors(void)
 {
 	int fd;
@@ -35,12 +40,12 @@ static void print_error(const struct cmd_context *context, const struct err *err
 {
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	fflush(context->output); /* so that results appear above the error */
+	fflush(context->output); /* Flush first, so that the results appear above the error. */
 	cmd_error_text(err, &context->messages_term, &text);
 	fputs(buf_text(&text), context->messages);
 }
 
-/* Whether the reader of a pipe has closed it. */
+/* Returns true if fd is a pipe whose reader has closed it. */
 static bool reader_is_gone(int fd)
 {
 	struct pollfd pipe_end = { .fd = fd, .events = POLLOUT };
@@ -49,8 +54,8 @@ static bool reader_is_gone(int fd)
 }
 
 /*
- * Checks standard output, once. A reader that closes it early (`health | head -1`) is not an error: the command's exit
- * code stays.
+ * Flushes standard output, and reports any write error that has occurred. A reader that closes the pipe early (`health
+ * | head -1`) is not an error, so the command's exit code is kept.
  */
 static int finish_output(FILE *output, struct err *err)
 {
@@ -61,12 +66,15 @@ static int finish_output(FILE *output, struct err *err)
 		return 0;
 	if (errno == EPIPE || reader_is_gone(fileno(output)))
 		return 0;
-	if (errno == 0) /* an earlier write failed; the reason is unknown */
+	if (errno == 0) /* An earlier write failed, and its errno is lost. */
 		return err_set(err, ERR_FAILED, "cannot write to standard output");
 	return err_set(err, ERR_FAILED, "cannot write to standard output: %s", strerror(errno));
 }
 
-/* A tunnel needs up to five descriptors. The usual soft limit of 1024 is for programs that use select. */
+/*
+ * Raises the limit on open files, because each tunnel needs up to five descriptors. The usual soft limit of 1024 exists
+ * only for programs that use select().
+ */
 static void allow_many_descriptors(void)
 {
 	struct rlimit limit;
@@ -106,7 +114,7 @@ int main(int argc, char **argv)
 
 	open_standard_descriptors();
 	signal(SIGPIPE, SIG_IGN);
-	signal(SIGCHLD, SIG_DFL); /* if the parent ignores it, waiting for a child fails */
+	signal(SIGCHLD, SIG_DFL); /* waitpid would fail if SIG_IGN were inherited from the parent. */
 	allow_many_descriptors();
 	cmd_environment_read(&environment);
 	context.output_term = cmd_environment_term(&environment, STDOUT_FILENO);

@@ -1,4 +1,4 @@
-/* The build's tool that prints the man pages: man DATE [PAGE]. */
+/* This build tool prints the man pages. Its usage is `man DATE [PAGE]`. */
 #include <stdio.h>
 
 #include "cmd/cli/roff.h"

@@ -1,10 +1,12 @@
 /*
- * util/buf.h - a growing byte buffer with a named maximum.
+ * util/buf.h - provides a growable byte buffer with an explicit maximum size.
  *
- * data is NULL or ends with a NUL that len does not count; bytes may contain NULs. Use it for all bytes from outside:
- * adding past max fails and changes nothing, so that no peer decides how much memory we use.
+ * `data` is either NULL or terminated by a NUL that is not counted in `len`. The content may also contain NUL bytes.
+ * Use this buffer for all external data. An append that would exceed `max` fails and changes nothing, so that a remote
+ * peer cannot control how much memory the plugin uses.
  *
- * Our own texts use BUF_TEXT and buf_addf. Text past BUF_TEXT_MAX is a programming error (asserted).
+ * For text that the plugin generates, use BUF_TEXT and buf_addf. Exceeding BUF_TEXT_MAX is a programming error, which
+ * triggers an assertion.
  */
 #ifndef UTIL_BUF_H
 #define UTIL_BUF_H
@@ -13,15 +15,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Maximum size of our own texts (screens, manifests, requests). */
+/* This is the maximum size of text that the plugin generates, such as screens, manifests and requests. */
 #define BUF_TEXT_MAX ((size_t)64 * 1024 * 1024)
 
 struct buf {
-	char *data; /* NULL: nothing was added yet */
+	char *data; /* NULL if nothing has been added yet. */
 	size_t len;
 	size_t capacity;
-	size_t max;  /* maximum of len */
-	bool secret; /* the content is wiped when it is moved or released */
+	size_t max;  /* The upper limit for len. */
+	bool secret; /* If true, the memory is wiped when it is reallocated or released. */
 };
 
 #define BUF_INIT(maximum) { .max = (maximum) }
@@ -30,7 +32,7 @@ struct buf {
 /* Appends all bytes, or none and returns -1 if they would exceed max. */
 int buf_add(struct buf *buf, const void *bytes, size_t count) __attribute__((warn_unused_result));
 
-/* Appends our own text; asserts that it fits. */
+/* These functions append text that the plugin generated. They assert that the text fits. */
 void buf_adds(struct buf *buf, const char *text);
 void buf_addn(struct buf *buf, const char *text, size_t length);
 void buf_addc(struct buf *buf, char character);
@@ -39,16 +41,16 @@ void buf_addf(struct buf *buf, const char *format, ...) __attribute__((format(pr
 /* Appends text as one URL component: everything except ALPHA DIGIT - . _ ~ is percent-encoded. */
 void buf_add_url(struct buf *buf, const char *text);
 
-/* Appends "?name=value" to a URL, or "&name=value" if it has a query; nothing if value is NULL. */
+/* Appends "?name=value" to a URL, or "&name=value" if the URL already has a query. Does nothing if value is NULL. */
 void buf_add_query(struct buf *url, const char *name, const char *value);
 
 /* Appends a code point, at most U+10FFFF, as UTF-8. */
 void buf_add_utf8(struct buf *buf, uint32_t point);
 
-/* Empties it and keeps the memory. */
+/* Empties the buffer, but keeps its memory allocated. */
 void buf_clear(struct buf *buf);
 
-/* The content as a string, maybe "". Borrowed until the next change. */
+/* Returns the content as a string, which may be "". The string is valid until the buffer is next modified. */
 const char *buf_text(const struct buf *buf);
 
 /* Returns the content as a new string (never NULL), and empties buf. */

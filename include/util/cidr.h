@@ -1,6 +1,4 @@
-/*
- * util/cidr.h - IPv4 and IPv6 addresses, and ranges of them. Pure.
- */
+/* util/cidr.h - parses IPv4 and IPv6 addresses and CIDR ranges. Performs no I/O. */
 #ifndef UTIL_CIDR_H
 #define UTIL_CIDR_H
 
@@ -8,17 +6,23 @@
 
 #include "util/str.h"
 
-/* Returns whether text is an IP address, and not a host name or NULL. */
+/* Returns true if text is an IP address. Returns false for a host name or NULL. */
 bool cidr_is_address(const char *text);
 
-/* "10.244.0.0/16", "fd00::/64". A range of all addresses is not valid. */
+/*
+ * Returns true for a valid CIDR range such as "10.244.0.0/16" or "fd00::/64". A range with the prefix length 0 is not
+ * valid.
+ */
 bool cidr_is_valid(const char *range);
 
-/* False also if either is not valid, or address is NULL. */
+/* Returns true if the range contains the address. Returns false if either is invalid, or if address is NULL. */
 bool cidr_contains(const char *range, const char *address);
 bool cidr_any_contains(const struct strv *ranges, const char *address);
 
-/* The one spelling of an address, to compare it as text. Other texts are copied. New string; NULL for NULL and "". */
+/*
+ * Returns the canonical form of an IP address as a new string, so that addresses can be compared as text. Text that is
+ * not an address is copied unchanged. Returns NULL for NULL and "".
+ */
 char *cidr_canonical(const char *address) __attribute__((warn_unused_result));
 
 #endif

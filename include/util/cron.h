@@ -1,8 +1,11 @@
 /*
- * util/cron.h - when a schedule in crontab's format is due, as Kubernetes' CronJobs read it. Pure.
+ * util/cron.h - parses crontab schedules as Kubernetes CronJobs do, and computes when a schedule was last due. Performs
+ * no I/O.
  *
- * Minute, hour, day of the month, month, day of the week: numbers, names (JAN, MON), "*", "?", ranges, steps and lists; or
- * @hourly, @daily, @weekly, @monthly, @yearly. If both days are limited, either is enough.
+ * A schedule has five fields: minute, hour, day of the month, month and day of the week. A field may contain numbers,
+ * names (JAN, MON), "*", "?", ranges, steps and lists. The macros @hourly, @daily, @weekly, @monthly and @yearly are
+ * also accepted. If both day fields are restricted, a day only has to match one of them.
+ *
  * Source: github.com/robfig/cron, ParseStandard.
  */
 #ifndef UTIL_CRON_H
@@ -13,16 +16,19 @@
 
 #include "util/err.h"
 
-/* One bit for each value. */
+/* Each field is a bit set with one bit for each value that matches. */
 struct cron {
 	uint64_t minutes, hours, days, months, weekdays;
-	bool any_day, any_weekday; /* "*" */
+	bool any_day, any_weekday; /* True if the field begins with "*" or "?". */
 };
 
-/* ERR_INVALID names the wrong field. */
+/* Parses a schedule. Fails with ERR_INVALID and a message that identifies the invalid field. */
 int cron_parse(const char *text, struct cron *ret_cron, struct err *err) __attribute__((warn_unused_result));
 
-/* The last time before before_s when it was due, in UTC (seconds since 1970); -1: not within eight years. */
+/*
+ * Returns the last time before before_s at which the schedule was due, in seconds since 1970. The schedule is
+ * interpreted in UTC. Returns -1 if it was not due within eight years.
+ */
 int64_t cron_previous(const struct cron *cron, int64_t before_s);
 
 #endif

@@ -1,6 +1,4 @@
-/*
- * util/encoding.h - text files as Windows, spreadsheets and old editors save them, as plain UTF-8. Pure.
- */
+/* util/encoding.h - converts text files from Windows, spreadsheets and old editors to plain UTF-8. Performs no I/O. */
 #ifndef UTIL_ENCODING_H
 #define UTIL_ENCODING_H
 
@@ -8,13 +6,16 @@
 #include "util/err.h"
 
 /*
- * Converts the text of a file in place: UTF-16 becomes UTF-8, all line ends become "\n", and byte order marks (also those
- * inside joined files) and a Ctrl-Z at the end are removed. ERR_INVALID names the line that is neither UTF-8 nor UTF-16;
- * text is then unchanged.
+ * Converts a file's text in place. UTF-16 is converted to UTF-8, and all line endings become "\n". Byte order marks
+ * (including those inside concatenated files) and a trailing Ctrl-Z are removed. If the text is neither UTF-8 nor
+ * UTF-16, fails with ERR_INVALID and the line number, and leaves the text unchanged.
  */
 int encoding_to_utf8(struct buf *text, struct err *err) __attribute__((warn_unused_result, nonnull));
 
-/* The typographic quotation mark at the start of text, as word processors put it for " and '; NULL: none. Static. */
+/*
+ * Returns the typographic quotation mark at the start of the text as a static string, or NULL if there is none. Word
+ * processors substitute such marks for " and '.
+ */
 const char *encoding_curly_quote(const char *text, size_t length) __attribute__((nonnull));
 
 #endif

@@ -1,84 +1,87 @@
 /*
- * util/err.h - the error of a function that can fail.
+ * util/err.h - defines the error that a function reports when it fails.
  *
- * Such a function has the last parameter `struct err *err`, and returns 0 or -1. Where the error occurs, err_set fills
- * it; callers add the name of the object (err_wrap); main prints it. Most functions here return -1, so that you can
- * write `return err_set(err, …);`.
+ * A function that can fail takes `struct err *err` as its last parameter, and returns 0 or -1. The code that detects
+ * the error calls err_set. Its callers add context, such as the object's name, with err_wrap, and main prints the
+ * result. Most functions in this module return -1, so that you can write `return err_set(err, …);`.
  *
- * Arguments may be any text from outside: control characters are made visible (str_visible), except in hints, which may
- * have several lines.
+ * Format arguments may contain untrusted text, because control characters are escaped (str_visible). Hints are the
+ * exception, because they may have several lines.
  *
- * A successful call does not change err. err must not be NULL, and must be empty when it is set (asserted): to continue
- * after an error, release it or move it first.
+ * A successful call does not modify err. err must not be NULL, and must be empty when it is set (this is asserted). To
+ * continue after an error, first release or move the error.
  */
 #ifndef UTIL_ERR_H
 #define UTIL_ERR_H
 
 #include <stdbool.h>
 
-/* The kinds that callers distinguish. err_exit_code derives the exit code from them. */
+/* These are the kinds of error that callers distinguish. err_exit_code derives the exit code from the kind. */
 enum err_kind {
 	ERR_NONE,
-	ERR_FAILED,       /* all others */
-	ERR_USAGE,        /* the command line is wrong */
-	ERR_CONFIG,       /* the kubeconfig, credentials or another file of the user is invalid */
-	ERR_UNREACHABLE,  /* no connection: refused, DNS, TLS, proxy */
+	ERR_FAILED,       /* Any other failure. */
+	ERR_USAGE,        /* The command line is invalid. */
+	ERR_CONFIG,       /* The kubeconfig, the credentials or another user-supplied file is invalid. */
+	ERR_UNREACHABLE,  /* The connection was refused, or failed because of DNS, TLS or a proxy. */
 	ERR_UNAUTHORIZED, /* 401 */
 	ERR_FORBIDDEN,    /* 403 */
 	ERR_NOT_FOUND,    /* 404 */
-	ERR_CONFLICT,     /* 409: it was changed in the meantime, exists already, or has another field manager */
-	ERR_INVALID,      /* 422, or an answer or file with invalid content */
-	ERR_UNAVAILABLE,  /* 429, 5xx: the server is not able to answer now */
-	ERR_PROTOCOL,     /* the peer does not follow the protocol */
-	ERR_TOO_LARGE,    /* a limit was exceeded */
-	ERR_TIMEOUT,      /* a deadline passed */
-	ERR_REFUSED,      /* a safety rule forbids it */
-	ERR_INTERRUPTED,  /* the user pressed Ctrl-C */
+	ERR_CONFLICT,     /* 409: the object was modified, already exists, or has another field manager. */
+	ERR_INVALID,      /* 422, or a response or file with invalid content. */
+	ERR_UNAVAILABLE,  /* 429 or 5xx: the server is temporarily unable to handle the request. */
+	ERR_PROTOCOL,     /* The peer violated the protocol. */
+	ERR_TOO_LARGE,    /* A size or count limit was exceeded. */
+	ERR_TIMEOUT,      /* A deadline has passed. */
+	ERR_REFUSED,      /* A safety rule forbids the operation. */
+	ERR_INTERRUPTED,  /* The user pressed Ctrl-C. */
 };
 
-/* What callers need to know beyond the kind. They never search the message for this program's own words. */
+/*
+ * A cause gives callers more detail than the kind, so that they never have to search the text of the plugin's own
+ * messages.
+ */
 enum err_cause {
 	ERR_CAUSE_OTHER,
 	ERR_CAUSE_NO_KUBECONFIG,
-	ERR_CAUSE_PROXY,             /* a proxy has answered in place of the API server; the detail says what */
-	ERR_CAUSE_UPGRADE_CLOSED,    /* the connection was closed in place of an answer to a WebSocket upgrade */
-	ERR_CAUSE_PORT_CLOSED,       /* nothing listens on the pod's port; the detail is its number */
-	ERR_CAUSE_NOT_STARTED,       /* the time for an exec ended before its command was started */
-	ERR_CAUSE_NO_CLI,            /* the container has no consul command */
-	ERR_CAUSE_UNKNOWN_CONTAINER, /* it is not known which container runs Consul */
-	ERR_CAUSE_ACL,               /* Consul's HTTP API has answered 403, or has hidden what was asked for */
-	ERR_CAUSE_TOO_MANY,          /* it has answered 429 */
-	ERR_CAUSE_AGENT_FAILED,      /* an agent has failed at an operation, or at its start */
-	ERR_CAUSE_OPTION,            /* an option's value cannot be used; the detail is the option's name without dashes */
-	ERR_CAUSE_NO_SUCH_OBJECT,    /* the API server's NotFound names an object; the detail is "pods/NAME" */
-	ERR_CAUSE_REVERTED,          /* another tool has changed what this run had set in the StatefulSet */
+	ERR_CAUSE_PROXY,             /* A proxy responded instead of the API server. `detail` describes the response. */
+	ERR_CAUSE_UPGRADE_CLOSED,    /* The connection was closed without a response to a WebSocket upgrade. */
+	ERR_CAUSE_PORT_CLOSED,       /* Nothing is listening on the pod's port. `detail` is the port number. */
+	ERR_CAUSE_NOT_STARTED,       /* An exec timed out before its command was started. */
+	ERR_CAUSE_NO_CLI,            /* The container has no `consul` executable. */
+	ERR_CAUSE_UNKNOWN_CONTAINER, /* The container that runs Consul could not be identified. */
+	ERR_CAUSE_ACL,               /* Consul's HTTP API responded with 403, or hid the requested data. */
+	ERR_CAUSE_TOO_MANY,          /* Consul's HTTP API responded with 429. */
+	ERR_CAUSE_AGENT_FAILED,      /* A Consul agent failed to perform an operation, or failed to start. */
+	ERR_CAUSE_OPTION,            /* An option has an unusable value. `detail` is the option name without dashes. */
+	ERR_CAUSE_NO_SUCH_OBJECT,    /* The API server reported NotFound for an object. `detail` is like "pods/NAME". */
+	ERR_CAUSE_REVERTED,          /* Another tool overwrote a change that this run made to the StatefulSet. */
 };
 
 struct err {
 	enum err_kind kind;
-	char *label;   /* the text before the first colon; NULL: "error"; "": none, and no colon */
-	char *message; /* one line, without a trailing newline */
-	char *hint;    /* what the user can do, or NULL */
+	char *label;   /* The prefix before the colon. NULL means "error", and "" means no prefix or colon. */
+	char *message; /* A single line, without a trailing newline. */
+	char *hint;    /* Advice for the user, or NULL. */
 	enum err_cause cause;
-	char *detail;      /* of the cause, or NULL */
-	struct err *parts; /* the two errors that err_join has made this one of, or NULL */
+	char *detail;      /* Additional information about the cause, or NULL. */
+	struct err *parts; /* The two errors that err_join combined into this error, or NULL. */
 };
 
 #define ERR_INIT { 0 }
 
 #define _cleanup_err_ __attribute__((cleanup(err_release)))
 
-/* Fills an empty err. Returns -1. */
+/* Sets the kind and message of an empty error. Returns -1. */
 int err_set(struct err *err, enum err_kind kind, const char *format, ...)
 	__attribute__((nonnull, format(printf, 3, 4)));
 
 /* Adds "FORMAT: " before the message. Returns -1. */
 int err_wrap(struct err *err, const char *format, ...) __attribute__((nonnull, format(printf, 2, 3)));
 
-/* Sets the hint, unless there is one already. Returns -1. */
+/* Sets the hint, unless the error already has a hint. Returns -1. */
 int err_hint(struct err *err, const char *format, ...) __attribute__((nonnull, format(printf, 2, 3)));
 
-/* Adds the line "LABEL: TEXT" to the hint, unless the hint has the text. Returns -1. */
+/* Appends the line "LABEL: TEXT" to the hint, unless the hint already contains the text. Returns -1. */
 int err_add_hint(struct err *err, const char *label, const char *text) __attribute__((nonnull));
 
 /* Sets the label, e.g. "Error from server (NotFound)". Returns -1. */
@@ -87,20 +90,26 @@ int err_label(struct err *err, const char *format, ...) __attribute__((nonnull, 
 /* Sets the cause; detail may be NULL. Returns -1. */
 int err_set_cause(struct err *err, enum err_cause cause, const char *detail);
 
-/* err or the first of its parts that has this cause; NULL: none has. */
+/*
+ * Returns the first of the error's parts that has this cause, or otherwise the error itself if it has the cause.
+ * Returns NULL if there is no match.
+ */
 const struct err *err_with_cause(const struct err *err, enum err_cause cause) __attribute__((nonnull));
 
-/* Gives err this message, and copies of two errors as its parts. err may be one of them. Returns -1. */
+/*
+ * Replaces the message of err, and stores copies of two errors as its parts. `first` or `second` may be err itself.
+ * Returns -1.
+ */
 int err_join(struct err *err, const struct err *first, const struct err *second, const char *message)
 	__attribute__((nonnull));
 
-/* Moves from to the empty err to. Returns -1 if from is an error, else 0. */
+/* Moves the error `from` to `to`, which must be empty. Returns -1 if an error was moved, and 0 if `from` was empty. */
 int err_move(struct err *to, struct err *from) __attribute__((nonnull));
 
-/* Copies from to the empty err to. */
+/* Copies the error `from` to `to`, which must be empty. */
 void err_copy(struct err *to, const struct err *from) __attribute__((nonnull));
 
-/* Tells the static analyser, which reads one file at a time, what they return. */
+/* These definitions show the static analyzer, which reads one file at a time, that the functions always return -1. */
 #ifdef __clang_analyzer__
 void err_change(struct err *err);
 static inline int err_failed(struct err *err, ...)
@@ -121,21 +130,24 @@ static inline bool err_is_set(const struct err *err)
 }
 
 /*
- * Whether the request may have been carried out: there was no answer, or none in time, or an unreadable one. It may
- * be tried again.
+ * Returns true if the request can be retried, because the server was unreachable or unavailable, or its response was
+ * late or unreadable. The failed request may still have been carried out.
  */
 bool err_is_transient(const struct err *err) __attribute__((nonnull));
 
-/* 0: no error, 4: refused, 124: timeout, 130: interrupted, 1: all others. */
+/*
+ * Returns the exit code for the error: 0 for no error, 4 for a refusal, 124 for a timeout, 130 for an interrupt, and 1
+ * for anything else.
+ */
 int err_exit_code(const struct err *err) __attribute__((nonnull));
 
-/* "LABEL: MESSAGE", or only the message if the label is ""; a new string. */
+/* Returns "LABEL: MESSAGE" as a new string, or only the message if the label is "". */
 char *err_text(const struct err *err) __attribute__((nonnull, warn_unused_result));
 
-/* The text of an errno as Go has it: "permission denied"; a new string. */
+/* Returns the text for an errno value as a new string, in Go's lowercase form, such as "permission denied". */
 char *err_reason(int number) __attribute__((warn_unused_result));
 
-/* Empties err, which may be empty already. */
+/* Frees the error's contents and leaves it empty. The error may already be empty. */
 void err_release(struct err *err) __attribute__((nonnull));
 
 #endif

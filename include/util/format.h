@@ -1,5 +1,5 @@
 /*
- * util/format.h - names in a sentence, words of a shell command, and words that are alike. Pure.
+ * util/format.h - formats lists of names and sizes, quotes shell arguments, and finds similar words. Performs no I/O.
  */
 #ifndef UTIL_FORMAT_H
 #define UTIL_FORMAT_H
@@ -9,28 +9,34 @@
 
 #include "util/str.h"
 
-/* The ending of a regular noun, for a count of any integer type: `"%zu server%s", count, PLURAL(count)`. */
+/*
+ * Evaluates to the plural suffix of a regular noun, for a count of any integer type. An example is `"%zu server%s",
+ * count, PLURAL(count)`.
+ */
 #define PLURAL(count) ((count) == 1 ? "" : "s")
 
-/* "a, b and c"; a long list ends with "and N more". A new string. */
+/* Returns the names as a new string of the form "a, b and c". A long list is truncated and ends with "and N more". */
 char *list_names(const struct strv *names) __attribute__((warn_unused_result));
 
-/* A number of bytes for people: "3.4 MiB"; a new string. */
+/* Returns a human-readable size as a new string, such as "3.4 MiB". */
 char *size_text(uint64_t bytes) __attribute__((warn_unused_result));
 
 /*
- * Letters to insert, remove, replace or swap with their neighbour to make one word the other, in upper or lower case;
- * SIZE_MAX: a word is too long to be compared.
+ * Returns the number of insertions, deletions, substitutions and swaps of adjacent letters that turn one word into the
+ * other, ignoring case. Returns SIZE_MAX if a word is too long to compare.
  */
 size_t format_edit_distance(const char *a, const char *b);
 
-/* The candidate that is most like word: by format_edit_distance, or because one contains the other. NULL: none is near. */
+/*
+ * Returns the candidate that is most similar to `word`, or NULL if no candidate is similar enough. Two words are
+ * similar if their edit distance is small, or if one word contains the other.
+ */
 const char *format_nearest(const char *word, const struct strv *candidates);
 
-/* text with quotes for a POSIX shell if necessary; a new string. */
+/* Returns the text as a new string, quoted for a POSIX shell if necessary. */
 char *shell_quote(const char *text) __attribute__((warn_unused_result));
 
-/* Each of them as shell_quote makes it, after a space; a new string. */
+/* Returns a new string that contains all texts, each quoted with shell_quote and preceded by a space. */
 char *shell_quote_all(const struct strv *texts) __attribute__((warn_unused_result));
 
 #endif

@@ -1,12 +1,15 @@
 /*
- * util/hcl.h - converts HCL to cJSON, as far as Consul's configuration uses HCL. Pure.
+ * util/hcl.h - converts the subset of HCL that Consul's configuration uses to cJSON. Performs no I/O.
  *
- * That is HCL 1, which has no functions or expressions: attributes (`server = true`), blocks (`ports { http = 8500 }`,
- * also with labels), lists, objects, strings with escapes, heredocs, numbers, booleans and three kinds of comments.
+ * Consul uses HCL 1, which has no functions or expressions. The parser supports attributes (`server = true`), blocks
+ * with optional labels (`ports { http = 8500 }`), lists, objects, strings with escapes, heredocs, numbers, booleans and
+ * all three comment styles.
  *
- * As in Consul, a text that begins with "{" is JSON; blocks and lists with the same name become one list; and of other
- * values with the same name the last counts. A single block becomes an object, though Consul may need a list of one there:
- * the result is for reading, and is not always a file that Consul takes.
+ * The parser follows Consul in three respects. Text that begins with "{" is parsed as JSON. Blocks and lists with the
+ * same name are merged into one list. For other values with the same name, the last value wins.
+ *
+ * A single block becomes an object, even where Consul expects a list with one element. The result is therefore suitable
+ * for inspection, but Consul may not accept it as a configuration file.
  */
 #ifndef UTIL_HCL_H
 #define UTIL_HCL_H
@@ -17,15 +20,24 @@
 
 #include "util/err.h"
 
-/* Maximum size of the text (that of a ConfigMap), and of the nesting of blocks, objects and lists. */
+/*
+ * These constants limit the size of the text to the size of a ConfigMap, and limit the nesting depth of blocks, objects
+ * and lists.
+ */
 #define HCL_TEXT_MAX  ((size_t)1024 * 1024)
 #define HCL_DEPTH_MAX 50
 
-/* Converts the text to one object, owned by the caller. ERR_INVALID: "line N: message"; ERR_TOO_LARGE past a limit. */
+/*
+ * Converts the text to a JSON object, which the caller owns. Fails with ERR_INVALID ("line N: message") for a syntax
+ * error, and with ERR_TOO_LARGE if a limit is exceeded.
+ */
 int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
 
-/* The same; *ret_bare is the text without its comments, with the same line numbers: a new string, or NULL if it is JSON. */
+/*
+ * Works like hcl_parse, and also sets *ret_bare to a copy of the text without comments. The copy has the same line
+ * numbers. *ret_bare is NULL if the text is JSON.
+ */
 int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret_bare, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
 

@@ -1,8 +1,9 @@
 /*
- * util/json.h - helpers for cJSON: parsing, tables of fields to read, and functions to build objects. Pure.
+ * util/json.h - provides helpers for cJSON that parse text, decode fields using tables, and build objects. Performs no
+ * I/O.
  *
- * cJSON's allocator is replaced before main by one that aborts if there is no memory, so no result needs a check for
- * NULL.
+ * Before main runs, cJSON's allocator is replaced with an allocator that aborts when memory runs out. Callers therefore
+ * do not have to check for allocation failures.
  */
 #ifndef UTIL_JSON_H
 #define UTIL_JSON_H
@@ -16,7 +17,7 @@
 #include "util/err.h"
 #include "util/mem.h"
 
-/* Tells the static analyser, which reads one file at a time, that these are false for NULL. */
+/* These macros show the static analyzer, which reads one file at a time, that the functions return false for NULL. */
 #ifdef __clang_analyzer__
 #define cJSON_IsString(item) ((item) && (cJSON_IsString)(item))
 #define cJSON_IsNumber(item) ((item) && (cJSON_IsNumber)(item))
@@ -35,47 +36,50 @@ DEFINE_POINTER_CLEANUP(cJSON *, cJSON_Delete)
 int json_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
 
-/* The same if the reason does not matter; NULL: text is not JSON. */
+/* Works like json_parse, but returns NULL instead of an error if the text is not valid JSON. */
 cJSON *json_parse_or_null(const char *text, size_t length) __attribute__((warn_unused_result, nonnull));
 
 struct json_limits {
 	size_t documents;
-	size_t values; /* in all documents, with those inside them */
+	size_t values; /* The total number of values in all documents, including nested values. */
 	size_t depth;
 };
 
 /*
- * Reads the JSON values of text, one after the other (JSON lines), into an array, owned by the caller; after
- * limits->documents of them it stops. Of several equal keys the last counts, as in Go. ERR_TOO_LARGE past the other limits.
+ * Parses a sequence of JSON values, such as JSON Lines, into an array that the caller owns. Parsing stops after
+ * limits->documents values. For duplicate keys, the last value wins, as in Go. Fails with ERR_TOO_LARGE if one of the
+ * other limits is exceeded.
  */
 int json_parse_all(const char *text, size_t length, const struct json_limits *limits, cJSON **ret_documents, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
 
-/* Of several equal keys of the object, keeps only the last. */
+/* Removes duplicate keys from the object, keeping the last value of each key. */
 void json_keep_last(cJSON *object);
 
 /* ------------------------------------------------------------------------- reading single values
- * path is a list of keys with dots between them ("spec.template.metadata"); the key after a "|" may contain dots
- * ("metadata.labels|helm.sh/chart"). obj may be NULL. Results are borrowed from obj.
+ * `path` is a dot-separated list of keys, such as "spec.template.metadata". The key after a "|" may itself contain
+ * dots, as in "metadata.labels|helm.sh/chart". obj may be NULL. The results are borrowed from obj.
  */
 const cJSON *json_get(const cJSON *obj, const char *key);
 const cJSON *json_at(const cJSON *obj, const char *path);
-const char *json_string_at(const cJSON *obj, const char *path);                /* NULL: not a string */
+const char *json_string_at(const cJSON *obj, const char *path);                /* NULL if the value is not a string. */
 bool json_bool_at(const cJSON *obj, const char *path, bool otherwise);
-int64_t json_int_at(const cJSON *obj, const char *path, int64_t otherwise);    /* otherwise: not an integer */
-cJSON *json_member(cJSON *obj, const char *key);                               /* json_get, to change it */
-const cJSON *json_named(const cJSON *list, const char *name);                  /* the item whose "name" is name */
+int64_t json_int_at(const cJSON *obj, const char *path, int64_t otherwise);    /* `otherwise` if it is not an integer. */
+cJSON *json_member(cJSON *obj, const char *key);                               /* A non-const version of json_get. */
+const cJSON *json_named(const cJSON *list, const char *name);                  /* Finds the item with this "name" field. */
 
 static inline const cJSON *json_first(const cJSON *json)
 {
 	return json ? json->child : NULL;
 }
 
-/* Declares item: each value of an array or object in turn, to read it. json may be NULL. */
+/*
+ * Loops over the values of an array or object, and declares `item` as a const pointer to each value. json may be NULL.
+ */
 #define JSON_FOR_EACH(item, json) for (const cJSON *item = json_first(json); (item); (item) = (item)->next)
 
 /* --------------------------------------------------------------------------------- field tables
- * Each row has the path of a value in the JSON, and the member of the struct that gets it:
+ * Each row maps the path of a JSON value to the struct member that receives the value:
  *
  *     static const struct json_field pod_fields[] = {
  *         JSON_FIELD(struct pod, name, JSON_STRING, "metadata.name", true),
@@ -83,13 +87,13 @@ static inline const cJSON *json_first(const cJSON *json)
  *         { 0 },
  *     };
  *
- * JSON_STRING and JSON_TEXT (a string or number) fill a char *, JSON_INT and JSON_TIME (RFC 3339, to seconds since 1970)
- * an int64_t, JSON_BOOL a bool.
+ * JSON_STRING and JSON_TEXT fill a char *, and JSON_TEXT also accepts a number. JSON_INT and JSON_TIME fill an int64_t,
+ * and JSON_TIME converts RFC 3339 to seconds since 1970. JSON_BOOL fills a bool.
  */
 enum json_type { JSON_STRING, JSON_TEXT, JSON_INT, JSON_TIME, JSON_BOOL };
 
 struct json_field {
-	const char *path; /* NULL ends the table */
+	const char *path; /* NULL marks the end of the table. */
 	enum json_type type;
 	size_t offset;
 	bool required;
@@ -99,8 +103,9 @@ struct json_field {
 	{ .path = (path_), .type = (kind_), .offset = offsetof(type_, member_), .required = (required_) }
 
 /*
- * Fills *out; members that the JSON does not have keep their values. Fails if a required field is missing or a field
- * has another type; *out is then partly filled, and must be released as usual.
+ * Fills *out according to the table. Members whose fields are absent from the JSON keep their values. Fails if a
+ * required field is missing or a field has the wrong type. After a failure, *out is partly filled and must still be
+ * released.
  */
 int json_decode(const cJSON *json, const struct json_field *fields, void *out, struct err *err)
 	__attribute__((warn_unused_result));
@@ -109,45 +114,51 @@ int json_decode(const cJSON *json, const struct json_field *fields, void *out, s
 void json_release(const struct json_field *fields, void *decoded);
 
 /* ------------------------------------------------------------------------------------- builders
- * They look like the YAML that they create:
+ * Nested calls to these functions mirror the structure of the document that they create:
  *
  *     json_object("kind", json_string("Service"),
  *                 "spec", json_object("clusterIP", json_string("None"), NULL),
  *                 NULL)
  *
- * json_object has pairs of keys and values, and ends with the key NULL; json_array has values. Both own the values
- * then, and leave out those that are NULL.
+ * json_object takes pairs of keys and values, terminated by a NULL key. json_array takes a list of values. Both take
+ * ownership of the values, and skip values that are NULL.
  */
 cJSON *json_object(const char *key, ...) __attribute__((sentinel, warn_unused_result));
 cJSON *json_array_until(cJSON *first, ...) __attribute__((warn_unused_result));
-extern cJSON json_array_end; /* marks the end for json_array_until */
+extern cJSON json_array_end; /* The end marker for json_array_until. */
 #define json_array(...) json_array_until(__VA_ARGS__, &json_array_end)
 
-cJSON *json_string(const char *text) __attribute__((warn_unused_result)); /* NULL for NULL */
-cJSON *json_error(const struct err *err) __attribute__((warn_unused_result)); /* its message; NULL if it is not set */
+cJSON *json_string(const char *text) __attribute__((warn_unused_result)); /* Returns NULL if text is NULL. */
+/* Returns the error's message, or NULL if err is empty. */
+cJSON *json_error(const struct err *err) __attribute__((warn_unused_result));
 cJSON *json_stringf(const char *format, ...) __attribute__((format(printf, 1, 2), warn_unused_result));
-/* A number as it is written, with all its digits: 9223372036854775807. (cJSON alone keeps 15.) */
+/*
+ * Returns a JSON number that preserves all of its digits, such as 9223372036854775807. cJSON alone keeps only 15
+ * digits.
+ */
 cJSON *json_number(const char *digits) __attribute__((warn_unused_result, nonnull));
-cJSON *json_int(int64_t value) __attribute__((warn_unused_result)); /* exact up to 2^53 */
+cJSON *json_int(int64_t value) __attribute__((warn_unused_result)); /* The result is exact up to 2^53. */
 cJSON *json_bool(bool value) __attribute__((warn_unused_result));
 
-/* Sets key to value, which obj owns then; NULL removes the key. */
+/* Sets the key to `value`, and takes ownership of the value. A NULL value removes the key. */
 void json_set(cJSON *obj, const char *key, cJSON *value);
 
-/* cJSON_Delete for secrets: overwrites all strings first. json may be NULL. */
+/* Works like cJSON_Delete, but first overwrites all string values. json may be NULL. */
 void json_free_secret(cJSON *json);
 
 DEFINE_POINTER_CLEANUP(cJSON *, json_free_secret)
 
 #define _cleanup_json_secret_ _cleanup_(json_free_secret_pointer)
 
-/* JSON without white space, safe for a terminal (str_escape); a new string. */
+/* Returns compact JSON text as a new string, escaped so that it is safe to print on a terminal (str_escape). */
 char *json_text(const cJSON *json) __attribute__((warn_unused_result));
 
-/* The same for a value that is used for nothing else: wipes and frees it. */
+/* Works like json_text, and then wipes and frees `json`. */
 char *json_text_take(cJSON *json) __attribute__((warn_unused_result));
 
-/* The same in the format of `kubectl -o json`: indented by four spaces, with a newline at the end; a new string. */
+/*
+ * Returns JSON text as a new string, in the format of `kubectl -o json`: indented by four spaces, with a final newline.
+ */
 char *json_text_pretty(const cJSON *json) __attribute__((warn_unused_result));
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * util/json_stream.h - reads a long JSON array of objects while it arrives, one object at a time. Pure.
+ * util/json_stream.h - parses a long JSON array of objects incrementally, one object at a time. Performs no I/O.
  *
- * An item may be long, too. So each object in an array that is a member of the item is given first and alone, as a part; the
- * item then has 0 in its place. Text and values are wiped, since they may be secret.
+ * An item of the array may itself be large. Therefore, if a member of the item is an array of objects, each of those
+ * objects is delivered separately as a "part", before the item. In the item, each part is replaced with 0. The text and
+ * the parsed values are wiped after use, because they may be secret.
  */
 #ifndef UTIL_JSON_STREAM_H
 #define UTIL_JSON_STREAM_H
@@ -10,18 +11,18 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-/* Of one item without its parts, and of one part. */
+/* This is the maximum size of one item (excluding its parts), and of one part. */
 #define JSON_STREAM_ITEM_MAX ((size_t)4 * 1024 * 1024)
 
-/* json is borrowed. -1 ends the stream. */
+/* Receives an item or a part, which is borrowed. Returning -1 aborts the stream. */
 typedef int json_stream_fn(void *context, const cJSON *json, struct err *err);
 
 struct json_stream {
 	json_stream_fn *take_item;
-	json_stream_fn *take_part; /* NULL: items stay whole */
+	json_stream_fn *take_part; /* If NULL, items are not split into parts. */
 	void *context;
 
-	/* internal */
+	/* The following fields are private. */
 	struct buf item, part;
 	size_t depth;
 	bool in_string, escaped, member_is_array, has_ended;
@@ -31,10 +32,12 @@ struct json_stream {
 	{ .item = { .max = JSON_STREAM_ITEM_MAX, .secret = true },                                                     \
 	  .part = { .max = JSON_STREAM_ITEM_MAX, .secret = true }, __VA_ARGS__ }
 
-/* A kube_sink, whose context is the stream. No error shows a part of the text. */
+/*
+ * Parses the next chunk. This function is a kube_sink whose context is the stream. Error messages never quote the text.
+ */
 int json_stream_feed(void *context, const void *data, size_t length, struct err *err) __attribute__((warn_unused_result));
 
-/* ERR_PROTOCOL unless the whole array has arrived. */
+/* Fails with ERR_PROTOCOL unless the whole array has been received. */
 int json_stream_finish(const struct json_stream *stream, struct err *err) __attribute__((warn_unused_result));
 void json_stream_release(struct json_stream *stream);
 

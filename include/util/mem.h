@@ -1,8 +1,8 @@
 /*
- * util/mem.h - allocation that cannot fail, and release at the end of a scope.
+ * util/mem.h - provides allocation functions that cannot fail, and automatic cleanup at the end of a scope.
  *
- * If there is no memory, the process aborts, so callers do not check for NULL. util/buf.h limits the size of data from
- * outside.
+ * The process aborts when memory runs out, so callers do not check for NULL. Use util/buf.h to limit the size of
+ * external data.
  */
 #ifndef UTIL_MEM_H
 #define UTIL_MEM_H
@@ -14,17 +14,17 @@
 /* Releases a variable at the end of its scope: `_cleanup_(buf_release) struct buf b = BUF_INIT(…)`. */
 #define _cleanup_(release) __attribute__((cleanup(release)))
 
-/* For pointers that free() releases. */
+/* Use this attribute for pointers that are released with free(). */
 #define _cleanup_free_ _cleanup_(mem_free_pointer)
 
-/* Defines X_free_pointer(T **), which _cleanup_ needs, for X_free(T *). */
+/* Given a function X_free(T *), defines the wrapper X_free_pointer(T **) that _cleanup_ requires. */
 #define DEFINE_POINTER_CLEANUP(type, free_function)                                                \
 	static inline void free_function##_pointer(type *pointer)                                  \
 	{                                                                                          \
 		free_function(*pointer);                                                           \
 	}
 
-/* Moves a pointer: evaluates to its value, and sets it to NULL. */
+/* Transfers ownership of a pointer. The macro evaluates to the pointer's value, and sets the variable to NULL. */
 #define TAKE(pointer)                                                                              \
 	__extension__({                                                                            \
 		__typeof__(pointer) taken_ = (pointer);                                            \
@@ -35,8 +35,9 @@
 #define ARRAY_SIZE(array) (sizeof(array) / sizeof((array)[0]))
 
 /*
- * Declares item, a pointer to each element in turn: `ARRAY_FOR_EACH (server, state->servers, state->server_count)`.
- * array may be NULL if count is 0. Both are evaluated for each element, and the loop must not move the array.
+ * Loops over an array, and declares `item` as a pointer to each element, as in `ARRAY_FOR_EACH (server, state->servers,
+ * state->server_count)`. `array` may be NULL if `count` is 0. Both arguments are evaluated in every iteration, and the
+ * loop body must not reallocate the array.
  */
 #define ARRAY_FOR_EACH(item, array, count)                                                         \
 	for (__typeof__(*(array)) *item = (array); (count) > 0 && (item) < (array) + (count); (item)++)
@@ -44,31 +45,31 @@
 void *xmalloc(size_t size) __attribute__((malloc, warn_unused_result, returns_nonnull));
 void *xcalloc(size_t count, size_t size) __attribute__((malloc, warn_unused_result, returns_nonnull));
 
-/* Resizes an array to count elements of that size; the product must not overflow (asserted). */
+/* Resizes an array to `count` elements of `size` bytes. Asserts that the total size does not overflow. */
 void *xreallocarray(void *array, size_t count, size_t size) __attribute__((warn_unused_result, returns_nonnull));
 
 /*
- * Appends a zeroed element to an array on the heap, increases count, and evaluates to the element's address:
- * `*ARRAY_PUSH(list->items, list->count) = item`. The array may move, so the rest of the statement must use neither
- * argument. Both are evaluated several times.
+ * Appends a zeroed element to a heap-allocated array, increments `count`, and evaluates to the new element's address,
+ * as in `*ARRAY_PUSH(list->items, list->count) = item`. The array may be reallocated, so the rest of the statement must
+ * not use either argument. Both arguments are evaluated several times.
  */
 #define ARRAY_PUSH(array, count)                                                                   \
 	((array) = mem_append_zeroed((array), (count), sizeof(__typeof__(*(array)))), &(array)[(count)++])
 
-/* For ARRAY_PUSH: the array of count elements, with one more. */
+/* Grows an array of `count` elements by one zeroed element, and returns the array. ARRAY_PUSH uses this function. */
 void *mem_append_zeroed(void *array, size_t count, size_t size) __attribute__((warn_unused_result, returns_nonnull));
 
 char *xstrdup(const char *text) __attribute__((malloc, warn_unused_result, returns_nonnull, nonnull));
 char *xstrndup(const char *text, size_t length) __attribute__((malloc, warn_unused_result, returns_nonnull, nonnull));
 
-/* The same, but NULL for NULL. */
+/* Works like xstrdup, but returns NULL if text is NULL. */
 char *xstrdup_null(const char *text) __attribute__((warn_unused_result));
 
 char *xasprintf(const char *format, ...) __attribute__((malloc, warn_unused_result, returns_nonnull, format(printf, 1, 2)));
 char *xvasprintf(const char *format, va_list arguments)
 	__attribute__((malloc, warn_unused_result, returns_nonnull, format(printf, 1, 0)));
 
-/* In a function whose parameters end with `format, ...`: the text that they make; a new string. */
+/* Evaluates to the formatted text as a new string. Use it in a function whose last parameters are `format, ...`. */
 #define FORMAT_ARGUMENTS(format)                                                                   \
 	__extension__({                                                                            \
 		va_list arguments_;                                                                \
@@ -78,10 +79,13 @@ char *xvasprintf(const char *format, va_list arguments)
 		text_;                                                                             \
 	})
 
-/* Frees *target, and sets it to value, which is then owned by it. */
+/* Frees *target, and replaces it with `value`. Takes ownership of `value`. */
 void replace_string(char **target, char *value);
 
-/* Overwrites a secret; the compiler does not remove this. Does not free. memory may be NULL. */
+/*
+ * Overwrites memory with zeros in a way that the compiler cannot optimize away. Does not free the memory. `memory` may
+ * be NULL.
+ */
 void mem_wipe(void *memory, size_t size);
 
 /* Wipes and frees a secret string, which may be NULL. */
@@ -94,7 +98,7 @@ static inline void mem_free_pointer(void *pointer)
 
 DEFINE_POINTER_CLEANUP(char *, free_secret)
 
-/* For secret strings. */
+/* Use this attribute for secret strings, which are wiped before they are freed. */
 #define _cleanup_secret_ _cleanup_(free_secret_pointer)
 
 #endif

@@ -1,4 +1,6 @@
-/* util/msgpack.h - reads MessagePack in place. Pure. Source: the MessagePack specification. */
+/*
+ * util/msgpack.h - reads MessagePack data without copying it. Performs no I/O. Source: the MessagePack specification.
+ */
 #ifndef UTIL_MSGPACK_H
 #define UTIL_MSGPACK_H
 
@@ -10,36 +12,43 @@
 
 enum msgpack_kind { MSGPACK_INVALID, MSGPACK_NIL, MSGPACK_INTEGER, MSGPACK_BYTES, MSGPACK_ARRAY, MSGPACK_MAP, MSGPACK_OTHER };
 
-/* The beginning of a value. Text counts as bytes. */
+/* This struct describes the header of a value. Strings have the kind MSGPACK_BYTES. */
 struct msgpack_head {
 	enum msgpack_kind kind;
-	size_t size;       /* of the head itself */
-	uint64_t payload;  /* bytes that follow */
-	uint64_t children; /* values that follow: a map has a name and a value for each member */
+	size_t size;       /* The size of the header itself, in bytes. */
+	uint64_t payload;  /* The number of payload bytes after the header. */
+	uint64_t children; /* The number of nested values. A map has two (key and value) for each member. */
 };
 
-/* Borrowed bytes. Where a value is expected, it stands at their beginning; no bytes are an absent value. */
+/*
+ * This struct is a borrowed range of bytes. When it represents a value, the value starts at the first byte. An empty
+ * range represents an absent value.
+ */
 struct msgpack {
 	const unsigned char *data;
 	size_t length;
 };
 
-/* False: the bytes end before the head does. */
+/* Decodes the header of a value. Returns false if the header is truncated. */
 bool msgpack_read_head(struct msgpack value, struct msgpack_head *ret_head);
 
-/* Whether it is neither absent nor nil. */
+/* Returns true if the value is neither absent nor nil. */
 bool msgpack_is_set(struct msgpack value);
 
-/* Absent if there is no such member or item. */
+/*
+ * These functions return a member of a map or an item of an array. The result is an absent value if there is no such
+ * member or item.
+ */
 struct msgpack msgpack_member(struct msgpack map, const char *name);
 struct msgpack msgpack_item(struct msgpack array, size_t index);
 
-/* The content of text or bytes; empty for other values. */
+/* Returns the content of a string or binary value, or an empty range for other values. */
 struct msgpack msgpack_bytes(struct msgpack value);
 bool msgpack_is_text(struct msgpack value, const char *text);
-char *msgpack_text(struct msgpack value) __attribute__((warn_unused_result)); /* a new string, up to the first NUL */
+/* Returns a new string, which ends at the first NUL. */
+char *msgpack_text(struct msgpack value) __attribute__((warn_unused_result));
 
-/* Of an integer that is not negative; 0 for other kinds. */
+/* Returns the value of a non-negative integer, or 0 if the value is not an integer. */
 uint64_t msgpack_unsigned(struct msgpack value);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * util/option.h - command line options, with one table for parsing and help. Pure.
+ * util/option.h - parses command-line options and generates their help from a single table. Performs no I/O.
  *
- * Each row describes an option and the struct member that gets its value. The last row is { 0 }:
+ * Each row describes an option and the struct member that receives its value. The last row is { 0 }:
  *
  *     static const struct option health_option_table[] = {
  *         OPTION(struct health_options, watch, OPTION_FLAG, "watch", .letter = 'w',
@@ -10,10 +10,10 @@
  *         { 0 },
  *     };
  *
- * The syntax and the errors are kubectl's (github.com/spf13/pflag): --flag=value, --flag value, -nvalue, -n value,
- * -n=value, bundled letters (-wn value), "--" ends the options, options and operands in any order. An option that does
- * not need a value (a flag, or one with bare_text) can have one only after "=". If an option other than an
- * OPTION_LIST is repeated, its last value is used.
+ * The syntax and the error messages follow kubectl (github.com/spf13/pflag). The accepted forms are --flag=value,
+ * --flag value, -nvalue, -n value, -n=value and combined letters (-wn value). Options and operands may appear in any
+ * order, and "--" ends the options. An option that does not require a value (a flag, or an option with bare_text)
+ * accepts a value only after "=". If an option other than an OPTION_LIST is repeated, its last value is used.
  */
 #ifndef UTIL_OPTION_H
 #define UTIL_OPTION_H
@@ -26,7 +26,7 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* The member of a flag whose omission differs from false. */
+/* Use this type for a flag if omitting the flag has a different meaning than setting it to false. */
 enum tristate { TRISTATE_UNSET, TRISTATE_YES, TRISTATE_NO };
 
 static inline enum tristate tristate_of(bool value)
@@ -34,94 +34,107 @@ static inline enum tristate tristate_of(bool value)
 	return value ? TRISTATE_YES : TRISTATE_NO;
 }
 
-/* The kinds, and the types of the members. */
+/* The comment on each kind of option gives the type of the struct member that receives the value. */
 enum option_kind {
 	OPTION_FLAG,     /* bool or enum tristate: --flag, --flag=true, --flag=false */
-	OPTION_STRING,   /* const char *, borrowed from argv; NULL: not given, and no default */
+	OPTION_STRING,   /* const char *, borrowed from argv. NULL if omitted without a default. */
 	OPTION_INT,      /* int64_t, from min to max */
-	OPTION_DURATION, /* int64_t, milliseconds, as clock_parse_timeout reads them */
-	OPTION_CHOICE,   /* an enum (or int): first_choice plus the index into choices */
-	OPTION_LIST,     /* struct strv: each use adds one value */
+	OPTION_DURATION, /* int64_t, in milliseconds, parsed by clock_parse_timeout */
+	OPTION_CHOICE,   /* an enum or int, set to first_choice plus the index in `choices` */
+	OPTION_LIST,     /* struct strv, with one element for each use of the option */
 };
 
 struct option {
-	const char *name; /* without the dashes; NULL ends the table */
-	char letter;      /* 0: none */
+	const char *name; /* The name without dashes. NULL marks the end of the table. */
+	char letter;      /* The short option, or 0. */
 	enum option_kind kind;
-	size_t offset;             /* OPTION_AT fills both */
-	size_t size;               /* of the member, to check the kind */
-	const char *value_name;    /* "FILE", "NAME": for the man page and completion; NULL: that of the kind */
-	const char *default_text;  /* NULL: the member is not changed */
-	const char *bare_text;     /* the value of --name without one; NULL: a value is required (flags: "true") */
-	const char *const *choices; /* of OPTION_CHOICE, ended by NULL; of OPTION_STRING: suggestions, or NULL */
-	int first_choice;          /* of OPTION_CHOICE: 1 if 0 means that the option was omitted */
-	const char *wrong_choice;  /* error for another value, which replaces '$'; NULL: a general one */
-	int64_t min, max;          /* of OPTION_INT; both 0: no limits */
-	int complete;              /* for completion: what a value is, in the enum of the table's owner; 0: unknown */
-	bool hidden;               /* not in help and completion; it needs no text */
-	const char *heading;       /* in help, above this row and those after it; NULL: no other one */
-	const char *key;           /* the same setting in a file; NULL: there is none */
-	const char *help;          /* one paragraph */
+	size_t offset;             /* The member's offset. OPTION_AT sets offset and size. */
+	size_t size;               /* The member's size, which is checked against the kind. */
+	const char *value_name;    /* A name such as "FILE" for the man page and completion. NULL uses a default. */
+	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
+	const char *bare_text;     /* The value for a bare --name. If NULL, a value is required (except for flags). */
+	/*
+	 * `choices` is NULL-terminated. It lists the values of an OPTION_CHOICE, or optional suggestions for an
+	 * OPTION_STRING.
+	 */
+	const char *const *choices;
+	int first_choice;          /* The value of the first choice. Use 1 if 0 means that the option was omitted. */
+	const char *wrong_choice;  /* The error for an invalid choice, with '$' for the value. NULL uses a default. */
+	int64_t min, max;          /* The range of an OPTION_INT. If both are 0, there is no limit. */
+	int complete;              /* The type of value for completion, from the caller's own enum. 0 if unknown. */
+	bool hidden;               /* If true, the option is omitted from help and completion, and needs no help text. */
+	const char *heading;       /* A heading that starts a new section of the help at this row, or NULL. */
+	const char *key;           /* The key of the equivalent setting in a file, or NULL. */
+	const char *help;          /* The help text, as one paragraph. */
 };
 
-/* In a row: the member that gets the value. */
+/* Use this macro in a table row to specify the struct member that receives the value. */
 #define OPTION_AT(type_, member_) .offset = offsetof(type_, member_), .size = sizeof(((type_ *)0)->member_)
 
-/* A row: OPTION(struct x, member, OPTION_STRING, "name", .help = "…") */
+/* Defines a table row, as in OPTION(struct x, member, OPTION_STRING, "name", .help = "…"). */
 #define OPTION(type_, member_, kind_, name_, ...)                                                                      \
 	{ .name = (name_), .kind = (kind_), OPTION_AT(type_, member_), __VA_ARGS__ }
 
-/* A table, and the struct that gets the values. */
+/* An option set pairs a table of options with the struct that receives their values. */
 struct option_set {
 	const struct option *options;
 	void *target;
 };
 
-/* The rest of the command line. */
+/* This struct holds the operands of a command line, and records which options were used. */
 struct option_words {
-	struct strv operands; /* in order */
-	struct strv given;    /* names of the options */
-	struct strv repeated; /* names of the options whose value was replaced by a later one */
+	struct strv operands; /* The operands, in order. */
+	struct strv given;    /* The names of the options that were specified. */
+	struct strv repeated; /* The names of the options whose value was overridden by a later use. */
 };
 
 #define OPTION_WORDS_INIT { 0 }
 
 /*
- * Sets the defaults in all targets, then parses words (argv without the program, ended by NULL). If two sets have the
- * same option, the first counts. ERR_USAGE with kubectl's message; the targets are then partly filled, and must be
- * released as usual. A table with an invalid default is a programming error (asserted).
+ * Stores the defaults in all targets, and then parses `words`, which is a NULL-terminated argv without the program
+ * name. If two sets define the same option, the first set takes precedence. Fails with ERR_USAGE and kubectl's message.
+ * After a failure, the targets are partly filled and must still be released. An invalid default in a table is a
+ * programming error, which triggers an assertion.
  */
 int option_parse(const struct option_set *sets, size_t set_count, char *const *words, struct option_words *ret_words,
 		 struct err *err) __attribute__((warn_unused_result));
 
-/* Stores the value in the option's member of target. value is borrowed. */
+/* Parses the value, and stores it in the member of `target` that belongs to the option. `value` is borrowed. */
 int option_store(const struct option *option, void *target, const char *value, struct err *err);
 
-/* As if the option had been on the command line. value is borrowed. */
+/*
+ * Stores the value and records the option in `words`, as if the option had been on the command line. `value` is
+ * borrowed.
+ */
 int option_give(const struct option *option, void *target, const char *value, struct option_words *words, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Index of the first operand; -1: none. Unknown options are expected to have no value. */
+/* Returns the index of the first operand, or -1. Unknown options are assumed to take no value. */
 int option_first_operand(const struct option_set *sets, size_t set_count, char *const *words);
 
-/* The option in word ("--name", "-wn") that needs the next argument as its value; NULL: none. */
+/* Returns the option in `word` (such as "--name" or "-wn") that takes the next argument as its value, or NULL. */
 const struct option *option_wants_next(const struct option_set *sets, size_t set_count, const char *word);
 
-/* Whether --name was on the command line. */
+/* Returns true if --name was specified on the command line. */
 bool option_was_given(const struct option_words *words, const char *name);
 
 void option_words_release(struct option_words *words);
 
-/* Releases the lists in the targets. */
+/* Frees the OPTION_LIST members of all targets. */
 void option_sets_release(const struct option_set *sets, size_t set_count);
 
-/* The row with this name, or if name is NULL with this letter; NULL: none. */
+/*
+ * Returns the row with the given name, or with the given letter if name is NULL. Returns NULL if there is no such row.
+ */
 const struct option *option_find(const struct option *options, const char *name, char letter);
 
-/* Whether it does not need a value. */
+/* Returns true if the option can be used without a value. */
 bool option_is_bare(const struct option *option);
 
-/* The value's name in --help: "FILE", "client|server|none", "DURATION"; a new string. NULL for flags. */
+/*
+ * Returns the placeholder for the option's value in --help as a new string, such as "FILE", "client|server|none" or
+ * "DURATION". Returns NULL for a flag.
+ */
 char *option_value_text(const struct option *option) __attribute__((warn_unused_result));
 
 /*

@@ -1,6 +1,6 @@
 /*
- * util/private_file.h - a file that only its user may read, and that has another name until it is complete: for
- * snapshots, copies of raft directories, and reports.
+ * util/private_file.h - writes a file that only its owner can read, and that has a temporary name until it is complete.
+ * It is used for snapshots, copies of Raft directories and reports.
  */
 #ifndef UTIL_PRIVATE_FILE_H
 #define UTIL_PRIVATE_FILE_H
@@ -10,32 +10,41 @@
 
 #include "util/err.h"
 
-/* One such file. */
+/* This struct holds the state of a file that is being written. */
 struct private_file {
-	char *shown;  /* the path, for messages */
-	char *name;   /* without the directory */
-	char *beside; /* its present name; NULL: there is no file */
+	char *shown;  /* The path, escaped for use in messages. */
+	char *name;   /* The final file name, without the directory. */
+	char *beside; /* The temporary file name, or NULL if there is no temporary file. */
 	int directory;
 	int fd;
-	bool replaces; /* set it before private_file_open: a regular file of that name is replaced */
+	bool replaces; /* Set this before private_file_open to replace an existing regular file. */
 };
 
 #define PRIVATE_FILE_INIT { .directory = -1, .fd = -1 }
 
-/* ERR_CONFIG: path exists and is not replaced, or cannot be created. */
+/*
+ * Creates the temporary file for `path`. Fails with ERR_CONFIG if the path exists and may not be replaced, or if the
+ * file cannot be created.
+ */
 int private_file_open(struct private_file *file, const char *path, struct err *err) __attribute__((warn_unused_result));
 
-/* ERR_CONFIG: the disk is full, or fails. */
+/* Appends data. Fails with ERR_CONFIG if the disk is full or an I/O error occurs. */
 int private_file_write(struct private_file *file, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Empties the file. */
+/* Truncates the file, so that writing starts again from the beginning. */
 int private_file_restart(struct private_file *file, struct err *err) __attribute__((warn_unused_result));
 
-/* Gives the file its name when all of it is on the disk. ERR_CONFIG: another file has the name now, or as write. */
+/*
+ * Flushes the file to disk and gives it its final name. Fails with ERR_CONFIG if another file has taken that name in
+ * the meantime, or if writing fails.
+ */
 int private_file_commit(struct private_file *file, struct err *err) __attribute__((warn_unused_result));
 
-/* Removes the file unless it was kept. Safe on PRIVATE_FILE_INIT. */
+/*
+ * Frees the struct, and deletes the file unless it was committed. It is safe to call this function on
+ * PRIVATE_FILE_INIT.
+ */
 void private_file_release(struct private_file *file);
 
 #endif

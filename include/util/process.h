@@ -1,8 +1,9 @@
 /*
- * util/process.h - runs a program, and reads its standard output on the event loop.
+ * util/process.h - runs a child process, and reads its standard output on the event loop.
  *
- * The program shares our standard error and our process group, so that Ctrl-C at a terminal reaches it, too. It does
- * not ignore SIGPIPE as we do. We must not ignore SIGCHLD, or its exit code is unknown.
+ * The child shares the plugin's standard error and process group, so Ctrl-C at a terminal also reaches the child.
+ * Unlike the plugin, the child does not ignore SIGPIPE. The plugin must not ignore SIGCHLD, because the child's exit
+ * code would be lost.
  */
 #ifndef UTIL_PROCESS_H
 #define UTIL_PROCESS_H
@@ -16,44 +17,51 @@
 
 struct process;
 
-/* Borrowed for the call of process_start. */
+/* The fields of this struct are borrowed for the duration of process_start. */
 struct process_options {
-	const char *const *argv;        /* ended by NULL; the first is a path if it contains a '/', else a program in PATH */
-	const char *const *environment; /* "NAME=value", ended by NULL: added to ours; NULL: none */
-	bool takes_input;               /* it can read our standard input; else it gets an empty one */
-	bool shares_output;             /* its output goes to our standard output; we do not read it */
-	size_t output_max;              /* it is killed if it writes more */
+	const char *const *argv;        /* NULL-terminated. argv[0] is looked up in PATH unless it contains '/'. */
+	const char *const *environment; /* NULL-terminated "NAME=value" entries to add to the environment, or NULL. */
+	bool takes_input;               /* If true, the child inherits standard input. Otherwise its input is empty. */
+	bool shares_output;             /* If true, the child inherits standard output, which is then not captured. */
+	size_t output_max;              /* The child is killed if it writes more than this many bytes. */
 };
 
-/* How it ended, borrowed for the callback. */
+/* This struct describes how the process ended. It is valid only during the callback. */
 struct process_end {
-	int exit_code;       /* -1: a signal killed it */
-	int signal;          /* 0: none */
-	bool is_too_large;   /* it was killed because it wrote more than output_max */
-	const char *output;  /* ends with a NUL; wiped after the callback */
+	int exit_code;       /* -1 if the process was killed by a signal. */
+	int signal;          /* The signal that killed the process, or 0. */
+	bool is_too_large;   /* True if the process was killed because it wrote more than output_max. */
+	const char *output;  /* The NUL-terminated output, which is wiped after the callback. */
 	size_t output_length;
 };
 
-/* Called once, from loop_run, when the program has ended and closed its output. It may call process_free. */
+/*
+ * loop_run calls this function once, when the process has exited and its output is closed. The function may call
+ * process_free.
+ */
 typedef void process_done(void *context, const struct process_end *end);
 
 /*
- * Starts the program. ERR_NOT_FOUND: there is no such program, or only one in a relative directory of PATH, which is
- * never run; ERR_FAILED with the system's reason ("permission denied").
+ * Starts the program. Fails with ERR_NOT_FOUND if the program does not exist, or if it is found only in a relative
+ * directory in PATH, from which programs are never run. Otherwise fails with ERR_FAILED and the system's reason, such
+ * as "permission denied".
  *
- * PATH is read as by Go's os/exec, LookPath.
+ * PATH is searched in the same way as by LookPath in Go's os/exec.
  */
 int process_start(struct loop *loop, const struct process_options *options, process_done *done, void *context,
 		  struct process **ret_process, struct err *err) __attribute__((warn_unused_result));
 
-pid_t process_id(const struct process *process); /* -1: it has ended */
+pid_t process_id(const struct process *process); /* Returns -1 if the process has exited. */
 
-/* The path that process_start would run for a name without a '/'; a new string. Errors as there. */
+/*
+ * Sets *ret_path to a new string with the path that process_start would run for a name without '/'. Fails with the same
+ * errors as process_start.
+ */
 int process_find(const char *name, char **ret_path, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Ends the program if it still runs: by SIGTERM, and by SIGKILL after PROCESS_GRACE_MS. Blocks until then. process
- * may be NULL.
+ * process_free stops the process if it is still running. It sends SIGTERM, followed by SIGKILL after PROCESS_GRACE_MS,
+ * and blocks until the process has exited. `process` may be NULL.
  */
 #define PROCESS_GRACE_MS 200
 void process_free(struct process *process);

@@ -1,6 +1,4 @@
-/*
- * util/random.h - random strings for keys and tokens.
- */
+/* util/random.h - generates random strings for keys and tokens. */
 #ifndef UTIL_RANDOM_H
 #define UTIL_RANDOM_H
 
@@ -10,10 +8,10 @@
 
 #define RANDOM_BYTES_MAX ((size_t)64)
 
-/* count random bytes in base64; free them with free_secret. */
+/* Sets *ret_text to `count` random bytes, encoded in base64. Free the string with free_secret. */
 int random_base64(size_t count, char **ret_text, struct err *err) __attribute__((warn_unused_result));
 
-/* A random UUID (RFC 9562, version 4); free it with free_secret. */
+/* Sets *ret_text to a random UUID (RFC 9562, version 4). Free the string with free_secret. */
 int random_uuid(char **ret_text, struct err *err) __attribute__((warn_unused_result));
 
 #endif

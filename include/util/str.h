@@ -1,6 +1,4 @@
-/*
- * util/str.h - strings and lists of strings. Pure.
- */
+/* util/str.h - provides helpers for strings and lists of strings. Performs no I/O. */
 #ifndef UTIL_STR_H
 #define UTIL_STR_H
 
@@ -11,25 +9,25 @@
 
 #include "util/mem.h"
 
-/* NULL is equal to NULL and to nothing else. */
+/* Returns true if the strings are equal. NULL is equal only to NULL. */
 bool str_equal(const char *a, const char *b);
 
-/* ASCII only, whatever the locale. */
+/* Works like str_equal, but ignores the case of ASCII letters, regardless of the locale. */
 bool str_equal_nocase(const char *a, const char *b);
 bool str_starts_with(const char *text, const char *prefix) __attribute__((nonnull));
 bool str_ends_with(const char *text, const char *suffix) __attribute__((nonnull));
 
-/* Whether text is in the list, which ends with NULL. */
+/* Returns true if the text is in the NULL-terminated list. */
 bool str_is_one_of(const char *text, const char *const *list);
 
-/* Whether text contains one of the words, which end with NULL. */
+/* Returns true if the text contains any word of the NULL-terminated list. */
 bool str_has_any(const char *text, const char *const *words);
 bool str_has_any_nocase(const char *text, const char *const *words);
 
-/* The last place of the character in the first length bytes; NULL: none. */
+/* Returns the last occurrence of the character in the first `length` bytes, or NULL. */
 const char *str_last(const char *text, size_t length, char character) __attribute__((nonnull));
 
-/* As strcmp, but compares integers in the text by value: server-9 is before server-10. */
+/* Works like strcmp, but compares embedded integers by value, so that "server-9" sorts before "server-10". */
 int str_compare_natural(const char *a, const char *b) __attribute__((nonnull));
 
 static inline bool str_is_empty(const char *text)
@@ -37,47 +35,54 @@ static inline bool str_is_empty(const char *text)
 	return !text || !*text;
 }
 
-/* Whether text contains a control character (C0 or DEL), which could end a header or a line. */
+/* Returns true if the text contains a control character (C0 or DEL), which could end a header or a line. */
 bool str_has_control(const char *text) __attribute__((nonnull));
 
-/* Removes white space from both ends; a new string. length may be more than text has. */
+/*
+ * Returns a copy of at most `length` bytes of the text, without leading and trailing white space. `length` may exceed
+ * the length of the text.
+ */
 char *str_trim(const char *text, size_t length) __attribute__((warn_unused_result, nonnull));
 
-/* The same, and replaces white space in the text by single spaces. */
+/* Works like str_trim, and also replaces each run of white space inside the text with a single space. */
 char *str_one_line(const char *text, size_t length) __attribute__((warn_unused_result, nonnull));
 
-/* The first line of *text without its newline, as a new string; moves *text to the next one. */
+/* Returns the first line of *text as a new string without its newline, and advances *text to the next line. */
 char *str_next_line(const char **text) __attribute__((warn_unused_result, nonnull));
 
-/* Converts a decimal integer; -1: text is something else, too large, or NULL. */
+/* These functions parse a decimal integer. They return -1 if text is NULL, is not an integer, or is out of range. */
 int str_to_int64(const char *text, int64_t *ret_value) __attribute__((warn_unused_result));
 int str_to_uint64(const char *text, uint64_t *ret_value) __attribute__((warn_unused_result));
 
 /*
- * A printable copy on one line, necessary for all text from outside: control characters, bidirectional overrides and
- * bytes that are not UTF-8 become visible (^[, \n, \xNN, <U+202E>). Ends with "..." after max_bytes; 0, like larger
- * numbers, is STR_VISIBLE_MAX.
+ * str_visible returns a printable, single-line copy of the text. Use it for all untrusted text. Control characters,
+ * bidirectional overrides and invalid UTF-8 bytes are escaped (^[, \n, \xNN, <U+202E>). The copy is truncated with
+ * "..." after max_bytes. If max_bytes is 0 or larger than STR_VISIBLE_MAX, STR_VISIBLE_MAX is used.
  */
 #define STR_VISIBLE_MAX ((size_t)64 * 1024)
 char *str_visible(const char *text, size_t max_bytes) __attribute__((warn_unused_result, nonnull));
 
-/* The length of the UTF-8 sequence at text, and its code point. 0: it is invalid, or not complete. */
+/*
+ * Decodes the UTF-8 sequence at `at` into *ret_point, and returns its length. Returns 0 if the sequence is invalid or
+ * incomplete.
+ */
 size_t str_decode_utf8(const char *at, uint32_t *ret_point) __attribute__((nonnull));
 
-/* A copy with U+FFFD for each byte that is not part of valid UTF-8. */
+/* Returns a copy of the text in which each invalid UTF-8 byte is replaced with U+FFFD. */
 char *str_utf8(const char *text) __attribute__((warn_unused_result, nonnull));
 
 /*
- * Makes JSON or YAML safe for a terminal: DEL, C1 control characters and bidirectional overrides, which only
- * double-quoted strings may contain, become \uXXXX, and bytes that are not UTF-8 become U+FFFD. Returns text, or a new
- * string and wipes and frees text.
+ * Makes JSON or YAML text safe to print on a terminal. DEL, C1 control characters and bidirectional overrides are
+ * replaced with \uXXXX, so they may occur only inside double-quoted strings. Invalid UTF-8 bytes are replaced with
+ * U+FFFD. Takes ownership of `text`, and returns it unchanged if nothing needs escaping. Otherwise wipes and frees
+ * `text`, and returns a new string.
  */
 char *str_escape(char *text) __attribute__((warn_unused_result, nonnull));
 
-/* Whether str_escape would change text. */
+/* Returns true if str_escape would change the text. */
 bool str_has_odd(const char *text) __attribute__((nonnull));
 
-/* A list of strings, which it owns. items is NULL, or ends with NULL. */
+/* This list owns its strings. `items` is either NULL or a NULL-terminated array. */
 struct strv {
 	char **items;
 	size_t count;
@@ -87,23 +92,23 @@ struct strv {
 
 void strv_add(struct strv *list, const char *text) __attribute__((nonnull));
 void strv_addf(struct strv *list, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void strv_take(struct strv *list, char *text) __attribute__((nonnull)); /* text is then owned by list */
+void strv_take(struct strv *list, char *text) __attribute__((nonnull)); /* Takes ownership of text. */
 bool strv_contains(const struct strv *list, const char *text);
 
-/* Adds text unless the list has it already. */
+/* Adds the text, unless the list already contains it. */
 void strv_add_once(struct strv *list, const char *text) __attribute__((nonnull));
 
-/* Adds the strings of from: all, or those that except does not have. */
+/* strv_add_all appends copies of all strings in `from`. strv_add_except skips the strings that are in `except`. */
 void strv_add_all(struct strv *list, const struct strv *from);
 void strv_add_except(struct strv *list, const struct strv *from, const struct strv *except);
 
-/* Sorts by strcmp; keeps duplicates. */
+/* Sorts the list using strcmp. Duplicates are kept. */
 void strv_sort(struct strv *list);
 
-/* strv_contains for a sorted list, in logarithmic time. False for NULL. */
+/* Works like strv_contains, but uses a binary search, so the list must be sorted. Returns false if text is NULL. */
 bool strv_search(const struct strv *list, const char *text);
 
-/* "a, b and c", with last_separator before the last string; a new string. */
+/* Joins the strings into a new string, such as "a, b and c". last_separator is used before the last string. */
 char *strv_join(const struct strv *list, const char *separator, const char *last_separator)
 	__attribute__((warn_unused_result));
 
@@ -111,7 +116,7 @@ char *strv_join(const struct strv *list, const char *separator, const char *last
 void strv_split(struct strv *list, const char *text, char separator);
 
 void strv_release(struct strv *list);
-void strv_release_secret(struct strv *list); /* wipes the strings */
+void strv_release_secret(struct strv *list); /* Wipes the strings before freeing them. */
 
 #define _cleanup_strv_ __attribute__((cleanup(strv_release)))
 

@@ -1,7 +1,8 @@
 /*
- * util/table.h - tables in the format of `kubectl get`. Pure.
+ * util/table.h - formats tables like `kubectl get`. Performs no I/O.
  *
- * If the terminal is too narrow, the least important columns are shortened, then left out; a row is always one line.
+ * If the terminal is too narrow, the least important columns are first truncated and then omitted. A row is never
+ * wrapped.
  */
 #ifndef UTIL_TABLE_H
 #define UTIL_TABLE_H
@@ -15,23 +16,23 @@
 
 struct table_column {
 	const char *title;   /* "NAME" */
-	int priority;        /* 0: always shown; the highest number is left out first, from right to left */
-	size_t shortest;     /* minimum width when shortened; 0: not shortened */
-	bool wide_only;      /* only with -o wide (table_set_wide) */
+	int priority;        /* 0 is always shown. Higher numbers are omitted first, from right to left. */
+	size_t shortest;     /* The minimum width after truncation. 0 disables truncation. */
+	bool wide_only;      /* Show the column only with -o wide (table_set_wide). */
 };
 
 struct table;
 
-/* columns is borrowed. */
+/* Creates an empty table. `columns` is borrowed, and must outlive the table. */
 struct table *table_new(const struct table_column *columns, size_t column_count) __attribute__((warn_unused_result));
 void table_free(struct table *table);
 
-/* Whether to show the wide_only columns. A wide table is not fitted to the terminal, as in kubectl. */
+/* Sets whether the wide_only columns are shown. As in kubectl, a wide table is not fitted to the terminal width. */
 void table_set_wide(struct table *table, bool wide);
 
 /*
- * Adds the next cell, from left to right, row by row; also for columns that are not shown. text is copied and made
- * printable (str_visible); NULL or "" is shown as "<none>".
+ * Adds the next cell. Cells are added row by row from left to right, including the cells of hidden columns. The text is
+ * copied and escaped (str_visible). NULL and "" are shown as "<none>".
  */
 void table_add(struct table *table, const char *text);
 void table_add_styled(struct table *table, enum term_style style, const char *text);
@@ -39,7 +40,7 @@ void table_addf(struct table *table, const char *format, ...) __attribute__((for
 
 size_t table_row_count(const struct table *table);
 
-/* Adds the lines to out. The last row must be complete (asserted). */
+/* Appends the formatted table to `out`. Asserts that the last row is complete. */
 void table_render(const struct table *table, const struct term *term, bool with_header, struct buf *out);
 
 DEFINE_POINTER_CLEANUP(struct table *, table_free)

@@ -1,8 +1,10 @@
 /*
- * util/template.h - fills the gaps of a text that is part of the program. Pure.
+ * util/template.h - fills in the placeholders of a text template that is built into the plugin. Performs no I/O.
  *
- *     @name@       the value of that key: a string as inside JSON's (and YAML's) double quotes, all else as JSON
- *     %if name     the lines up to "%end" are left out if there is no such key; not nested
+ * "@name@" is replaced with the value of the key `name`. A string is escaped as it would be inside double quotes in
+ * JSON or YAML, and any other value is written as JSON.
+ *
+ * The lines between "%if name" and "%end" are omitted if the key `name` does not exist. These blocks cannot be nested.
  */
 #ifndef UTIL_TEMPLATE_H
 #define UTIL_TEMPLATE_H
@@ -11,7 +13,10 @@
 
 #include "util/buf.h"
 
-/* Adds the lines of text, each after indent. A gap without a value is a programming error (asserted). */
+/*
+ * Appends the filled-in template to `out`, with `indent` before each line. A placeholder without a value is a
+ * programming error, which triggers an assertion.
+ */
 void template_fill(const char *text, const cJSON *values, const char *indent, struct buf *out);
 
 #endif

@@ -8,7 +8,10 @@
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/* The six bits of a digit, or -1. A table would be indexed by data that may be secret. */
+/*
+ * Returns the six-bit value of a base64 digit, or -1. A lookup table is avoided, because it would be indexed by
+ * potentially secret data.
+ */
 static int digit_value(char c)
 {
 	if (c >= 'A' && c <= 'Z')
@@ -25,7 +28,10 @@ static const char *skip_breaks(const char *text)
 	return text + strspn(text, "\r\n");
 }
 
-/* Checks the number of '=' at the end. Returns the place of an error, or NULL. */
+/*
+ * Checks the number of '=' characters at the end. Returns a pointer to the first invalid position, or NULL if the
+ * padding is valid.
+ */
 static const char *check_padding(const char *text, int digits)
 {
 	for (; digits < 4; digits++) {

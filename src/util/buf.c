@@ -7,7 +7,9 @@
 
 #define FIRST_CAPACITY ((size_t)256)
 
-/* Makes room for need bytes and the NUL. need is at most max, so doubling cannot overflow. */
+/*
+ * Ensures capacity for `need` bytes plus the terminating NUL. `need` is at most buf->max, so doubling cannot overflow.
+ */
 static void grow(struct buf *buf, size_t need)
 {
 	size_t capacity = buf->capacity ? buf->capacity : FIRST_CAPACITY;

@@ -15,7 +15,7 @@ struct prefix {
 
 static bool read_address(const char *text, struct prefix *ret)
 {
-	/* An IPv4 address, as a socket for IPv6 shows it. */
+	/* An IPv6 socket reports IPv4 addresses with this prefix. */
 	if (str_starts_with(text, MAPPED) && strchr(text, '.'))
 		text += strlen(MAPPED);
 	ret->family = strchr(text, ':') ? AF_INET6 : AF_INET;

@@ -56,7 +56,7 @@ int clock_left_ms(int64_t deadline_ms, int64_t now_ms)
 	return (int)(deadline_ms - now_ms);
 }
 
-/* Days from 1970-01-01 to a date of the Gregorian calendar. */
+/* Returns the number of days from 1970-01-01 to a date in the Gregorian calendar. */
 static int64_t days_from_civil(int64_t year, int month, int day)
 {
 	int64_t era, year_of_era, day_of_year;
@@ -68,7 +68,7 @@ static int64_t days_from_civil(int64_t year, int month, int day)
 	return era * 146097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719468;
 }
 
-/* Whether text begins with pattern, in which 0 matches any digit. */
+/* Returns true if the text begins with the pattern, in which '0' matches any digit. */
 static bool has_form(const char *text, const char *pattern)
 {
 	for (; *pattern; pattern++, text++)
@@ -77,7 +77,7 @@ static bool has_form(const char *text, const char *pattern)
 	return true;
 }
 
-/* "Z", "+02:00" or "-09:30" as seconds east of UTC. */
+/* Converts "Z", "+02:00" or "-09:30" to seconds east of UTC. */
 static int parse_offset(const char *text, int *ret_seconds)
 {
 	int hours, minutes;
@@ -167,10 +167,10 @@ static int unit_ms(const char **text, int64_t *ret_ms)
 	return -1;
 }
 
-/* A year, so that the sum with a time cannot overflow. */
+/* Timeouts are limited to one year, so that adding a timeout to a time cannot overflow. */
 #define TIMEOUT_MAX_MS ((int64_t)365 * 86400 * 1000)
 
-/* "1.5m" */
+/* Parses one number with its unit, such as "1.5m", and advances *text past it. */
 static int parse_part(const char **text, int64_t *ret_ms)
 {
 	size_t digits = strspn(*text, "0123456789"), decimals = 0;

@@ -7,7 +7,7 @@
 #include "util/str.h"
 
 #define DAY_S    ((int64_t)24 * 3600)
-#define DAYS_MAX (8 * 366 + 1) /* 29 February may be missing for eight years */
+#define DAYS_MAX (8 * 366 + 1) /* Two leap days can be eight years apart. */
 
 static const char *const month_names[] = { "JAN", "FEB", "MAR", "APR", "MAY", "JUN",
 	                                   "JUL", "AUG", "SEP", "OCT", "NOV", "DEC" };
@@ -16,7 +16,7 @@ static const char *const day_names[] = { "SUN", "MON", "TUE", "WED", "THU", "FRI
 static const struct field {
 	const char *what;
 	int64_t first, last;
-	const char *const *names; /* of first and the following; NULL: none */
+	const char *const *names; /* The names of the values, starting at `first`, or NULL. */
 	size_t name_count;
 } fields[] = {
 	{ "minute", 0, 59, NULL, 0 },
@@ -44,7 +44,7 @@ static bool read_value(const struct field *field, const char *text, int64_t *ret
 	return str_to_int64(text, ret_value) == 0 && *ret_value >= field->first && *ret_value <= field->last;
 }
 
-/* "*", "5", "1-5", each perhaps with "/2". */
+/* Parses one list element: "*", "5" or "1-5", optionally followed by a step such as "/2". */
 static bool read_part(const struct field *field, const char *text, uint64_t *bits)
 {
 	const char *slash = strchr(text, '/');
@@ -131,7 +131,7 @@ static bool is_on(const struct cron *cron, int64_t day_s)
 	return cron->any_day || cron->any_weekday ? day && weekday : day || weekday;
 }
 
-/* The last minute of the day that is due, not after latest; -1: none. */
+/* Returns the last minute of the day, up to `latest`, at which the schedule is due, or -1. */
 static int last_minute(const struct cron *cron, int latest)
 {
 	for (int minute = latest; minute >= 0; minute--)

@@ -6,12 +6,12 @@
 
 #include "util/mem.h"
 
-/* A line with its newline, so that a last line without one differs. */
+/* A line includes its newline, so that a missing newline at the end of the text counts as a difference. */
 struct line {
-	const char *text; /* borrowed */
+	const char *text; /* Points into the input text. */
 	size_t length;
 	uint64_t hash;
-	bool changed; /* removed, or added */
+	bool changed; /* True if the line was removed or added. */
 };
 
 struct lines {
@@ -21,11 +21,15 @@ struct lines {
 
 struct diff {
 	struct lines a, b;
-	ptrdiff_t *forward, *backward; /* the middles of two arrays, by diagonal: the number of lines of a reached */
-	size_t effort;                 /* comparisons left */
+	/*
+	 * `forward` and `backward` point to the middles of two arrays that are indexed by diagonal. Each element is the
+	 * number of lines of `a` that the best path on that diagonal has passed.
+	 */
+	ptrdiff_t *forward, *backward;
+	size_t effort; /* The number of comparisons that are still allowed. */
 };
 
-/* Lines [a, a_end) against [b, b_end). */
+/* A box is a part of the problem, which compares the lines [a, a_end) with the lines [b, b_end). */
 struct box {
 	size_t a, a_end, b, b_end;
 };
@@ -73,12 +77,13 @@ static bool same(const struct diff *diff, size_t a, size_t b)
 }
 
 /* ----------------------------------------------------------------------------------------- searching
- * Paths through the box from its first lines (forward) and from its last ones (backward, with x and y counted from
- * there) meet in the middle. On diagonal k, a path has passed x lines of a and y lines of b, with x - y = k.
+ * The search extends paths through the box from both ends until they meet in the middle. Forward paths start at the
+ * first lines. Backward paths start at the last lines, and count x and y from there. A path on diagonal k has passed x
+ * lines of `a` and y lines of `b`, where x - y = k.
  */
 enum { NOWHERE = -1 };
 
-/* The x on diagonal k after one more removal or addition. */
+/* Returns the furthest x that can be reached on diagonal k with one more removal or addition. */
 static ptrdiff_t step(const ptrdiff_t *reached, ptrdiff_t k, ptrdiff_t edits, ptrdiff_t a_count, ptrdiff_t b_count)
 {
 	ptrdiff_t removal = NOWHERE, addition = NOWHERE;
@@ -100,8 +105,8 @@ static bool same_from(const struct diff *diff, const struct box *box, bool backw
 }
 
 /*
- * Extends the paths of one direction to this number of edits. Returns whether one meets the other direction, and
- * where.
+ * Extends the paths of one direction to the given number of edits. If a path meets a path from the other direction,
+ * stores the meeting point and returns true.
  */
 static bool advance(struct diff *diff, const struct box *box, bool backward, ptrdiff_t edits, size_t *ret_a,
                     size_t *ret_b)
@@ -118,7 +123,7 @@ static bool advance(struct diff *diff, const struct box *box, bool backward, ptr
 			x++;
 		reached[k] = x;
 		diff->effort -= diff->effort > (size_t)(x - began) ? (size_t)(x - began) + 1 : diff->effort;
-		/* The other direction has only every second diagonal. */
+		/* The other direction has values only for every second diagonal. */
 		if (x == NOWHERE || other < -others_edits || other > others_edits || (other - others_edits) % 2 != 0 ||
 		    others[other] == NOWHERE || x + others[other] < a_count)
 			continue;
@@ -129,7 +134,7 @@ static bool advance(struct diff *diff, const struct box *box, bool backward, ptr
 	return false;
 }
 
-/* Finds a place on a shortest path; false if that takes too long. */
+/* Finds a point on a shortest edit path. Returns false if the comparison limit is reached first. */
 static bool find_middle(struct diff *diff, const struct box *box, size_t *ret_a, size_t *ret_b)
 {
 	for (ptrdiff_t edits = 0; diff->effort > 0; edits++)
@@ -144,7 +149,10 @@ static void mark(struct lines *lines, size_t from, size_t to)
 		lines->items[i].changed = true;
 }
 
-/* Divides the box until one side is empty. The number of edits halves each time, so the recursion is not deep. */
+/*
+ * Marks the changed lines by splitting the box recursively until one side is empty. Each split halves the number of
+ * edits, so the recursion is shallow.
+ */
 static void compare(struct diff *diff, struct box box)
 {
 	size_t a, b;
@@ -176,7 +184,10 @@ static void add_line(struct buf *out, char sign, const struct line *line)
 		buf_adds(out, "\n\\ No newline at end of file\n");
 }
 
-/* "12,3": the first line and the number of lines. "12" is one line; for none it is the line before. */
+/*
+ * Appends a hunk range such as "12,3", which is the first line and the number of lines. A range of one line is written
+ * as "12". An empty range uses the number of the preceding line.
+ */
 static void add_range(struct buf *out, char sign, size_t from, size_t to)
 {
 	buf_addf(out, "%c%zu", sign, to > from ? from + 1 : from);
@@ -198,7 +209,10 @@ static void skip_changed(const struct lines *lines, size_t *at)
 		++*at;
 }
 
-/* Changes belong to one hunk if their context touches. Returns its box; *a and *b are after its changes. */
+/*
+ * Returns the box of the next hunk, and advances *a and *b past its changes. Changes are merged into one hunk if their
+ * context lines touch or overlap.
+ */
 static struct box next_hunk(const struct diff *diff, size_t *a, size_t *b)
 {
 	size_t context = *a < DIFF_CONTEXT ? *a : DIFF_CONTEXT;
@@ -253,7 +267,7 @@ bool diff_add(const char *a, const char *b, struct buf *out)
 
 	lines_split(&diff.a, a);
 	lines_split(&diff.b, b);
-	/* The paths meet after at most half of the edits, and each edit needs one more diagonal. */
+	/* The paths meet after at most half of all edits, and each edit adds one diagonal on each side. */
 	diagonals = diff.a.count + diff.b.count + 8;
 	reached = xcalloc(2 * diagonals, sizeof(*reached));
 	diff.forward = reached + diagonals / 2;

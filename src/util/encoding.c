@@ -23,7 +23,10 @@ const char *encoding_curly_quote(const char *text, size_t length)
 
 /* ------------------------------------------------------------------------------------------- UTF-16 */
 
-/* With a byte order mark; without one, each of the first two characters has a zero byte. */
+/*
+ * Returns true if the text is UTF-16. It is recognized by a byte order mark, or by a zero byte in each of the first two
+ * characters.
+ */
 static bool is_utf16(const unsigned char *bytes, size_t length, bool *ret_big)
 {
 	*ret_big = length >= 2 && (bytes[0] == 0xfe || bytes[0] == 0);
@@ -80,7 +83,10 @@ static int check_utf8(const struct buf *text, struct err *err)
 	return 0;
 }
 
-/* A line that ends with "\r" alone was written on an old Macintosh, as all lines of its file. */
+/*
+ * Normalizes line endings, and removes byte order marks and a trailing Ctrl-Z. A lone "\r" is treated as a line ending
+ * (classic Mac OS) only if the text contains no "\n".
+ */
 static void simplify(struct buf *text)
 {
 	bool has_newline = memchr(text->data, '\n', text->len) != NULL, starts_line = true;

@@ -16,7 +16,9 @@
 
 #define PARTS ((size_t)2)
 
-/* Callers need not check what names and texts from outside contain. Takes text over. */
+/*
+ * Escapes control characters, so that callers do not have to check untrusted names and text. Takes ownership of `text`.
+ */
 static char *printable(char *text)
 {
 	replace_string(&text, str_visible(text, 0));

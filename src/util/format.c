@@ -8,9 +8,9 @@
 #include "util/buf.h"
 #include "util/mem.h"
 
-#define NAMES_SHOWN 8  /* further ones are only counted */
-#define WORD_MAX    64 /* longer words are not compared */
-#define NEAR_ENOUGH 3  /* the distance of a word that contains the other */
+#define NAMES_SHOWN 8  /* Further names are only counted. */
+#define WORD_MAX    64 /* Longer words are not compared. */
+#define NEAR_ENOUGH 3  /* The largest accepted distance, also assigned if one word contains the other. */
 
 char *list_names(const struct strv *names)
 {
@@ -107,7 +107,7 @@ size_t format_edit_distance(const char *a, const char *b)
 	return above[b_length];
 }
 
-/* One of them contains the other. */
+/* Returns true if `other` contains the non-empty string `one`, ignoring case. */
 static bool is_inside(const char *one, const char *other)
 {
 	return *one && strcasestr(other, one);
@@ -122,7 +122,10 @@ const char *format_nearest(const char *word, const struct strv *candidates)
 		const char *candidate = candidates->items[i];
 		size_t distance = format_edit_distance(word, candidate);
 
-		/* extraVolumes is volumes, but ten letters in common by chance are nothing. */
+		/*
+		 * A word that contains the other is a match, such as "extraVolumes" and "volumes". Otherwise the
+		 * distance must be small, because long words can share many letters by chance.
+		 */
 		if (distance > NEAR_ENOUGH && (is_inside(candidate, word) || is_inside(word, candidate)))
 			distance = NEAR_ENOUGH;
 		else if (distance > NEAR_ENOUGH || 2 * distance > strlen(word))

@@ -14,7 +14,7 @@
 
 enum { NUMBER_LENGTH_MAX = 64, CODE_MAX = 0x10ffff, REPLACEMENT = 0xfffd };
 
-/* Labels of blocks become further levels. */
+/* JSON text may be nested more deeply than HCL, because each block label becomes an additional level. */
 #define JSON_DEPTH_MAX 1000
 
 struct reader {
@@ -22,8 +22,8 @@ struct reader {
 	const char *end;
 	size_t line;
 	int depth;
-	struct buf *bare;   /* gets the text without its comments; NULL: not wanted */
-	const char *copied; /* up to here */
+	struct buf *bare;   /* Receives the text without comments. May be NULL. */
+	const char *copied; /* The end of the text that was already copied to `bare`. */
 	struct err *err;
 };
 
@@ -38,7 +38,7 @@ static int fail_at_quote(struct reader *reader, const char *quote)
 	               quote);
 }
 
-/* '\0' at the end; the text contains none. */
+/* Returns the current character, or '\0' at the end. The text itself contains no NUL. */
 static char peek(const struct reader *reader)
 {
 	return reader->at < reader->end ? *reader->at : '\0';
@@ -78,7 +78,10 @@ static int skip_comment(struct reader *reader)
 	return 0;
 }
 
-/* Copies the text before the comment that began there and was just read, and the comment's line breaks. */
+/*
+ * Omits the comment that starts at `comment`, and that was just read, from reader->bare. The text before the comment
+ * and the comment's line breaks are copied.
+ */
 static void leave_out(struct reader *reader, const char *comment)
 {
 	const char *end = comment;
@@ -96,7 +99,7 @@ static void leave_out(struct reader *reader, const char *comment)
 	reader->copied = reader->at;
 }
 
-/* White space and comments. */
+/* Skips white space and comments. */
 static int skip_space(struct reader *reader)
 {
 	for (;;) {
@@ -142,7 +145,10 @@ static int read_digits(struct reader *reader, int count, uint32_t base, uint32_t
 	return 0;
 }
 
-/* \101 and \x41 are bytes; \u0041 and \U00000041 are characters. */
+/*
+ * Reads an escape sequence. \101 and \x41 produce single bytes, whereas \u0041 and \U00000041 produce Unicode
+ * characters.
+ */
 static int read_escape(struct reader *reader, struct buf *out)
 {
 	static const char names[] = "abfnrtv\\\"", values[] = "\a\b\f\n\r\t\v\\\"";
@@ -167,7 +173,7 @@ static int read_escape(struct reader *reader, struct buf *out)
 	return 0;
 }
 
-/* After the opening quote. ${…} may contain quotes. */
+/* Reads a string, starting after its opening quote. A ${…} section may contain quotes. */
 static int read_quoted(struct reader *reader, struct buf *out)
 {
 	int braces = 0;
@@ -204,7 +210,9 @@ static size_t indent_of(const char *line, const char *end)
 	return count;
 }
 
-/* The end of a line that has only the mark; NULL: the text continues. */
+/*
+ * If the line contains only the heredoc's end marker, returns a pointer to the end of the line. Otherwise returns NULL.
+ */
 static const char *after_mark(const char *line, const char *end, const char *mark, size_t length)
 {
 	line += indent_of(line, end);
@@ -214,7 +222,7 @@ static const char *after_mark(const char *line, const char *end, const char *mar
 	return line == end || *line == '\n' || *line == '\r' ? line : NULL;
 }
 
-/* Whether all lines before last begin with its first length characters. */
+/* Returns true if every line from `at` up to the line `last` begins with the first `length` characters of `last`. */
 static bool all_begin_with(const char *at, const char *last, size_t length)
 {
 	for (; at < last; at = (const char *)memchr(at, '\n', (size_t)(last - at)) + 1)
@@ -223,7 +231,7 @@ static bool all_begin_with(const char *at, const char *last, size_t length)
 	return true;
 }
 
-/* Adds whole lines, without their first cut characters. */
+/* Appends whole lines, omitting the first `cut` characters of each line. */
 static int add_lines(struct buf *out, const char *at, const char *end, size_t cut)
 {
 	while (at < end) {
@@ -237,7 +245,10 @@ static int add_lines(struct buf *out, const char *at, const char *end, size_t cu
 	return 0;
 }
 
-/* After "<<". With "<<-", the indentation of the last line is removed, if all lines have it. */
+/*
+ * Reads a heredoc, starting after "<<". With "<<-", the indentation of the end marker is removed from every line,
+ * provided that all lines have that indentation.
+ */
 static int read_heredoc(struct reader *reader, struct buf *out)
 {
 	bool is_indented = peek(reader) == '-';
@@ -286,7 +297,7 @@ static char *read_word(struct reader *reader)
 	return xstrndup(start, (size_t)(reader->at - start));
 }
 
-/* An integer is octal after "0", and hexadecimal after "0x". */
+/* Parses a number. An integer with the prefix "0" is octal, and an integer with the prefix "0x" is hexadecimal. */
 static int read_number(struct reader *reader, const char *word, cJSON **ret)
 {
 	bool is_integer = strpbrk(word, "xX") || !strpbrk(word, ".eE");
@@ -412,7 +423,10 @@ static bool is_collection(const cJSON *value)
 	return cJSON_IsObject(value) || cJSON_IsArray(value);
 }
 
-/* Lists and blocks with the same name make one list; other values replace each other. */
+/*
+ * Adds a value to the object. Lists and blocks with the same name are merged into one list. Any other value replaces
+ * the earlier value.
+ */
 static void add(cJSON *object, const char *key, cJSON *value)
 {
 	cJSON *there = json_member(object, key);
@@ -423,7 +437,7 @@ static void add(cJSON *object, const char *key, cJSON *value)
 	}
 	if (cJSON_IsObject(there)) {
 		cJSON_DetachItemViaPointer(object, there);
-		/* An item of a list has no key. */
+		/* Clear the key, because the object becomes an array element. */
 		replace_string(&there->string, NULL);
 		there = json_array(there);
 		json_set(object, key, there);
@@ -435,7 +449,7 @@ static void add(cJSON *object, const char *key, cJSON *value)
 	cJSON_Delete(value);
 }
 
-/* `key = value`, or `key "label" … { … }`: each label is an object that contains the next. */
+/* Reads `key = value` or `key "label" … { … }`. Each label adds one level of nested objects. */
 static int read_item(struct reader *reader, cJSON *object)
 {
 	_cleanup_strv_ struct strv keys = STRV_INIT;
@@ -465,7 +479,7 @@ static int read_item(struct reader *reader, cJSON *object)
 	return 0;
 }
 
-/* Reads up to the character last; '\0': the end of the text. */
+/* Reads attributes and blocks up to the character `last`. If `last` is '\0', reads to the end of the text. */
 static int read_items(struct reader *reader, char last, cJSON *object)
 {
 	for (;;) {
@@ -484,7 +498,9 @@ static int read_items(struct reader *reader, char last, cJSON *object)
 	}
 }
 
-/* Of several equal keys the last counts. Comments before the object become spaces, so that errors have the right line.
+/*
+ * Parses the text as JSON. For duplicate keys, the last value wins. Comments before the object are replaced with
+ * spaces, so that errors report the correct line.
  */
 static int parse_json(struct reader *reader, const char *text, cJSON **ret_json)
 {
@@ -503,7 +519,7 @@ static int parse_json(struct reader *reader, const char *text, cJSON **ret_json)
 	return 0;
 }
 
-/* *ret_is_json: it was not HCL. */
+/* Parses HCL or JSON, and sets *ret_is_json to true if the text is JSON. */
 static int parse(const char *text, size_t length, struct buf *bare, bool *ret_is_json, cJSON **ret_json,
                  struct err *err)
 {

@@ -32,7 +32,7 @@ const cJSON *json_get(const cJSON *obj, const char *key)
 	return cJSON_IsObject(obj) ? cJSON_GetObjectItemCaseSensitive(obj, key) : NULL;
 }
 
-/* json_get of the first length bytes of key. */
+/* Works like json_get, but uses only the first `length` bytes of the key. */
 static const cJSON *get_part(const cJSON *obj, const char *key, size_t length)
 {
 	for (const cJSON *item = cJSON_IsObject(obj) ? obj->child : NULL; item; item = item->next)
@@ -87,7 +87,7 @@ int64_t json_int_at(const cJSON *obj, const char *path, int64_t otherwise)
 	return is_whole_number(value) ? (int64_t)value->valuedouble : otherwise;
 }
 
-/* False: value has another type. */
+/* Stores the value in `target`. Returns false if the value has the wrong type. */
 static bool store(const cJSON *value, enum json_type type, void *target)
 {
 	switch (type) {
@@ -221,12 +221,12 @@ void json_free_secret(cJSON *json)
 	cJSON_Delete(json);
 }
 
-/* cJSON prints only 15 digits of an integer. */
+/* Appends a scalar value. Integers are formatted here, because cJSON prints only 15 digits. */
 static void add_scalar(struct buf *out, const cJSON *json)
 {
 	_cleanup_free_ char *text = NULL;
 
-	if (cJSON_IsNumber(json) && json->valuestring) { /* json_number */
+	if (cJSON_IsNumber(json) && json->valuestring) { /* The number has its exact digits (json_number). */
 		buf_adds(out, json->valuestring);
 		return;
 	}
@@ -281,7 +281,10 @@ char *json_text_take(cJSON *json)
 	return text;
 }
 
-/* cJSON's format differs from kubectl's: it has tabs and arrays on one line. */
+/*
+ * Appends indented JSON in kubectl's format. cJSON_Print is not used, because it indents with tabs and prints arrays on
+ * one line.
+ */
 static void add_pretty(struct buf *out, const cJSON *json, int depth)
 {
 	bool is_object = cJSON_IsObject(json);
@@ -314,8 +317,8 @@ char *json_text_pretty(const cJSON *json)
 
 /* ------------------------------------------------------------------------------------------- parsing */
 
-#define NEAR_BYTES 24 /* length of the text in an error */
-/* A double has all digits of a number with fewer characters. */
+#define NEAR_BYTES 24 /* The number of bytes of input that an error quotes. */
+/* A double preserves all digits of a number that has at most this many characters. */
 #define EXACT_LENGTH 15
 
 static const char *skip_space(const char *text, const char *end)
@@ -325,7 +328,7 @@ static const char *skip_space(const char *text, const char *end)
 	return text;
 }
 
-/* The comma of ",}" or ",]", if the parser stopped at that bracket or just after it; else NULL. */
+/* Returns the comma in ",}" or ",]" if the parser stopped at that bracket or just after it. Otherwise returns NULL. */
 static const char *trailing_comma(const char *text, size_t length, size_t offset)
 {
 	for (size_t back = 0; back < 2 && back <= offset; back++) {
@@ -341,14 +344,14 @@ static const char *trailing_comma(const char *text, size_t length, size_t offset
 	return NULL;
 }
 
-/* at: where the parser stopped; NULL: at the start. */
+/* Sets the parse error. `at` is the position at which the parser stopped, or NULL for the start of the text. */
 static int fail(const char *text, size_t length, const char *at, struct err *err)
 {
 	size_t offset = at && at >= text && at <= text + length ? (size_t)(at - text) : 0, line = 1;
 	_cleanup_free_ char *near = NULL, *shown = NULL;
 	const char *comma = trailing_comma(text, length, offset), *quote;
 
-	/* cJSON may stop inside a character. */
+	/* cJSON may stop in the middle of a UTF-8 character, so move back to its first byte. */
 	while (offset > 0 && offset < length && ((unsigned char)text[offset] & 0xc0) == 0x80)
 		offset--;
 	near = xstrndup(text + offset, length - offset < NEAR_BYTES ? length - offset : NEAR_BYTES);
@@ -370,10 +373,10 @@ static int fail(const char *text, size_t length, const char *at, struct err *err
 }
 
 /* ------------------------------------------------------------------------------------------- digits
- * A number whose double has not all its digits also has its text, in valuestring.
+ * If a double cannot represent all digits of a number, the number's original text is also kept in valuestring.
  */
 
-/* -?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)? */
+/* Returns true if the text matches -?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)? */
 static bool is_json_number(const char *text)
 {
 	static const char digits[] = "0123456789";
@@ -425,7 +428,10 @@ static bool has_inexact(const cJSON *json)
 	return false;
 }
 
-/* The next number outside strings, and its end. cJSON has parsed the text up to end, where no NUL need be. */
+/*
+ * Returns the next number that is not inside a string, and sets *ret_end to its end. cJSON has already validated the
+ * text up to `end`, but the text need not be NUL-terminated there.
+ */
 static const char *next_number(const char *at, const char *end, const char **ret_end)
 {
 	for (; *at != '-' && (*at < '0' || *at > '9'); at++) {
@@ -440,7 +446,10 @@ static const char *next_number(const char *at, const char *end, const char **ret
 	return at;
 }
 
-/* The numbers of the tree are in the order of the text. */
+/*
+ * Stores the original digits of each inexact number. This relies on the numbers having the same order in the tree and
+ * in the text.
+ */
 static void keep_digits(cJSON *json, const char **text, const char *end)
 {
 	if (cJSON_IsNumber(json)) {
@@ -453,7 +462,10 @@ static void keep_digits(cJSON *json, const char **text, const char *end)
 		keep_digits(child, text, end);
 }
 
-/* One value; *ret_end is what follows it. NULL: it is none, and *ret_end is where it is wrong. */
+/*
+ * Parses one value, and sets *ret_end to the text that follows it. On failure, returns NULL and sets *ret_end to the
+ * position of the error.
+ */
 static cJSON *parse_value(const char *text, size_t length, const char **ret_end)
 {
 	cJSON *json = cJSON_ParseWithLengthOpts(text, length, ret_end, false);
@@ -500,7 +512,7 @@ static int compare_keys(const void *a, const void *b)
 	return left->index < right->index ? -1 : left->index > right->index;
 }
 
-/* Sorts the keys, because there may be many. */
+/* The keys are sorted to find duplicates efficiently, because an object may have many keys. */
 void json_keep_last(cJSON *object)
 {
 	size_t count = (size_t)cJSON_GetArraySize(object), i = 0;
@@ -530,7 +542,7 @@ static void keep_last_everywhere(cJSON *json)
 
 /* -------------------------------------------------------------------------------------- several values */
 
-/* Before anything is allocated: what the text has outside strings is enough to count by. */
+/* Checks the limits before any memory is allocated, by counting the commas and brackets outside strings. */
 static int check_limits(const char *text, size_t length, const struct json_limits *limits, struct err *err)
 {
 	size_t values = 1, depth = 0, line = 1;

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* How many brackets are open around each. */
+/* These constants give the number of open brackets around an item, around an item's member, and around a part. */
 enum { DEPTH_OF_ITEM = 1, DEPTH_OF_MEMBER = 2, DEPTH_OF_PART = 3 };
 
 static int fail_malformed(struct err *err)

@@ -8,21 +8,21 @@
 #include "util/str.h"
 
 enum jsonpath_kind {
-	JSONPATH_LIST,       /* "{…}": its children, each applied to the result of the one before */
-	JSONPATH_LITERAL,    /* text between the braces, "text", 5, true */
+	JSONPATH_LIST,       /* "{…}". Each child is applied to the result of the previous child. */
+	JSONPATH_LITERAL,    /* Text outside braces, or a literal such as "text", 5 or true. */
 	JSONPATH_FIELD,      /* .text */
 	JSONPATH_WILDCARD,   /* .* */
 	JSONPATH_RECURSIVE,  /* .. */
 	JSONPATH_SLICE,      /* [*], [0], [-1], [from:to:step] */
-	JSONPATH_UNION,      /* [a,b]: its children are lists, all applied to the same values */
-	JSONPATH_FILTER,     /* [?(left text right)]: two lists; text NULL: whether left exists */
-	JSONPATH_IDENTIFIER, /* range, end; others fail when they are printed */
+	JSONPATH_UNION,      /* [a,b]. The children are lists that are all applied to the same values. */
+	JSONPATH_FILTER,     /* [?(left OP right)]. `text` is OP, or NULL to test whether `left` exists. */
+	JSONPATH_IDENTIFIER, /* "range" or "end". Other identifiers cause an error during printing. */
 };
 
-/* One number of a slice. */
+/* This struct holds one of the three numbers of a slice. */
 struct jsonpath_index {
 	bool known;
-	bool derived; /* the end of [N], which is N + 1 */
+	bool derived; /* True if this is the implicit end of [N], which is N + 1. */
 	int64_t value;
 };
 
@@ -30,26 +30,26 @@ struct jsonpath_node {
 	enum jsonpath_kind kind;
 	char *text;
 	cJSON *literal;
-	struct jsonpath_index slice[3]; /* from, to, step */
+	struct jsonpath_index slice[3]; /* The start, the end and the step. */
 	struct jsonpath_node *children;
 	size_t child_count;
 };
 
 struct jsonpath {
 	char *template;
-	struct jsonpath_node root; /* a list of literals (text) and lists (braces) */
+	struct jsonpath_node root; /* Its children are literals for plain text, and lists for "{…}". */
 };
 
 /* ------------------------------------------------------------------------------ parsing a template */
 
-/* Characters that end a key or a word. */
+/* These characters end a key or an identifier. */
 #define TERMINATORS " \n.,[]$@{}"
 
 struct parser {
 	const char *at;
 	int depth;
-	bool nested;                /* a part of a template: ends at the end of the text, not at "}" */
-	struct jsonpath_node *list; /* gets the nodes */
+	bool nested;                /* True for a subexpression, which ends with the text instead of "}". */
+	struct jsonpath_node *list; /* Receives the parsed nodes. */
 };
 
 static int parse_action(struct parser *parser, struct err *err);
@@ -71,7 +71,7 @@ static void release_node(struct jsonpath_node *node)
 	cJSON_Delete(node->literal);
 }
 
-/* Parses a part of the template, such as a filter's left side, to another list. */
+/* Parses a subexpression, such as the left side of a filter, into a separate list. */
 static int parse_part(const struct parser *parser, const char *text, struct jsonpath_node *list, struct err *err)
 {
 	struct parser part = { .at = text, .depth = parser->depth + 1, .nested = true, .list = list };
@@ -92,7 +92,7 @@ static char *trimmed(const char *text, size_t length)
 	return xstrndup(text, length);
 }
 
-/* Removes the backslashes before dots. */
+/* Returns a copy of the key without backslashes, which are used to escape dots. */
 static char *unprotected(const char *text, size_t length)
 {
 	struct buf out = BUF_TEXT;
@@ -105,7 +105,10 @@ static char *unprotected(const char *text, size_t length)
 
 /* ------------------------------------------------------------------------------------------ literals */
 
-/* For \xNN or \uNNNN; text is after the letter. Returns the number of digits; 0: they are invalid. */
+/*
+ * Appends the character for a \xNN or \uNNNN escape. `text` points to the first digit. Returns the number of digits, or
+ * 0 if they are invalid.
+ */
 static size_t add_number(struct buf *out, const char *text, size_t digits)
 {
 	char number[5] = { 0 };
@@ -123,7 +126,7 @@ static size_t add_number(struct buf *out, const char *text, size_t digits)
 	return digits;
 }
 
-/* Go's escapes. */
+/* Appends the text with Go's escape sequences decoded. Returns -1 for an invalid escape sequence. */
 static int unquote(const char *text, size_t length, struct buf *out)
 {
 	static const char letters[] = "abfnrtv\\'\"", values[] = "\a\b\f\n\r\t\v\\'\"";
@@ -209,7 +212,7 @@ static void parse_word(struct parser *parser)
 
 /* --------------------------------------------------------------------------------------------- paths */
 
-/* At the first character of the key. */
+/* Parses a field name. The parser must be at the first character of the key. */
 static void parse_field(struct parser *parser)
 {
 	const char *begin = parser->at;
@@ -227,7 +230,7 @@ static void parse_field(struct parser *parser)
 	node->text = unprotected(begin, length);
 }
 
-/* At the second dot of "..". */
+/* Parses the recursive descent operator. The parser must be at the second dot of "..". */
 static int parse_recursive(struct parser *parser, struct err *err)
 {
 	const struct jsonpath_node *list = parser->list;
@@ -241,7 +244,7 @@ static int parse_recursive(struct parser *parser, struct err *err)
 	return 0;
 }
 
-/* "-3", or "". */
+/* Parses an index such as "-3". An empty string is an omitted index. */
 static bool parse_index(const char *text, struct jsonpath_index *index)
 {
 	index->known = *text != '\0';
@@ -263,7 +266,7 @@ static int parse_slice(struct parser *parser, const char *text, struct err *err)
 	return 0;
 }
 
-/* One of those between brackets: 'key', or an index. */
+/* Parses one element between brackets, which is either a quoted key or an index or slice. */
 static int parse_element(struct parser *parser, const char *text, struct err *err)
 {
 	size_t length = strlen(text);
@@ -275,7 +278,7 @@ static int parse_element(struct parser *parser, const char *text, struct err *er
 	return 0;
 }
 
-/* behind "[" */
+/* Parses a bracket expression, starting after "[". */
 static int parse_array(struct parser *parser, struct err *err)
 {
 	size_t length = strcspn(parser->at, "]\n");
@@ -300,7 +303,7 @@ static int parse_array(struct parser *parser, struct err *err)
 	return 0;
 }
 
-/* After "[?(". */
+/* Parses a filter, starting after "[?(". */
 static int parse_filter(struct parser *parser, struct err *err)
 {
 	const char *begin = parser->at;
@@ -380,7 +383,7 @@ static int parse_next(struct parser *parser, struct err *err)
 	return err_set(err, ERR_INVALID, "unrecognized character in action: U+%04X '%c'", c, c);
 }
 
-/* Reads the text between braces, and "}". */
+/* Parses the expression inside braces, and consumes the closing "}". */
 static int parse_action(struct parser *parser, struct err *err)
 {
 	while (*parser->at != '}') {
@@ -441,7 +444,7 @@ void jsonpath_free(struct jsonpath *path)
 
 /* ------------------------------------------------------------------------ applying it to an object */
 
-/* Values, borrowed from the object and from the template's literals. */
+/* This list borrows its values from the JSON object and from the template's literals. */
 struct values {
 	const cJSON **items;
 	size_t count, capacity;
@@ -451,8 +454,8 @@ struct printer {
 	const struct jsonpath_node *sections;
 	size_t section_count;
 	bool allow_missing;
-	size_t left; /* of JSONPATH_VALUES_MAX */
-	bool begins; /* the last action had a range */
+	size_t left; /* The number of values that may still be visited (JSONPATH_VALUES_MAX). */
+	bool begins; /* True if the last evaluated section started a range. */
 	struct buf *out;
 };
 
@@ -487,7 +490,7 @@ static int add_all(struct printer *printer, struct values *values, const struct 
 	return 0;
 }
 
-/* Go's name of the type. */
+/* Returns the name of the value's type, in the style of kubectl's error messages. */
 static const char *type_name(const cJSON *value)
 {
 	if (cJSON_IsObject(value))
@@ -538,7 +541,7 @@ static int walk_each(struct printer *printer,
 	return 0;
 }
 
-/* All objects and arrays that are not empty, from outside to inside. */
+/* Adds all non-empty objects and arrays in `value`, with each parent before its children. */
 static int walk_recursive(struct printer *printer, const cJSON *value, struct values *out, struct err *err)
 {
 	if ((!cJSON_IsObject(value) && !cJSON_IsArray(value)) || !value->child)
@@ -614,7 +617,10 @@ static int walk_union(struct printer *printer, const struct jsonpath_node *node,
 
 /* -------------------------------------------------------------------------------------------- filters */
 
-/* -1, 0 or 1 as left is less than right, equal or greater. */
+/*
+ * Sets *ret_order to a negative number, 0 or a positive number if `left` is less than, equal to or greater than
+ * `right`.
+ */
 static int compare(const cJSON *left, const cJSON *right, int *ret_order, bool *ret_ordered, struct err *err)
 {
 	*ret_ordered = true;
@@ -704,7 +710,7 @@ static int walk_filter(struct printer *printer, const struct jsonpath_node *node
 static int walk_identifier(struct printer *printer, const struct jsonpath_node *node, const struct values *in,
                            struct values *out, struct err *err)
 {
-	/* The end of a range never gets here. */
+	/* An "end" that matches a range is never evaluated, so this "end" has no range. */
 	if (str_equal(node->text, "end"))
 		return err_set(err, ERR_INVALID, "not in range, nothing to end");
 	if (!str_equal(node->text, "range"))
@@ -731,7 +737,7 @@ static int walk_list(struct printer *printer, const struct jsonpath_node *list, 
 	return 0;
 }
 
-/* Applies node to in, and adds the results to out, which must be empty. */
+/* Applies `node` to the values in `in`, and adds the results to `out`, which must be empty. */
 static int walk(struct printer *printer, const struct jsonpath_node *node, const struct values *in, struct values *out,
                 struct err *err)
 {
@@ -781,7 +787,10 @@ static bool has_word(const struct jsonpath_node *section, const char *word)
 	return false;
 }
 
-/* The section with the "end" of the range that begins before first; section_count: none. */
+/*
+ * Returns the index of the section with the "end" that matches the range just before section `first`. Returns
+ * section_count if there is no such section.
+ */
 static size_t find_end(const struct printer *printer, size_t first)
 {
 	size_t depth = 1;
@@ -795,7 +804,7 @@ static size_t find_end(const struct printer *printer, size_t first)
 	return printer->section_count;
 }
 
-/* Prints the sections from first to before last, for each value. */
+/* Prints the sections in the range [first, last) once for each value. */
 static int print_range(struct printer *printer, size_t first, size_t last, const struct values *in, struct err *err)
 {
 	for (size_t v = 0; v < in->count; v++) {

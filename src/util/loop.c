@@ -8,7 +8,7 @@
 #include "util/mem.h"
 
 struct watch {
-	loop_fd_fn *fn; /* NULL: not watched */
+	loop_fd_fn *fn; /* NULL if the descriptor is not watched. */
 	void *context;
 	int events;
 };
@@ -18,16 +18,16 @@ struct loop_timer {
 	loop_timer_fn *fn;
 	void *context;
 	int64_t at_ms;
-	uint64_t sequence;       /* of loop_timer_set */
-	struct loop_timer *next; /* in loop->due */
+	uint64_t sequence;       /* The value of loop->sequence when the timer was last set. */
+	struct loop_timer *next; /* The next timer in loop->due. */
 };
 
 struct loop {
-	struct watch *watches; /* by descriptor */
-	struct pollfd *polled; /* the same; fd is -1 if there is nothing to watch */
+	struct watch *watches; /* Indexed by file descriptor. */
+	struct pollfd *polled; /* Indexed by file descriptor. Unused entries have fd -1. */
 	size_t fd_capacity;
 	size_t watch_count;
-	struct loop_timer *due; /* the timers that are set, by time */
+	struct loop_timer *due; /* The active timers, sorted by time. */
 	size_t timer_count;
 	uint64_t sequence;
 	int interrupt_fd;
@@ -85,7 +85,7 @@ static void grow_table(struct loop *loop, size_t need)
 	loop->fd_capacity = capacity;
 }
 
-/* Also forgets what the last poll reported for fd. */
+/* Replaces the watch, and discards any events that the last poll reported for fd. */
 static void change_watch(struct loop *loop, int fd, struct watch watch)
 {
 	loop->watches[fd] = watch;
@@ -109,7 +109,10 @@ void loop_unwatch(struct loop *loop, int fd)
 	change_watch(loop, fd, (struct watch){ 0 });
 }
 
-/* A callback may change both tables. */
+/*
+ * Calls the callbacks of the ready descriptors. A callback may reallocate loop->watches and loop->polled, so no
+ * pointers into them are kept.
+ */
 static void dispatch(struct loop *loop)
 {
 	for (size_t fd = 0; fd < loop->fd_capacity; fd++) {
@@ -163,7 +166,10 @@ void loop_timer_free(struct loop_timer *timer)
 	free(timer);
 }
 
-/* Timers that callbacks of this round set wait for the next one, so that descriptors are not delayed. */
+/*
+ * Fires the timers that are due. Timers that these callbacks set are deferred to the next round, so that they cannot
+ * starve the descriptors.
+ */
 static void fire_timers(struct loop *loop)
 {
 	const int64_t now_ms = clock_monotonic_ms();

@@ -4,14 +4,17 @@
 
 #include "util/mem.h"
 
-/* By their first bytes. Each later first byte of a row doubles the size of the length, or of the fixed payload. */
+/*
+ * Each row describes the formats whose first byte is in the range from `first` to `last`. Within a row, each successive
+ * first byte doubles the size of the length field or of the fixed payload.
+ */
 static const struct format {
 	enum msgpack_kind kind;
 	unsigned char first, last;
-	unsigned char mask;         /* the length is in the first byte, */
-	unsigned char length_bytes; /* or follows it, */
-	unsigned char fixed;        /* or is this */
-	unsigned char type_bytes;   /* of an extension */
+	unsigned char mask;         /* The bits of the first byte that contain the length. */
+	unsigned char length_bytes; /* The size of the length field after the first byte. */
+	unsigned char fixed;        /* The size of a fixed-length payload. */
+	unsigned char type_bytes;   /* The size of an extension's type field. */
 } formats[] = {
 	{ MSGPACK_BYTES, 0xa0, 0xbf, .mask = 0x1f },
 	{ MSGPACK_INTEGER, 0x00, 0x7f, .fixed = 0 },
@@ -28,7 +31,7 @@ static const struct format {
 	{ MSGPACK_BYTES, 0xd9, 0xdb, .length_bytes = 1 },
 	{ MSGPACK_ARRAY, 0xdc, 0xdd, .length_bytes = 2 },
 	{ MSGPACK_MAP, 0xde, 0xdf, .length_bytes = 2 },
-	{ MSGPACK_OTHER, 0xe0, 0xff, .fixed = 0 }, /* negative */
+	{ MSGPACK_OTHER, 0xe0, 0xff, .fixed = 0 }, /* negative fixint */
 	{ MSGPACK_INVALID, 0x00, 0xff, .fixed = 0 },
 };
 
@@ -69,7 +72,10 @@ bool msgpack_read_head(struct msgpack value, struct msgpack_head *ret_head)
 	return true;
 }
 
-/* Moves past the head and its payload. MSGPACK_INVALID: they are not there, and rest is emptied. */
+/*
+ * Returns the next header, and advances `rest` past the header and its payload. If either is invalid or truncated, the
+ * result has the kind MSGPACK_INVALID, and `rest` is emptied.
+ */
 static struct msgpack_head take_head(struct msgpack *rest)
 {
 	struct msgpack_head head = { 0 };

@@ -10,10 +10,10 @@
 #define TAB_WIDTH 8
 
 static const struct {
-	size_t size;              /* of the member */
-	const char *value_name;   /* in the help, unless the option has its own */
-	const char *zero;         /* the default, unless the option has one */
-	const char *open, *close; /* around a default, as kubectl shows it */
+	size_t size;              /* The size of the struct member. */
+	const char *value_name;   /* The placeholder in the help, unless the option specifies its own. */
+	const char *zero;         /* The default that is shown, unless the option specifies its own. */
+	const char *open, *close; /* The delimiters that kubectl prints around a default. */
 } kinds[] = {
 	[OPTION_FLAG] = { sizeof(bool), NULL, "false", "", "" },
 	[OPTION_STRING] = { sizeof(const char *), "VALUE", "", "'", "'" },
@@ -23,11 +23,10 @@ static const struct {
 	[OPTION_LIST] = { sizeof(struct strv), "VALUE", "", "[", "]" },
 };
 
-/* The state of the parser. */
 struct parser {
 	const struct option_set *sets;
 	size_t set_count;
-	char *const *next; /* the remaining words */
+	char *const *next; /* The arguments that have not been parsed yet. */
 	struct option_words *words;
 };
 
@@ -65,7 +64,7 @@ static const struct option *find_in_sets(const struct option_set *sets, size_t s
 
 /* -------------------------------------------------------------------------------- storing values */
 
-/* "invalid argument "abc" for "-r, --replicas" flag: WHY" */
+/* Sets an error such as 'invalid argument "abc" for "-r, --replicas" flag: WHY'. */
 static int invalid(const struct option *option, const char *value, const char *why, struct err *err)
 {
 	if (option->letter)
@@ -74,7 +73,7 @@ static int invalid(const struct option *option, const char *value, const char *w
 	return err_set(err, ERR_USAGE, "invalid argument \"%s\" for \"--%s\" flag: %s", value, option->name, why);
 }
 
-/* The boolean values of Go. */
+/* Stores a boolean, and accepts the same spellings as Go's strconv.ParseBool. */
 static int store_flag(const struct option *option, const char *value, void *member, struct err *err)
 {
 	static const char *const yes[] = { "true", "True", "TRUE", "t", "T", "1", NULL };
@@ -106,7 +105,7 @@ static int store_int(const struct option *option, const char *value, int64_t *me
 	return 0;
 }
 
-/* The error of the table: text, with the value instead of '$'. */
+/* Sets the error from the option's wrong_choice text, in which '$' is replaced with the value. */
 static int wrong_choice(const char *text, const char *value, struct err *err)
 {
 	const char *mark = strchr(text, '$');
@@ -187,7 +186,7 @@ static const char *bare_text(const struct option *option)
 	return option->kind == OPTION_FLAG ? "true" : option->bare_text;
 }
 
-/* word: the text after "--" */
+/* Parses a long option. `word` is the text after "--". */
 static int parse_long(struct parser *parser, const char *word, struct err *err)
 {
 	size_t length = strcspn(word, "=");
@@ -212,7 +211,7 @@ static int parse_long(struct parser *parser, const char *word, struct err *err)
 	return option_give(option, target, value, parser->words, err);
 }
 
-/* Parses one letter, and its value if it has one. *ret_rest: the letters after it. */
+/* Parses one short option, and its value if it has one. Sets *ret_rest to the remaining letters. */
 static int parse_letter(struct parser *parser, const char *letters, const char **ret_rest, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(letters, 0);
@@ -256,7 +255,10 @@ static int parse_option(struct parser *parser, const char *word, struct err *err
 	return 0;
 }
 
-/* As in kubectl, errors of the flag parser begin with "Error", those of a value with "error". */
+/*
+ * Parses one argument. As in kubectl, errors from the flag parser begin with "Error", whereas some errors about a value
+ * begin with "error".
+ */
 static int parse_word(struct parser *parser, const char *word, struct err *err)
 {
 	if (!is_option(word)) {

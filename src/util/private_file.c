@@ -27,7 +27,7 @@ static int fail_as_existing(const struct private_file *file, struct err *err)
 
 /* -------------------------------------------------------------------------------------------- open */
 
-/* The directory of path; its name there goes to file. */
+/* Opens the directory that contains `path`, and stores the last path component in file->name. */
 static int open_directory(struct private_file *file, const char *path, struct err *err)
 {
 	const char *slash = strrchr(path, '/');
@@ -106,7 +106,10 @@ int private_file_restart(struct private_file *file, struct err *err)
 
 /* -------------------------------------------------------------------------------------------- keep */
 
-/* A write that succeeded may still fail later (network file systems, full disks): fsync and close report that. */
+/*
+ * Syncs and closes the file. A write that appeared to succeed may still fail later, for example on a network file
+ * system or a full disk, and fsync and close report such failures.
+ */
 static int flush(struct private_file *file, struct err *err)
 {
 	int fd = file->fd;
@@ -119,7 +122,10 @@ static int flush(struct private_file *file, struct err *err)
 	return 0;
 }
 
-/* Without hard links: an empty file reserves the name first, so that no other file is replaced. */
+/*
+ * Renames the file on a file system without hard links. An empty file reserves the name first, so that no existing file
+ * is replaced.
+ */
 static int rename_without_links(struct private_file *file, struct err *err)
 {
 	int fd = openat(file->directory, file->name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -145,7 +151,9 @@ static int replace(struct private_file *file, struct err *err)
 	return 0;
 }
 
-/* A link, unlike a rename, does not replace an existing file. */
+/*
+ * Gives the file its final name. A hard link is preferred because, unlike a rename, it never replaces an existing file.
+ */
 static int give_name(struct private_file *file, struct err *err)
 {
 	if (file->replaces)
@@ -162,7 +170,7 @@ int private_file_commit(struct private_file *file, struct err *err)
 	if (file->beside)
 		unlinkat(file->directory, file->beside, 0);
 	replace_string(&file->beside, NULL);
-	(void)fsync(file->directory); /* if possible, the name survives a crash, too */
+	(void)fsync(file->directory); /* Try to make the new name survive a crash. */
 	return 0;
 }
 

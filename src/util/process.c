@@ -16,12 +16,15 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Interval of waitpid between the end of standard output and the end of the process. */
+/*
+ * After the child's standard output is closed, waitpid is polled at an interval that grows from REAP_DELAY_MS to about
+ * REAP_DELAY_MAX_MS.
+ */
 #define REAP_DELAY_MS     2
 #define REAP_DELAY_MAX_MS 100
 #define GRACE_STEP_MS     10
 #define READ_SIZE         4096
-/* Maximum length of a program's path in a message. */
+/* This is the maximum length of a program's path in a message. */
 #define SHOWN_MAX ((size_t)200)
 
 #ifdef __APPLE__
@@ -32,8 +35,8 @@ struct process {
 	struct loop *loop;
 	process_done *done;
 	void *context;
-	pid_t pid; /* -1: it has ended */
-	int fd;    /* its standard output; -1: closed */
+	pid_t pid; /* -1 after the process has exited. */
+	int fd;    /* The pipe for the child's standard output, or -1 if it is closed. */
 	struct buf output;
 	bool is_too_large;
 	struct loop_timer *timer;
@@ -59,7 +62,7 @@ static bool is_replaced(const char *variable, const char *const *replacements)
 	return false;
 }
 
-/* The last of several variables with the same name counts, as in Go. */
+/* Builds the child's environment. As in Go, if a variable is set several times, the last value wins. */
 static void make_environment(const char *const *ours, struct strv *environment)
 {
 	for (char **variable = environ; *variable; variable++)
@@ -85,7 +88,10 @@ static bool is_program(const char *path)
 	return file_exists(path) && access(path, X_OK) == 0;
 }
 
-/* With a relative directory ("." or ""), a user who can write to the current directory could choose the program. */
+/*
+ * Programs in a relative directory of PATH ("." or "") are refused, because anyone who can write to the current
+ * directory could substitute the program.
+ */
 int process_find(const char *name, char **ret_path, struct err *err)
 {
 	_cleanup_strv_ struct strv directories = STRV_INIT;
@@ -116,7 +122,7 @@ int process_find(const char *name, char **ret_path, struct err *err)
 	return unusable ? err_set(err, ERR_NOT_FOUND, "%s is not executable", unusable) : fail_by_errno(ENOENT, err);
 }
 
-/* Returns an error number, or 0. */
+/* Starts the child process. Returns 0 or an errno value. */
 static int spawn(const char *program, const struct process_options *options, int output_fd, pid_t *ret_pid)
 {
 	_cleanup_(strv_release_secret) struct strv environment = STRV_INIT;
@@ -173,7 +179,10 @@ static void finish(struct process *process, int status)
 	process->done(process->context, &end);
 }
 
-/* The pipe is closed: the process ends now or soon, or with shares_output it never had the pipe. */
+/*
+ * Polls for the child's exit after the pipe is closed. The child usually exits soon afterwards. With shares_output, the
+ * child never had the pipe, so polling may continue for longer.
+ */
 static void reap(void *context)
 {
 	struct process *process = context;

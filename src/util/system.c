@@ -58,6 +58,6 @@ clockid_t system_steady_clock(void)
 #ifdef CLOCK_BOOTTIME
 	return CLOCK_BOOTTIME;
 #else
-	return CLOCK_MONOTONIC; /* on macOS it includes the time when the machine sleeps */
+	return CLOCK_MONOTONIC; /* On macOS, this clock keeps running during suspend. */
 #endif
 }

@@ -6,11 +6,11 @@
 #include "util/str.h"
 
 #define COLUMN_GAP 3
-/* Maximum size of a cell; a name in Kubernetes has up to 253 characters. */
+/* This is the maximum size of a cell, in bytes. A Kubernetes name has at most 253 characters. */
 #define CELL_MAX ((size_t)512)
 
 struct cell {
-	char *text; /* visible */
+	char *text; /* Already escaped by str_visible. */
 	enum term_style style;
 };
 
@@ -18,7 +18,7 @@ struct table {
 	const struct table_column *columns;
 	size_t column_count;
 	bool wide;
-	struct cell *cells; /* row by row */
+	struct cell *cells; /* The cells, row by row. */
 	size_t cell_count;
 };
 
@@ -74,7 +74,7 @@ size_t table_row_count(const struct table *table)
 
 /* --------------------------------------------------------------------------------------- widths */
 
-/* A column on the screen. */
+/* This struct holds the computed layout of one column. */
 struct layout {
 	bool shown;
 	size_t width;
@@ -115,7 +115,7 @@ static size_t total_width(const struct layout *layout, size_t count)
 	return total + (shown > 1 ? (shown - 1) * COLUMN_GAP : 0);
 }
 
-/* The column to leave out next; column_count: none. */
+/* Returns the index of the next column to omit, or column_count if no column can be omitted. */
 static size_t least_important(const struct table *table, const struct layout *layout)
 {
 	size_t found = table->column_count;
@@ -147,7 +147,7 @@ static void fit_layout(const struct table *table, size_t width, struct layout *l
 		if (total_width(layout, table->column_count) > width)
 			layout[index].shown = false;
 	}
-	/* Now only columns that are always shown: shortened from right to left. */
+	/* If the table is still too wide, only mandatory columns remain. Truncate them from right to left. */
 	for (size_t i = table->column_count; i-- > 0;) {
 		total = total_width(layout, table->column_count);
 		if (layout[i].shown && total > width)
@@ -157,12 +157,15 @@ static void fit_layout(const struct table *table, size_t width, struct layout *l
 
 /* -------------------------------------------------------------------------------------- printing */
 
-/* Spaces are added only before text, so that none are at the end of a line. */
+/*
+ * This struct tracks the line that is being printed. Padding is added only before text, so that lines have no trailing
+ * spaces.
+ */
 struct line {
 	struct buf *out;
 	const struct term *term;
-	size_t column; /* end of the text */
-	size_t wanted; /* start of the next cell */
+	size_t column; /* The screen column at which the printed text ends. */
+	size_t wanted; /* The screen column at which the next cell starts. */
 };
 
 static void add_cell(struct line *line, const char *content, enum term_style style, size_t width)

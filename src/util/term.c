@@ -9,7 +9,7 @@
 #define WIDTH_WHEN_UNKNOWN 80
 #define WIDTH_MAX          10000
 
-/* "C.UTF-8", "de_DE.utf8@euro", "UTF-8" */
+/* Returns true if the locale uses UTF-8, such as "C.UTF-8", "de_DE.utf8@euro" or "UTF-8". */
 static bool is_utf8_locale(const struct term_inputs *inputs)
 {
 	const char *locale = !str_is_empty(inputs->lc_all)     ? inputs->lc_all
@@ -95,7 +95,10 @@ struct range {
 	uint32_t first, last;
 };
 
-/* Code points without a width: combining marks, joiners, variation selectors. Ascending. */
+/*
+ * These code points have zero width: combining marks, joiners and variation selectors. The ranges must be in ascending
+ * order.
+ */
 static const struct range zero_width[] = {
 	{ 0x00ad, 0x00ad }, { 0x0300, 0x036f }, { 0x0483, 0x0489 },   { 0x0591, 0x05bd },   { 0x05bf, 0x05bf },
 	{ 0x05c1, 0x05c2 }, { 0x05c4, 0x05c5 }, { 0x05c7, 0x05c7 },   { 0x0610, 0x061a },   { 0x064b, 0x065f },
@@ -106,7 +109,10 @@ static const struct range zero_width[] = {
 	{ 0xfe20, 0xfe2f }, { 0xfeff, 0xfeff }, { 0x1f3fb, 0x1f3ff }, { 0xe0001, 0xe007f }, { 0xe0100, 0xe01ef },
 };
 
-/* Code points with a width of two columns: East Asian wide and full-width forms, emoji. Ascending. */
+/*
+ * These code points are two columns wide: East Asian wide and full-width forms, and emoji. The ranges must be in
+ * ascending order.
+ */
 static const struct range double_width[] = {
 	{ 0x1100, 0x115f },   { 0x231a, 0x231b },   { 0x2329, 0x232a },   { 0x23e9, 0x23ec },   { 0x23f0, 0x23f0 },
 	{ 0x23f3, 0x23f3 },   { 0x25fd, 0x25fe },   { 0x2614, 0x2615 },   { 0x2648, 0x2653 },   { 0x267f, 0x267f },
@@ -138,8 +144,8 @@ static bool in_ranges(const struct range *ranges, size_t count, uint32_t point)
 }
 
 /*
- * Returns the length of the character at text, and its code point. The text is UTF-8 (str_visible); an invalid byte
- * counts as one character.
+ * Decodes the first character of the text into *ret_point, and returns its length in bytes. The text is expected to be
+ * UTF-8 (str_visible). An invalid byte is treated as one character.
  */
 static size_t next_point(const char *text, uint32_t *ret_point)
 {
@@ -158,7 +164,7 @@ static size_t next_point(const char *text, uint32_t *ret_point)
 	return length;
 }
 
-/* The length of the escape sequence of term_style at text; 0: none. */
+/* Returns the length of the term_style escape sequence at the start of the text, or 0 if there is none. */
 static size_t escape_length(const char *text)
 {
 	size_t digits;
@@ -169,7 +175,7 @@ static size_t escape_length(const char *text)
 	return text[2 + digits] == 'm' ? digits + 3 : 0;
 }
 
-/* The length of the next character or escape sequence, and its width. */
+/* Returns the length in bytes of the next character or escape sequence, and sets *ret_width to its width in columns. */
 static size_t next_sign(const char *text, size_t *ret_width)
 {
 	size_t length = escape_length(text);
@@ -211,7 +217,7 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
 			if (width > 0)
 				buf_adds(out, ellipsis);
 		}
-		/* After the cut only escape sequences are added, so that the style ends. */
+		/* After the truncation point, copy only escape sequences, so that styles are still reset. */
 		if (!full || escape_length(text))
 			buf_addn(out, text, length);
 		room -= full ? 0 : sign_width;
@@ -219,7 +225,7 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
 	}
 }
 
-/* Adds one line of length bytes, with its indentation. */
+/* Appends one input line of `length` bytes, wrapping it as needed. The line's leading spaces are kept. */
 static void add_wrapped_line(struct buf *out, const char *line, size_t length, size_t width, const char *indent)
 {
 	const char *end = line + length;

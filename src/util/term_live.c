@@ -1,17 +1,17 @@
-/* Lines that are redrawn in place. */
+/* This file implements the live block, a group of lines that is redrawn in place. */
 #include "util/term.h"
 
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-/* The last line of a block that is higher than the window. */
+/* This text replaces the end of a block that is taller than the window. */
 #define MORE_LINES "... (%zu more lines)"
 
-/* Before the rest of a long line. */
+/* This is the indentation of the continuation lines of a wrapped line. */
 #define WRAP_INDENT "    "
 
-/* The lines to draw, with their widths. */
+/* This struct collects the lines to draw and their widths. */
 struct drawing {
 	struct buf text;
 	size_t *widths;
@@ -41,7 +41,10 @@ void term_live_refresh(struct term_live *live)
 		live->term.rows = (size_t)rows;
 }
 
-/* The number of screen rows of the block. A narrower window has broken its longer lines. */
+/*
+ * Returns the number of screen rows that the block occupies. If the window has become narrower, the terminal has
+ * wrapped the longer lines onto additional rows.
+ */
 static size_t rows_on_screen(const struct term_live *live)
 {
 	size_t rows = 0, limit = live->term.rows > 0 ? live->term.rows - 1 : SIZE_MAX;
@@ -54,7 +57,7 @@ static size_t rows_on_screen(const struct term_live *live)
 	return rows < limit ? rows : limit;
 }
 
-/* Moves to the first column of the block's first line. */
+/* Appends the escape sequence that moves the cursor to the start of the block. */
 static void add_home(struct buf *out, const struct term_live *live)
 {
 	size_t rows = rows_on_screen(live);
@@ -69,12 +72,12 @@ static void add_line(struct drawing *drawing, const struct term_live *live, cons
 	size_t width = term_text_width(line);
 
 	term_add_cut(&drawing->text, &live->term, line, live->term.width);
-	/* After a full line some terminals would clear its last column. */
+	/* Do not erase after a full-width line, because some terminals would erase its last column. */
 	buf_adds(&drawing->text, width < live->term.width ? "\033[K\r\n" : "\r\n");
 	*ARRAY_PUSH(drawing->widths, drawing->count) = width < live->term.width ? width : live->term.width;
 }
 
-/* Converts lines to the terminal's characters, and wraps long ones. A new string. */
+/* Returns a copy of the text that uses only characters that the terminal supports, with long lines wrapped. */
 static char *fitted(const struct term_live *live, const char *text)
 {
 	_cleanup_free_ char *shown = term_text(&live->term, text);
@@ -100,7 +103,7 @@ static size_t count_lines(const char *block)
 static void add_block(struct drawing *drawing, const struct term_live *live, const char *block)
 {
 	size_t lines = count_lines(block);
-	/* The window also has the cursor's line below the block. */
+	/* One row is reserved for the cursor below the block. */
 	size_t limit = live->term.rows > 2 ? live->term.rows - 1 : SIZE_MAX;
 	size_t kept = lines <= limit ? lines : limit - 1;
 
@@ -116,7 +119,7 @@ static void add_block(struct drawing *drawing, const struct term_live *live, con
 	}
 }
 
-/* Adds a line that remains on the screen. */
+/* Adds a permanent line, which is not redrawn. */
 static void add_log(struct drawing *drawing, const struct term_live *live, const char *line)
 {
 	_cleanup_free_ char *text = fitted(live, line);
@@ -129,14 +132,14 @@ static void add_log(struct drawing *drawing, const struct term_live *live, const
 	}
 }
 
-/* Draws a line that remains (or NULL), then the block. */
+/* Draws the permanent line log_line, unless it is NULL, followed by the block. */
 static void draw(struct term_live *live, const char *log_line, const char *block)
 {
 	struct drawing drawing = { .text = BUF_TEXT };
 	_cleanup_free_ char *text = fitted(live, block);
 
 	add_home(&drawing.text, live);
-	/* After a resize erase the lines first: the terminal has broken the long ones. */
+	/* After a resize, erase the old block first, because the terminal may have rewrapped its long lines. */
 	if (live->line_count > 0 && live->drawn_width != live->term.width)
 		buf_adds(&drawing.text, "\033[J");
 	if (log_line)
@@ -152,7 +155,7 @@ static void draw(struct term_live *live, const char *log_line, const char *block
 	buf_release(&drawing.text);
 }
 
-/* Prints one line if there is no terminal. */
+/* Prints one timestamped line, for output that cannot be redrawn. */
 static void print_line(struct term_live *live, const char *timestamp, const char *line)
 {
 	_cleanup_free_ char *text = term_text(&live->term, line);

@@ -28,7 +28,7 @@ static const char *const false_words[] = { "n",     "N",     "no",  "No",  "NO",
 static const char *const unsayable_words[] = { ".inf",  ".Inf",  ".INF", "+.inf", "+.Inf", "+.INF", "-.inf",
 	                                       "-.Inf", "-.INF", ".nan", ".NaN",  ".NAN",  NULL };
 
-/* Removes underscores between digits. */
+/* Returns a copy of the text without underscores, which YAML allows between digits. */
 static char *without_underscores(const char *text)
 {
 	char *copy = xstrdup(text), *to = copy;
@@ -40,7 +40,10 @@ static char *without_underscores(const char *text)
 	return copy;
 }
 
-/* The base of 0x1f, 0b11, 0o17 and 017, after the sign; skips the prefix. */
+/*
+ * Returns the base of an integer such as 0x1f, 0b11, 0o17 or 017, and advances *digits past a two-character prefix. The
+ * sign must already be skipped.
+ */
 static int base_of(const char **digits)
 {
 	static const struct {
@@ -79,7 +82,7 @@ static bool is_integer(const char *text, double *ret_value)
 	return true;
 }
 
-/* [-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)? */
+/* Returns true if the text matches [-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)? */
 static bool looks_like_float(const char *text)
 {
 	static const char decimal[] = "0123456789";
@@ -140,10 +143,13 @@ cJSON *yaml_plain(const char *text)
 
 /* -------------------------------------------------------------------------- reading libyaml's events */
 
-#define SHOWN_BYTES ((size_t)60) /* maximum length of a key or tag in an error */
+#define SHOWN_BYTES ((size_t)60) /* The maximum length of a key or tag in an error. */
 #define TAG_PREFIX  "tag:yaml.org,2002:"
 
-/* node is NULL until it is complete: an alias inside it would contain itself. */
+/*
+ * `node` is NULL until the anchored node has been read completely. This detects an alias inside the node, which would
+ * make the node contain itself.
+ */
 struct anchor {
 	char *name;
 	const cJSON *node;
@@ -154,10 +160,10 @@ struct reader {
 	const char *text;
 	size_t length;
 	size_t nodes;
-	size_t repeated; /* bytes of text that aliases have repeated */
+	size_t repeated; /* The total number of bytes that aliases have copied. */
 	struct anchor *anchors;
 	size_t anchor_count;
-	bool refuses_twice; /* a key that a mapping has twice */
+	bool refuses_twice; /* If true, a duplicate key in a mapping is an error. */
 	struct err *err;
 };
 
@@ -179,7 +185,10 @@ static size_t count_lines(const char *text, size_t length)
 	return lines;
 }
 
-/* A tab cannot indent in YAML; editors show it as spaces. */
+/*
+ * Returns a hint if the line with the error is indented with a tab, and "" otherwise. YAML forbids tabs for
+ * indentation, but they look like spaces in an editor.
+ */
 static const char *explain(const struct reader *reader)
 {
 	const char *at = reader->text, *end = at + reader->length;
@@ -195,7 +204,10 @@ static const char *explain(const struct reader *reader)
 	return at && at < end && *at == '\t' ? " (there is a tab: indent with spaces)" : "";
 }
 
-/* The parser's error. Its lines count from 0; kubectl shows the line before for all errors except the scanner's. */
+/*
+ * Converts libyaml's error. libyaml counts lines from 0. To match kubectl, the number is converted to a 1-based line
+ * for scanner errors, whereas parser errors report the preceding line.
+ */
 static int fail_parser(struct reader *reader)
 {
 	const yaml_parser_t *parser = &reader->parser;
@@ -237,7 +249,7 @@ static int count_nodes(struct reader *reader, const yaml_mark_t *mark, size_t mo
 
 /* ---------------------------------------------------------------------------------------- anchors */
 
-/* Adds the anchor before its node is read. Returns its index. */
+/* Registers an anchor before its node is read, and stores the anchor's index in *ret_index. */
 static int add_anchor(struct reader *reader, const yaml_char_t *name, const yaml_mark_t *mark, size_t *ret_index)
 {
 	if (reader->anchor_count == YAML_ANCHORS_MAX)
@@ -255,14 +267,17 @@ static void clear_anchors(struct reader *reader)
 	reader->anchor_count = 0;
 }
 
-/* What an alias repeats. */
+/* This struct holds the size of the tree that an alias copies. */
 struct size {
 	size_t values;
 	size_t depth;
-	size_t bytes; /* of keys and strings */
+	size_t bytes; /* The total length of the keys and strings. */
 };
 
-/* Adds a tree at this depth, which is at most YAML_DEPTH_MAX. */
+/*
+ * Adds the size of a tree that starts at the given depth. The recursion is bounded, because a tree is at most
+ * YAML_DEPTH_MAX levels deep.
+ */
 static void measure(const cJSON *node, size_t depth, struct size *size)
 {
 	size->values++;
@@ -298,7 +313,7 @@ static int read_alias(struct reader *reader, const yaml_event_t *event, size_t d
 
 /* ---------------------------------------------------------------------------------------- scalars */
 
-/* Whether the value has the type of its tag. */
+/* Returns true if the value has the type that its tag specifies. */
 static bool fits_tag(const cJSON *value, const char *type)
 {
 	if (str_equal(type, "int") || str_equal(type, "float"))
@@ -335,7 +350,7 @@ static int read_scalar(struct reader *reader, const yaml_event_t *event, cJSON *
 
 /* ------------------------------------------------------------------------------------- collections */
 
-/* Keys in JSON are strings: other scalars become their text. */
+/* Reads a mapping key. JSON keys must be strings, so other scalars are converted to text. */
 static int read_key(struct reader *reader, const yaml_event_t *event, char **ret_key)
 {
 	_cleanup_json_ cJSON *value = NULL;
@@ -356,14 +371,19 @@ static bool is_merge_key(const yaml_event_t *event)
 	       str_equal((const char *)event->data.scalar.value, "<<");
 }
 
-/* Puts the pairs of source before those of map: of equal keys the last counts. */
+/*
+ * Moves the pairs of `source` to the front of `map`. For duplicate keys, the last value wins, so the existing pairs
+ * take precedence.
+ */
 static void put_first(cJSON *map, cJSON *source)
 {
 	while (source->child)
 		cJSON_InsertItemInArray(map, 0, cJSON_DetachItemViaPointer(source, source->child->prev));
 }
 
-/* The value after "<<" is a mapping, or a list of them, of which the first counts. */
+/*
+ * Applies a "<<" merge key. The value is a mapping or a list of mappings. In a list, earlier mappings take precedence.
+ */
 static int merge(struct reader *reader, const yaml_event_t *key_event, cJSON *map, cJSON *value)
 {
 	cJSON *item;
@@ -382,7 +402,7 @@ static int merge(struct reader *reader, const yaml_event_t *key_event, cJSON *ma
 	return 0;
 }
 
-/* lines has the keys of the mapping so far, each with its line. */
+/* Fails if the key has already appeared in this mapping. `lines` maps each earlier key to its line number. */
 static int check_once(struct reader *reader, const char *key, const yaml_mark_t *mark, cJSON *lines)
 {
 	const cJSON *first = json_get(lines, key);
@@ -415,7 +435,7 @@ static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON
 	return 0;
 }
 
-/* As in kubectl, the last of several equal keys counts. */
+/* Reads a mapping. As in kubectl, the last value of a duplicate key wins. */
 static int read_mapping(struct reader *reader, cJSON *map, size_t depth)
 {
 	_cleanup_json_ cJSON *lines = reader->refuses_twice ? cJSON_CreateObject() : NULL;
@@ -493,7 +513,7 @@ static int read_node(struct reader *reader, yaml_event_t *event, size_t depth, c
 
 /* --------------------------------------------------------------------------------------- documents */
 
-/* For kubectl an empty document is none, and `null` neither. */
+/* Reads one document and appends it to `documents`. As in kubectl, empty documents and `null` documents are skipped. */
 static int read_document(struct reader *reader, cJSON *documents)
 {
 	_cleanup_event_ yaml_event_t first = { 0 }, last = { 0 };
@@ -502,7 +522,7 @@ static int read_document(struct reader *reader, cJSON *documents)
 	if (next_event(reader, &first) < 0 || read_node(reader, &first, 1, &document) < 0)
 		return -1;
 	clear_anchors(reader);
-	/* Its end: what follows may not belong to a document. */
+	/* Read the document's end event, which fails if the document is followed by invalid content. */
 	if (next_event(reader, &last) < 0)
 		return -1;
 	if (!cJSON_IsNull(document))
@@ -534,8 +554,9 @@ static int read_documents(struct reader *reader, cJSON *documents, size_t max_do
 }
 
 /*
- * kubectl reads a text that begins with "{" as JSON values, one after the other. Otherwise, as for {a: b}, it is YAML,
- * which has no pairs of surrogates and no documents without "---". False: it is YAML.
+ * Tries to parse the text as a sequence of JSON values, as kubectl does if the text begins with "{". Returns false if
+ * the text must be parsed as YAML instead, for example {a: b}. JSON needs its own parser, because YAML supports neither
+ * surrogate pairs nor multiple documents without "---".
  */
 static bool parse_json(const char *text, size_t length, size_t max_documents, cJSON **ret_documents, struct err *err)
 {
@@ -582,7 +603,7 @@ static int parse(const char *text, size_t length, size_t max_documents, cJSON **
 	return read_text(&reader, max_documents, ret_documents);
 }
 
-/* JSON is read as YAML here, since only libyaml knows the lines. */
+/* JSON is also parsed as YAML here, because only libyaml reports line numbers. */
 int yaml_check_keys(const char *text, size_t length, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -594,7 +615,10 @@ int yaml_check_keys(const char *text, size_t length, struct err *err)
 	return 0;
 }
 
-/* path is what is left of it below node. Each call takes a part, so aliases cannot make this endless. */
+/*
+ * Returns the line number of `path` relative to `node`, or 0. Each recursive call consumes part of the path, so aliases
+ * cannot cause an endless recursion.
+ */
 static size_t line_below(yaml_document_t *document, const yaml_node_t *node, const char *path)
 {
 	if (node->type == YAML_SEQUENCE_NODE && *path == '[') {
@@ -670,7 +694,7 @@ static int write_bytes(void *context, unsigned char *bytes, size_t count)
 	return buf_add(context, bytes, count) == 0;
 }
 
-/* The events and texts are valid, so this fails only without memory. */
+/* Emits an event. The events and texts are always valid, so this can fail only if memory runs out. */
 static void emit(yaml_emitter_t *emitter, yaml_event_t *event, int made)
 {
 	if (!made || !yaml_emitter_emit(emitter, event))
@@ -687,7 +711,7 @@ static void emit_scalar(yaml_emitter_t *emitter, const char *text, yaml_scalar_s
 	                                  style));
 }
 
-/* "190:20:30" is a number in base 60 for some YAML 1.1 readers. */
+/* Returns true for text such as "190:20:30", which some YAML 1.1 parsers read as a base-60 number. */
 static bool is_base_60(const char *text)
 {
 	static const char digits[] = "0123456789_";
@@ -708,7 +732,7 @@ static bool is_base_60(const char *text)
 	return has_colon && (!*text || (*text == '.' && !text[1 + strspn(text + 1, digits)]));
 }
 
-/* "2024-05-01", alone or with a time. */
+/* Returns true for a date such as "2024-05-01", with or without a time. */
 static bool is_date(const char *text)
 {
 	int year, month, day, used = 0;
@@ -718,14 +742,17 @@ static bool is_date(const char *text)
 	return !text[used] || strchr("Tt \t", text[used]);
 }
 
-/* Line breaks other than "\n", and a byte order mark, which only double-quoted text keeps. */
+/*
+ * Returns true if the text contains a byte order mark or a line break other than "\n". Only a double-quoted scalar
+ * preserves these characters.
+ */
 static bool has_odd_breaks(const char *text)
 {
 	return strpbrk(text, "\r") || strstr(text, "\xc2\x85") || strstr(text, "\xe2\x80\xa8") ||
 	       strstr(text, "\xe2\x80\xa9") || strstr(text, "\xef\xbb\xbf");
 }
 
-/* libyaml uses quotes itself if the text needs them. */
+/* Chooses the scalar style for a string. If the plain style is not valid for the text, libyaml adds quotes itself. */
 static yaml_scalar_style_t style_of(const char *text)
 {
 	_cleanup_json_ cJSON *meaning = yaml_plain(text);
@@ -739,19 +766,22 @@ static yaml_scalar_style_t style_of(const char *text)
 	return YAML_PLAIN_SCALAR_STYLE;
 }
 
-/* A plain << would be a merge key. */
+/* Emits a mapping key. "<<" is quoted, because it would otherwise be a merge key. */
 static void emit_key(yaml_emitter_t *emitter, const char *text)
 {
 	emit_scalar(emitter, text, str_equal(text, "<<") ? YAML_DOUBLE_QUOTED_SCALAR_STYLE : style_of(text));
 }
 
-/* Integers have no exponent, others as few digits as give the same number again. */
+/*
+ * Emits a number. Integers are written without an exponent. Other numbers use the fewest digits that preserve their
+ * value.
+ */
 static void emit_number(yaml_emitter_t *emitter, const cJSON *json)
 {
 	double number = json->valuedouble;
 	char text[64];
 
-	if (json->valuestring && isfinite(number)) { /* json_number */
+	if (json->valuestring && isfinite(number)) { /* The number has its exact digits (json_number). */
 		emit_scalar(emitter, json->valuestring, YAML_PLAIN_SCALAR_STYLE);
 		return;
 	}
