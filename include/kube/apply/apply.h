@@ -28,8 +28,8 @@ struct apply_object {
 	bool create_only; /* If true, an existing object is never modified. */
 	bool must_be_new; /* With create_only: fail if another run created the object after apply_read. */
 	/*
-	 * True if json is a partial object from a file. The omitted fields are kept, even if the same manager applied
-	 * them earlier.
+	 * is_part is true if json is a partial object from a file. The omitted fields are kept, even if the same
+	 * manager applied them earlier.
 	 */
 	bool is_part;
 	bool takes_strategy; /* True for a StatefulSet whose updateStrategy is taken over from other managers. */

@@ -17,7 +17,7 @@ enum kube_admission {
 	KUBE_ADMISSION_UNKNOWN,    /* The user is not allowed to create pods, or the request failed. */
 	KUBE_ADMISSION_NO_ACCOUNT, /* The pod's ServiceAccount does not exist. */
 	KUBE_ADMISSION_NO_ROOM,    /* The pod would exceed a ResourceQuota. */
-	/* Rejected by Pod Security, a LimitRange, a policy, a webhook, or a quota that requires limits. */
+	/* Pod Security, a LimitRange, a policy, a webhook, or a quota that requires limits rejected the pod. */
 	KUBE_ADMISSION_REFUSED,
 };
 

@@ -61,7 +61,7 @@ struct kube_call {
 
 	/* The client sets these fields. */
 	long http_status;          /* 0 if there was no response. */
-	int64_t answered_at;       /* The API server's time of the response, in seconds since 1970. 0 if unknown. */
+	int64_t answered_at;       /* The response's Date header in seconds since 1970, or 0 if unknown. */
 	cJSON *json;               /* The decoded body of a 2xx response, or NULL if the body was empty. */
 	struct err err;            /* Empty if the call succeeded. */
 	size_t retries;            /* The number of times that the request was retried. */

@@ -36,7 +36,7 @@ CURL *kube_transport_easy(struct kube_transport *transport);
 /*
  * kube_transport_headers appends the headers for one request to *list: Authorization (only over HTTPS), Impersonate-…,
  * User-Agent, Kubectl-Command and Kubectl-Session. It appends at most KUBE_TRANSPORT_HEADERS_MAX headers, and rereads
- * the token file if it was last read a minute ago. The list contains secrets, so the caller must free it with
+ * the token file if the last read was at least a minute ago. The list contains secrets, so the caller must free it with
  * kube_transport_headers_free.
  */
 #define KUBE_TRANSPORT_HEADERS_MAX (IMPERSONATION_MAX + 16)
@@ -47,8 +47,7 @@ void kube_transport_headers_free(struct curl_slist *list);
 /* Returns true if the configuration impersonates another user. */
 bool kube_transport_impersonates(const struct kube_transport *transport);
 
-/*
- * ----------------------------------------------------------------------------- credential plugins
+/* ----------------------------------------------------------------------------- credential plugins
  * If config->exec is set, a credential plugin provides the credentials. It runs when the first request needs
  * credentials, and one run serves all waiting requests. It runs again when the credentials expire or the server
  * responds with 401. Credentials that were already expired on arrival are replaced only after a 401. Because the user

@@ -11,7 +11,7 @@
 #define UNREACHABLE "failed calling webhook \""
 #define DENIED      "admission webhook \""
 
-/* The name of a webhook is a DNS name. */
+/* A webhook's name is a DNS name, which limits its length. */
 enum { NAME_MAX_BYTES = 253 };
 
 struct kube_webhook_rejection kube_webhook_rejection_of(const char *message)

@@ -21,8 +21,7 @@
 /* This is the maximum number of bytes that are examined in a body that is not a Status. */
 #define BODY_READ ((size_t)64 * 1024)
 
-/*
- * ---------------------------------------------------------------------------------------- by status
+/* ---------------------------------------------------------------------------------------- by status
  * These messages follow apimachinery's NewGenericServerResponse, and are used for bodies that are not a Status.
  */
 struct meaning {

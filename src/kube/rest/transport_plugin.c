@@ -16,7 +16,7 @@
 
 /* ------------------------------------------------------------------------------------------ wording */
 
-/* Adds kubectl's label to err. */
+/* Prefixes the error with kubectl's text for a failure to get credentials. Returns -1. */
 static int label(struct err *err)
 {
 	err_wrap(err, "getting credentials");

@@ -74,7 +74,7 @@ static void link_free(struct link *link)
 	link_close(link);
 }
 
-/* Closes the link, and reports err. */
+/* Closes the connection, and reports err to the on_failure callback. */
 static void link_fail(struct link *link, struct err *err)
 {
 	struct kube_local_port *forward = link->forward;

@@ -122,7 +122,7 @@ void lane_watch(struct lane *lane);
 
 /* ---------------------------------------------------------------------------------------- request */
 
-/* Starts the request on an idle lane. */
+/* Starts the request on an idle lane (a connection to the pod). */
 void tunnel_request_begin(struct tunnel_request *request, struct lane *lane);
 
 /* Stops the request, and detaches it from its lane. */
