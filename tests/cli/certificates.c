@@ -256,10 +256,10 @@ Test(certificates, no_server_stops_or_starts_with_an_unusable_secret)
 	start_with_days_left(300);
 	kept_expect(running, RUN_ARGV("restart", "--dry-run"), NULL, 0, "replace consul-0");
 	put_certificate("consul-tls", of_deploy(), "serverAuth", 300);
-	expect_no_server_stops("lacks the usage clientAuth");
+	expect_no_server_stops("lacks the extended key usage clientAuth");
 	kept_put_tls(&kept, "consul-tls", of_deploy(), &(struct pki_pair){ good.certificate, authority.key },
 	             authority.certificate);
-	expect_no_server_stops("its key does not fit");
+	expect_no_server_stops("its private key does not match");
 	kept_put_tls(&kept, "consul-tls", of_deploy(), &good, NULL);
 	expect_no_server_stops("ca.crt");
 }
@@ -397,7 +397,7 @@ Test(certificates, the_secret_of_another_tool_is_checked_and_never_written)
 	expect_unchanged(kept.kubeconfig, APPLY, values, REFUSED,
 	                 "secret/theirs, which is specified in certificateSecret, does not exist");
 	put_certificate("theirs", NULL, "serverAuth", 10);
-	expect_unchanged(kept.kubeconfig, APPLY, values, REFUSED, "lacks the usage clientAuth");
+	expect_unchanged(kept.kubeconfig, APPLY, values, REFUSED, "lacks the extended key usage clientAuth");
 	put_certificate("theirs", NULL, BOTH, 10);
 	kept_expect(kept.kubeconfig, APPLY, values, 0, "statefulset.apps/consul created");
 	expect_servers_use("theirs");

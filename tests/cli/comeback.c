@@ -109,7 +109,7 @@ static const struct {
 	  NULL,
 	  { TRIAL(400, "admission webhook \\\"w\\\" does not support dry run") },
 	  0,
-	  "not fully checked" },
+	  "could not fully check" },
 	{ DRY("failover"), NULL, { TRIAL(422, "no") }, 0, "no pod that is deleted would come back" },
 
 	/* NetworkPolicies */

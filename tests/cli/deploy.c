@@ -86,7 +86,7 @@ Test(deploy, says_what_was_created_and_what_to_run_next)
 	                                "poddisruptionbudget.policy/consul created\n"
 	                                "statefulset.apps/consul created\n");
 	cli_assert_says(&result, "To wait for the servers: kubectl consul health --wait -n consul");
-	cli_assert_says(&result, "Warning: not fully checked whether new pods can start: cannot list nodes");
+	cli_assert_says(&result, "Warning: could not fully check whether new pods can start: cannot list nodes");
 	cr_assert_eq(real_writes(server), 10);
 	run_result_release(&result);
 	apiserver_stop(server);

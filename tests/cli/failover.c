@@ -321,9 +321,9 @@ Test(failover, the_leader_crashes_and_each_event_is_told)
 	run_play(&play, RUN_ARGV("failover", "--yes"), 0);
 	cr_assert_str_eq(play.victim, "consul-0");
 	ASSERT_IN_ORDER(play.result.error_output, " consul-0 (the leader) has crashed\n", " s  consul-0 is down\n",
-	                " s  no server follows consul-0 any more\n", " s  consul-1 is the new leader\n",
+	                " s  no server follows consul-0 anymore\n", " s  consul-1 is the new leader\n",
 	                " s  consul-0 is running again\n", " s  all servers see consul-0 as alive\n",
-	                " s  all servers have consul-0 as a voter\n", " s  consul-0 is ready, verdict HEALTHY\n");
+	                " s  all servers list consul-0 as a voter\n", " s  consul-0 is ready, verdict HEALTHY\n");
 	ASSERT_IN_ORDER(play.result.output, "consul-0, the leader, will crash", "\nEVENT ", "\ndown ", "\nleader lost ",
 	                "\nnew leader consul-1 ", "\nrunning again ", "\nseen alive by all ", "\nvoter on all servers ",
 	                "\nready, verdict as before ", "\ntimes are accurate to ",
@@ -381,7 +381,7 @@ Test(failover, what_has_not_happened_in_time_is_named)
 	ASSERT_IN_ORDER(
 	    play.result.error_output,
 	    "error: timed out after the crash of consul-0; not seen yet: consul-0 is running again; all servers see "
-	    "consul-0 as alive; all servers have consul-0 as a voter; consul-0 is ready, verdict HEALTHY\n",
+	    "consul-0 as alive; all servers list consul-0 as a voter; consul-0 is ready, verdict HEALTHY\n",
 	    "hint: ", "kubectl consul health --wait -n consul\n");
 	cr_assert_eq(json_parse(play.result.output, play.result.output_length, &json, &err), 0, "%s",
 	             play.result.output);

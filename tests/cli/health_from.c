@@ -116,7 +116,7 @@ Test(health_from, explains_what_is_wrong_with_the_command_line)
 	static const struct {
 		const char *from, *option, *text;
 	} rows[] = {
-		{ "service/shop", NULL, "\"service\" is not one of the kinds" },
+		{ "service/shop", NULL, "\"service\" is not a supported kind" },
 		{ "web/shop", NULL, "NAMESPACE/KIND/NAME" },
 		{ "", NULL, "is not the name of a workload" },
 		{ "pod/a?b", NULL, "is not the name of a workload" },

@@ -388,7 +388,7 @@ Test(reap_catalog, no_option_removes_a_synced_host_name)
 	};
 
 	run(routes, RUN_ARGV(REAP_RANGE, "--only-cluster", "--dead", "x", "--dead", "x/db-1", "--dead", "db"), 0,
-	    "not a pod's");
+	    "not a pod address");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -404,7 +404,7 @@ Test(reap_catalog, no_option_removes_the_synced_address_of_an_ingress)
 	};
 
 	run(routes, RUN_ARGV(REAP_RANGE, "--only-cluster", "--dead", "x", "--dead", "x/db-1", "--dead", "db"), 0,
-	    "not a pod's");
+	    "not a pod address");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -502,7 +502,7 @@ Test(reap_catalog, keeps_a_nameless_token_if_the_api_server_counts_more_pods)
 		NAMELESS_TOKEN("12:00:00"), NEWER_PODS, COUNT(2), NO_SYSTEM_PODS, { 0 }
 	};
 
-	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose list of pods may be incomplete");
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose pod list may be incomplete");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -512,7 +512,7 @@ Test(reap_catalog, keeps_a_nameless_token_if_consuls_clock_is_behind)
 		NAMELESS_TOKEN("11:50:00"), NEWER_PODS, COUNT(1), NO_SYSTEM_PODS, { 0 }
 	};
 
-	run(routes, RUN_ARGV(REAP_TOKENS), 0, "which has a pod as old as the token");
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "where a pod is as old as the token");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -526,7 +526,7 @@ Test(reap_catalog, keeps_a_nameless_token_of_a_namespace_that_only_appears_empty
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose list of pods may be incomplete");
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose pod list may be incomplete");
 	cr_expect_eq(count_writes(), 0);
 }
 

@@ -163,7 +163,7 @@ Test(workloads, a_wrong_name_lists_the_existing_ones)
 	struct run_result result;
 
 	cli_run_with(&deployment, RUN_ARGV("health", "--name", "consul"), &result);
-	cli_assert_error(&result, 1, "error: nothing named \"consul\" runs Consul servers in namespace \"consul\"");
+	cli_assert_error(&result, 1, "error: no workload named \"consul\" runs Consul servers in namespace \"consul\"");
 	cli_assert_says(&result, "Deployment registry");
 	cr_expect_not(cli_says(&result, "consul deploy"));
 	run_result_release(&result);
@@ -194,7 +194,7 @@ Test(workloads, deployments_of_one_cluster_are_judged_together)
 	cli_assert_says(&result, "in 3 workloads: Deployment registry-b (registry-b-");
 	run_result_release(&result);
 	cli_run_with(&options, RUN_ARGV("health"), &result);
-	cli_assert_error(&result, 1, "error: nothing named \"consul\" runs Consul servers in namespace \"consul\"");
+	cli_assert_error(&result, 1, "error: no workload named \"consul\" runs Consul servers in namespace \"consul\"");
 	cli_assert_says(&result, "Deployment registry-a, Deployment registry-b and Deployment registry-c");
 	run_result_release(&result);
 }

@@ -108,7 +108,7 @@ servers "$old_key" | kubectl -n "$namespace" apply -f - >/dev/null
 
 until_true 120 has_ended "$alone"
 plugin recover -n "$alone"
-expect 'a server that was away for too long' 4 'away for longer than server_rejoin_age_max; its data is whole'
+expect 'a server that was away for too long' 4 'down for longer than server_rejoin_age_max; its data is intact'
 sed -n '/^# away-0/,$p' <<<"$out" >"$scratch/block"
 check 'the commands of recover run' paste "$scratch/block"
 check 'they leave no pod behind' test "$(kubectl -n "$alone" get pods -o name)" = pod/away-0

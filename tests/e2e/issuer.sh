@@ -80,10 +80,10 @@ expect 'restart refuses without the name' 4 'not valid for server.dc1.consul'
 check 'cert-manager issues a certificate without clientAuth' reissued_by consul-issued-tls patch_spec '.usages -= ["client auth"]'
 check 'health reports the unusable Secret' has_finding CON532
 plugin restart -n "$namespace" --yes
-expect 'restart refuses without the usage' 4 'lacks the usage clientAuth'
+expect 'restart refuses without the usage' 4 'lacks the extended key usage clientAuth'
 write_file "$issuer"$'\nconfig: {log_level: debug}'
 ci deploy --values "$file" --yes --force-conflicts
-expect 'deploy refuses to replace the servers' 4 'lacks the usage clientAuth'
+expect 'deploy refuses to replace the servers' 4 'lacks the extended key usage clientAuth'
 check 'cert-manager issues a correct certificate' reissued_by consul-issued-tls patch_spec .
 check 'all servers load it' all_load_now
 check 'no server has restarted so far' test "$(servers_now)" = "$before"

@@ -52,7 +52,7 @@ misses_only_announced() {
 	local text pattern
 	text=$(sed -z 's/\n  */ /g' <<<"$out"$'\n'"$err") # unwraps the findings of health
 	for pattern in "${announced[@]}"; do text=$(sed -E "s#$pattern##g" <<<"$text"); done
-	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|no permission|permission denied|may not|not tried).{0,120}' <<<"$text" &&
+	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|not fully check|no permission|permission denied|may not|not tried).{0,120}' <<<"$text" &&
 		refused_only_withheld
 }
 
@@ -83,7 +83,7 @@ run_report() {
 # What the page says under "Optional cluster-wide permissions".
 other_namespaces='(not checked: |, | and )((the Secrets of applications|agents and controllers) in other namespaces|mesh pods) \(permission denied\)'
 cluster_wide=(
-	'not fully checked whether new pods can start: no permission to (list nodes|list storageclasses|get persistentvolumes|, | and )+$'
+	'could not fully check whether new pods can start: no permission to (list nodes|list storageclasses|get persistentvolumes|, | and )+$'
 	'(nodes|persistentvolumes) "[^"]+" is forbidden'
 	"$other_namespaces"
 )
@@ -173,7 +173,7 @@ test_read_only() {
 	local -x CONSUL_HTTP_TOKEN_FILE=''
 	local withheld=$withheld_from_read_only
 	local announced=(
-		'not fully checked whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
+		'could not fully check whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
 		'not checked: volume and memory usage \(no permission to exec into the pods\)( and|,) certificate authorities \(you are not allowed to get secret/consul-tls\)'
 		'needed to redact its values in logs\): secrets "[^"]+" is forbidden'

@@ -40,7 +40,7 @@ static int explain_missing(struct err *err)
 	err_release(err);
 	err_set(err, ERR_FORBIDDEN, "cannot search all namespaces: %s", cause);
 	return err_hint(err, "you need permission to list statefulsets (apps) and pods in all namespaces, or to list "
-	                     "namespaces; -n NAMESPACE checks one");
+	                     "namespaces; to check a single namespace, use -n NAMESPACE");
 }
 
 static int list_namespaces(struct kube_client *client, int64_t deadline_ms, struct strv *ret_names, struct err *err)

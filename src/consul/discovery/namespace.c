@@ -31,7 +31,7 @@ static int check_namespace(struct command_target target, const cJSON *list, stru
 	    !str_starts_with(call->err.message, "namespaces "))
 		return 0;
 	err_move(err, &call->err);
-	return printed_hint(err, target, "kubectl get namespaces {context} lists the namespaces; -n chooses one");
+	return printed_hint(err, target, "kubectl get namespaces {context} lists the namespaces; select one with -n");
 }
 
 static int read_maps(const struct search *search, const struct strv *names, struct err *err)

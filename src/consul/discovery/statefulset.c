@@ -101,19 +101,19 @@ static int none_found(const struct candidates *found, struct command_target targ
 	err_set(err, ERR_NOT_FOUND, "no Consul servers in namespace \"%s\": there is no StatefulSet \"%s\"",
 	        target.namespace_name, target.set_name);
 	if (is_explicit && found->all.count > 0)
-		return err_hint(err, "the StatefulSets there are %s; choose one with --name", names);
+		return err_hint(err, "the namespace has these StatefulSets: %s; choose one with --name", names);
 	if (found->clients.count > 0)
-		return printed_hint(err, target,
-		                    "%s run%s Consul client agents, not servers; for another namespace use -n "
-		                    "NAMESPACE; kubectl get statefulsets -A {context} shows all",
-		                    clients, found->clients.count == 1 ? "s" : "");
+		return printed_hint(
+		    err, target,
+		    "%s run%s Consul client agents, not servers; for another namespace use -n NAMESPACE; kubectl get "
+		    "statefulsets -A {context} shows the StatefulSets in all namespaces",
+		    clients, found->clients.count == 1 ? "s" : "");
 	if (found->all.count > 0)
-		return err_hint(err, "if one of the other StatefulSets (%s) runs Consul servers, name it with --name",
+		return err_hint(err, "if one of the other StatefulSets (%s) runs Consul servers, select it with --name",
 		                names);
-	return printed_hint(
-	    err, target,
-	    "for another namespace use -n NAMESPACE; kubectl get statefulsets -A {context} shows all\nto "
-	    "create a cluster here: kubectl consul deploy {set}");
+	return printed_hint(err, target,
+	                    "for another namespace use -n NAMESPACE; kubectl get statefulsets -A {context} shows the "
+	                    "StatefulSets in all namespaces\nto create a cluster here: kubectl consul deploy {set}");
 }
 
 int discover_other(const cJSON *list, const cJSON *config_maps, struct command_target target, bool is_explicit,
@@ -135,5 +135,5 @@ int discover_other(const cJSON *list, const cJSON *config_maps, struct command_t
 	text = strv_join(names, ", ", " and ");
 	err_set(err, ERR_NOT_FOUND, "several StatefulSets in namespace \"%s\" run Consul servers: %s",
 	        target.namespace_name, text);
-	return err_hint(err, "name one of them with --name");
+	return err_hint(err, "select one of them with --name");
 }

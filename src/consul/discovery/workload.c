@@ -162,14 +162,14 @@ static int choose_found(const struct workload_input *input, const struct found *
 	if (found->has_sets)
 		return 0;
 	if (found->count > 0) {
-		err_set(err, ERR_NOT_FOUND, "nothing named \"%s\" runs Consul servers in namespace \"%s\"",
+		err_set(err, ERR_NOT_FOUND, "no workload named \"%s\" runs Consul servers in namespace \"%s\"",
 		        input->wanted, input->namespace_name);
-		return err_hint(err, "these run Consul servers: %s; name one of them with --name", list);
+		return err_hint(err, "these workloads run Consul servers: %s; select one of them with --name", list);
 	}
 	if (found->orphaned) {
 		err_set(err, ERR_NOT_FOUND,
-		        "the pods of cluster \"%s\" in namespace \"%s\" have no StatefulSet, as after an "
-		        "interrupted change of their volumes; their health was not checked",
+		        "the pods of cluster \"%s\" in namespace \"%s\" have no StatefulSet, which can happen if a "
+		        "change to their volumes was interrupted; their health was not checked",
 		        found->orphaned, input->namespace_name);
 		return printed_hint(
 		    err, (struct command_target){ input->connection, input->namespace_name, found->orphaned },
@@ -183,8 +183,8 @@ static int choose_found(const struct workload_input *input, const struct found *
 	        "DaemonSet",
 	        found->unsupported, input->namespace_name);
 	return printed_hint(err, (struct command_target){ input->connection, input->namespace_name, NULL },
-	                    "only these three are supported; ask the server itself: kubectl exec %s "
-	                    "{namespace} -- consul operator raft list-peers",
+	                    "only these three kinds of workload are supported; to query the server directly: kubectl "
+	                    "exec %s {namespace} -- consul operator raft list-peers",
 	                    found->unsupported);
 }
 
@@ -211,6 +211,6 @@ int workload_refuse(const struct workload_input *input, const struct workload *w
 	        "%s \"%s\" runs the Consul servers in namespace \"%s\", and this command works with "
 	        "StatefulSets only",
 	        kube_workload_kind(workload->kind), workload->name, input->namespace_name);
-	return err_hint(err,
-	                "kubectl consul explain no-statefulset says how to change such servers, and how to move them");
+	return err_hint(err, "kubectl consul explain no-statefulset shows how to change such servers, and how to "
+	                     "move them to a StatefulSet");
 }

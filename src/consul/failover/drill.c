@@ -408,13 +408,13 @@ bool drill_is_over(const struct drill *drill)
 char *drill_mark_text(const struct drill *drill, enum drill_mark_kind kind)
 {
 	const struct drill_mark *mark = &drill->marks[kind];
-	const char *victim = drill->victim, *unseen = mark->unseen ? " (at the latest)" : "";
+	const char *victim = drill->victim, *unseen = mark->unseen ? " (possibly earlier)" : "";
 
 	switch (kind) {
 	case DRILL_DOWN:
 		return xasprintf("%s is down%s", victim, unseen);
 	case DRILL_LEADER_LOST:
-		return xasprintf("no server follows %s any more%s", victim, unseen);
+		return xasprintf("no server follows %s anymore%s", victim, unseen);
 	case DRILL_NEW_LEADER:
 		return mark->who ? xasprintf("%s is the new leader", mark->who) : xstrdup("there is a new leader");
 	case DRILL_RESTARTED:
@@ -422,7 +422,7 @@ char *drill_mark_text(const struct drill *drill, enum drill_mark_kind kind)
 	case DRILL_ALIVE:
 		return xasprintf("all servers see %s as alive", victim);
 	case DRILL_VOTER:
-		return xasprintf("all servers have %s as a voter", victim);
+		return xasprintf("all servers list %s as a voter", victim);
 	case DRILL_VERDICT:
 		break;
 	}

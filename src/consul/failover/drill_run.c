@@ -105,8 +105,8 @@ static int choose_again(struct drill_run *run, struct err *err)
 		return -1;
 	if (str_equal(run->pod, chosen))
 		return 0;
-	err_set(err, ERR_CONFLICT, "no server was crashed: the leader was %s, and now is %s", chosen, run->pod);
-	return err_hint(err, "try again, or name a server with --pod");
+	err_set(err, ERR_CONFLICT, "no server was crashed: the leader changed from %s to %s", chosen, run->pod);
+	return err_hint(err, "try again, or specify a server with --pod");
 }
 
 /* ------------------------------------------------------------------------------------------------ the crash */

@@ -117,15 +117,14 @@ static int refused(const struct lane *lane, struct err *err)
 	_cleanup_free_ char *shown = str_visible(words, AGENT_SHOWN_BYTES);
 	enum err_kind kind = call->http_status == 403 ? ERR_FORBIDDEN : ERR_UNAVAILABLE;
 
-	err_set(err, kind, "Consul on %s answered %s %.*s with %ld: %s", lane->target->pod,
+	err_set(err, kind, "Consul on %s responded to %s %.*s with %ld: %s", lane->target->pod,
 	        kube_method_name(call->method), (int)strcspn(call->path, "?"), call->path, call->http_status,
 	        *shown ? shown : "no message");
 	if (kind != ERR_FORBIDDEN)
 		return -1;
 	if (access_is_unknown_token(words))
-		return err_hint(
-		    err,
-		    "Consul does not know the ACL token; use another one with --token-file FILE or CONSUL_HTTP_TOKEN");
+		return err_hint(err, "Consul does not recognize the ACL token; specify another token with --token-file "
+		                     "FILE or CONSUL_HTTP_TOKEN");
 	return err_hint(
 	    err, "the ACL token needs a policy with this rule: key_prefix \"kubectl-consul/\" { policy = \"write\" }");
 }
@@ -373,7 +372,7 @@ static int wait_until_served(struct kv_probe *probe, int64_t deadline_ms, struct
 	err_release(err);
 	if (err_move(err, &probe->start_err) < 0)
 		return -1;
-	return err_set(err, ERR_TIMEOUT, "Consul did not answer the first write and read in time");
+	return err_set(err, ERR_TIMEOUT, "timed out waiting for Consul to respond to the first write and read");
 }
 
 int kv_probe_start(struct kube_client *client, const struct cluster_state *state, const struct access *access,
@@ -419,7 +418,7 @@ static int order(struct kv_probe *probe, enum kube_method method, const char *qu
 {
 	_cleanup_err_ struct err last = ERR_INIT;
 
-	err_set(&last, ERR_TIMEOUT, "no server answered in time");
+	err_set(&last, ERR_TIMEOUT, "no server responded in time");
 	do {
 		struct lane *lane = next_lane(probe, &probe->writes);
 

@@ -84,7 +84,7 @@ char *cert_in_use_name(const struct cert_in_use *cert)
 		if (cert->uses & 1u << i)
 			strv_add(&uses, names[i]);
 	list = list_names(&uses);
-	return xasprintf("%s %s", cert->is_leaf ? "the servers' certificate for" : "the authority of", list);
+	return xasprintf("%s %s", cert->is_leaf ? "the servers' certificate for" : "the CA for", list);
 }
 
 void server_diagnostics_release(struct server_diagnostics *diagnostics)

@@ -4,7 +4,7 @@
 
 #include "util/mem.h"
 
-#define NOT_CHECKED "not fully checked whether new pods can start: "
+#define NOT_CHECKED "could not fully check whether new pods can start: "
 
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind,
                                          const char *format, ...)

@@ -3,7 +3,7 @@
 # The token that the servers' agents use is deleted. They can no longer update their own nodes.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON136' 'cause Consul does not know the agent.s own ACL token' 'ACL not found' 'next kubectl consul deploy')
+says=(0 'CON136' 'cause Consul does not recognize the agent.s own ACL token' 'ACL not found' 'next kubectl consul deploy')
 
 make_state() {
 	deploy_ours --acls && read_token &&

@@ -53,8 +53,8 @@ int app_reference_parse(const char *text, struct app_reference *ret_reference, s
 		kind = kind_named(parts.items[parts.count - 2]);
 	if (parts.count > 1 && !kind) {
 		err_set(err, ERR_USAGE,
-		        "\"%s\" is not one of the kinds deployment, statefulset, daemonset, cronjob, job, replicaset "
-		        "and pod",
+		        "\"%s\" is not a supported kind: use deployment, statefulset, daemonset, cronjob, job, "
+		        "replicaset or pod",
 		        parts.items[parts.count - 2]);
 		return err_hint(err, SYNTAX_HINT);
 	}

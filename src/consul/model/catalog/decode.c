@@ -29,7 +29,7 @@ static int check_count(size_t count, const char *what, struct err *err)
 {
 	return count <= CATALOG_MAX
 	           ? 0
-	           : err_set(err, ERR_TOO_LARGE, "there are more than %d %s, which is the limit", CATALOG_MAX, what);
+	           : err_set(err, ERR_TOO_LARGE, "found more than the limit of %d %s", CATALOG_MAX, what);
 }
 
 static bool can_be_name(const char *text)
@@ -193,7 +193,8 @@ int catalog_take_node(void *context, const cJSON *json, struct err *err)
 	struct catalog_node *node;
 
 	if (str_is_empty(name) || (is_imported && catalog->pending > 0))
-		return err_set(err, ERR_PROTOCOL, "a node has no name, or instances of another cluster");
+		return err_set(err, ERR_PROTOCOL,
+		               "a catalog node has no name, or was imported from a peer but has local instances");
 	if (is_imported)
 		return 0;
 	node = xcalloc(1, sizeof(*node));

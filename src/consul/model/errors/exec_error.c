@@ -37,10 +37,11 @@ static int fail_as_missing(struct command_target target, const struct server *se
 {
 	const struct kube_pod *pod = &server->pod;
 
-	err_set(err, ERR_FAILED, "pod %s: the container has no shell, which %s needs", pod->name, what);
+	err_set(err, ERR_FAILED, "pod %s: the container has no shell, which is required for %s", pod->name, what);
 	return printed_hint(err, target,
-	                    "do it by hand: kubectl debug {namespace} %s -it --image=busybox --target=%s -- sh (Consul "
-	                    "is process 1 there, its files are below /proc/1/root); or use a shell on its node, %s",
+	                    "to do this manually, start a debug container: kubectl debug {namespace} %s -it "
+	                    "--image=busybox --target=%s -- sh (Consul is process 1 there, its files are below "
+	                    "/proc/1/root); or use a shell on its node, %s",
 	                    pod->name, server->container->name, pod->node ? pod->node : "where it runs");
 }
 

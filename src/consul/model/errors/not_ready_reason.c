@@ -78,7 +78,7 @@ static void explain_container(const struct kube_container *container, struct not
 	enum not_ready_kind kind = not_ready_kind_of(reason);
 
 	if (!reason && container->terminated_reason) {
-		not_ready->reason = with_message("its container ended", container->terminated_reason);
+		not_ready->reason = with_message("its container exited", container->terminated_reason);
 	} else if (!reason || kind == NOT_READY_STARTING) {
 		not_ready->reason = xstrdup("starting");
 		not_ready->needs_events = true;
@@ -117,7 +117,7 @@ static void explain_pod(const struct kube_pod *pod, const struct kube_container 
 		not_ready->reason = with_message("not scheduled", pod->unscheduled_message);
 		not_ready->needs_events = true;
 	} else if (pod->status_reason) {
-		not_ready->reason = with_message("its pod has ended", pod->status_reason);
+		not_ready->reason = with_message("its pod has terminated", pod->status_reason);
 	} else if (explain_blocker(pod, not_ready)) {
 		return;
 	} else if (container) {
@@ -135,7 +135,7 @@ static const char *consul_reason(const struct agent_view *view, bool peer, bool 
 	if (peer)
 		return "joined, not a voter yet";
 	if (!agent_view_answered(view))
-		return "running, does not answer yet";
+		return "running, not responding yet";
 	return "running, not in raft yet";
 }
 
@@ -151,7 +151,7 @@ static void add_exit_message(const struct server *server, struct not_ready *not_
 	if (!server->exit_message || !container || (state && not_ready_kind_of(state) != NOT_READY_CRASHED))
 		return;
 	replace_string(&not_ready->reason,
-	               xasprintf("%s: %s", state ? state : "its container ended", server->exit_message));
+	               xasprintf("%s: %s", state ? state : "its container exited", server->exit_message));
 }
 
 void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready)

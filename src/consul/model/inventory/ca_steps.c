@@ -124,9 +124,8 @@ static void add_machines(const struct ca_holders *holders, struct restart_steps 
 		if (holders->goal != CA_GOAL_FUTURE && (!needed || machine_trusts(machine, needed)))
 			continue;
 		if (!step)
-			step =
-			    add_step(steps, "write each machine's directory again, copy the files to the machine, and "
-			                    "send SIGHUP to its agent");
+			step = add_step(steps, "regenerate each machine's directory, copy the files to the machine, "
+			                       "and send SIGHUP to its agent");
 		strv_take(&step->commands, machine_renew_command(machine, cluster_state_target(holders->state)));
 	}
 }

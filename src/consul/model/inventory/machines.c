@@ -22,7 +22,9 @@ int machine_check_name(const char *name, struct err *err)
 	_cleanup_free_ char *shown = str_visible(name, NAME_LENGTH_MAX);
 
 	if (str_equal(name, "consul"))
-		return err_set(err, ERR_USAGE, "invalid machine name \"consul\": the servers' service has that name");
+		return err_set(
+		    err, ERR_USAGE,
+		    "invalid machine name \"consul\": that name is reserved for the service of the Consul servers");
 	if (is_valid_name(name))
 		return 0;
 	err_set(err, ERR_USAGE, "invalid machine name \"%s\"", shown);

@@ -19,9 +19,9 @@ char *data_too_new_text(const struct server *server, enum startup_error startup_
 	_cleanup_free_ char *named = image ? xasprintf(" (%s)", image) : xstrdup("");
 
 	if (startup_error == STARTUP_ENTERPRISE)
-		return xasprintf("this Consul%s cannot read its data, which is whole: Consul Enterprise wrote it",
+		return xasprintf("this Consul%s cannot read its data, which is intact: Consul Enterprise wrote it",
 		                 named);
-	return xasprintf("this Consul%s is too old for its data, which is whole: a newer version wrote it", named);
+	return xasprintf("this Consul%s is too old for its data, which is intact: a newer version wrote it", named);
 }
 
 /*

@@ -14,7 +14,7 @@ static const struct {
 	const char *cause;
 } errors[] = {
 	{ "ACL not found: auth method", REQUEST_FAILED, "the clients log in with an auth method that does not exist" },
-	{ "ACL not found", REQUEST_DENIED, "Consul does not know the token of these requests" },
+	{ "ACL not found", REQUEST_DENIED, "Consul does not recognize the token of these requests" },
 	{ "anonymous token", REQUEST_DENIED, NO_TOKEN },
 	{ "AccessorID '00000000-0000-0000-0000-000000000002'", REQUEST_DENIED, NO_TOKEN },
 	{ ":write'", REQUEST_MAY_NOT_WRITE, "the token of these requests lacks that permission" },
@@ -26,8 +26,8 @@ static const struct {
 	{ "decode failed", REQUEST_MALFORMED, NULL },
 	{ "Missing ", REQUEST_MALFORMED, NULL },
 	{ "No path to datacenter", REQUEST_FAILED,
-	  "the requests need a datacenter of which these servers know no server" },
-	{ "Connect must be enabled", REQUEST_FAILED, "the service mesh is off (connect.enabled)" },
+	  "the requests are for a datacenter to which these servers have no route" },
+	{ "Connect must be enabled", REQUEST_FAILED, "the service mesh is disabled (connect.enabled)" },
 };
 
 /*

@@ -20,11 +20,11 @@
 #define CONSEQUENCE(words_)                     { .words = { words_, "" }, .meaning = LOG_CONSEQUENCE }
 /* clang-format on */
 
-#define UNKNOWN_TOKEN "Consul does not know the agent's own ACL token"
-#define WEAK_TOKEN    "the agent has no ACL token that may write its own node"
+#define UNKNOWN_TOKEN "Consul does not recognize the agent's own ACL token"
+#define WEAK_TOKEN    "the agent has no ACL token with write permission for its own node"
 #define VOID_REVIEWER "Kubernetes rejects the auth method's own ServiceAccountJWT, so Consul cannot verify any login"
-#define NO_SEGMENT    "its write-ahead log could not create its next file, as happens on a full volume"
-#define HALF_WRITTEN  "its write-ahead log has not recovered from a write that failed, as on a full volume"
+#define NO_SEGMENT    "its write-ahead log could not create the next segment file, which happens when the volume is full"
+#define HALF_WRITTEN  "its write-ahead log has not recovered from a failed write, for example on a full volume"
 
 static const struct log_pattern signs[] = {
 	/* Each of these lines proves why a server does not start. */
@@ -65,38 +65,39 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "non-monotonic append to segment", HALF_WRITTEN),
 	LOGS_ERROR(LOG_ERROR_SEALED, "wal", "rotate error", NO_SEGMENT),
 	LOGS_ERROR(LOG_ERROR_CHECKSUM, "verification checksum FAILED", "",
-	           "entries of raft's log differ from the leader's"),
+	           "entries in the server's raft log differ from the leader's entries"),
 	LOGS_ERROR(LOG_ERROR_FULL, "no space left on device", "", "the data volume is full"),
 	LOGS_ERROR(LOG_ERROR_FULL, "disk quota exceeded", "", "the data volume has reached its quota"),
 	LOGS_ERROR(LOG_ERROR_FILES, "too many open files", "", "clients hold too many connections", .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "input/output error",
-	           "the disk of the data volume fails, or was detached", .is_guess = true),
+	           "the disk of the data volume is failing, or was detached", .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "read-only file system", "the data volume is mounted read-only"),
-	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "permission denied", "Consul may not write to its data directory"),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "permission denied",
+	           "Consul has no permission to write to its data directory"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "failed to append to logs", "", "raft cannot write to the data volume"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "failed to commit logs", "", "raft cannot write to the data volume"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "failed to create snapshot", "raft cannot write to the data volume"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: certificate has expired",
-	           "a certificate or its authority has expired, or a clock is wrong", .is_guess = true),
+	           "a certificate or its CA has expired, or a clock is wrong", .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: certificate signed by unknown authority",
-	           "another agent has a certificate from another authority"),
+	           "another agent has a certificate from a different CA"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: ", "a server does not accept another agent's certificate"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server",
 	           "remote error: tls: ", "another agent does not accept a server's certificate"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "tls: client didn't provide a certificate",
-	           "another agent has no certificate, and verify_incoming is on", .may_be_of_stranger = true),
+	           "another agent has no certificate, and verify_incoming is enabled", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_TLS, "Non-TLS connection attempted with VerifyIncoming set", "",
-	           "another agent connects without TLS, and verify_incoming is on", .may_be_of_stranger = true),
+	           "another agent connects without TLS, and verify_incoming is enabled", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "probes failed, network may be misconfigured",
-	           "the network drops UDP on the gossip port, or an agent lacks CPU and answers too late",
+	           "the network drops UDP on the gossip port, or an agent lacks CPU and responds too late",
 	           .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "Refuting a suspect message",
-	           "other agents get no answers from this server in time: it lacks CPU, or the network drops packets",
+	           "this server does not respond to other agents in time: it lacks CPU, or the network drops packets",
 	           .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "o installed keys could decrypt the message",
-	           "an agent with another gossip key sends to this server"),
+	           "an agent with a different gossip key is contacting this server"),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is not encrypted",
-	           "an agent without a gossip key sends to this server", .may_be_of_stranger = true),
+	           "an agent without a gossip key is contacting this server", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "emote state is encrypted and encryption is not configured",
 	           "a server has no gossip key, and another agent has one"),
 	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
@@ -136,12 +137,12 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_NONE, "/v1/acl/login", "Unauthorized", VOID_REVIEWER,
 	           .credential_fault = LOG_FAULT_REVIEWER),
 	LOGS_ERROR(LOG_ERROR_NONE, "SPIFFE ID in CSR from a different trust domain", "",
-	           "an agent has cached another trust domain than the mesh CA has, which happens when the snapshot of "
-	           "another installation is restored",
+	           "an agent has cached a trust domain that differs from the mesh CA's, which happens when a snapshot "
+	           "of another installation is restored",
 	           .credential_fault = LOG_FAULT_TRUST_DOMAIN),
 	LOGS_ERROR(LOG_ERROR_NONE, "Envoy", "is too old and is not supported by Consul",
-	           "the servers refuse proxies of the service mesh, which get no configuration until they restart with "
-	           "a newer Envoy or dataplane"),
+	           "the servers reject service mesh proxies, which get no configuration until they restart with a "
+	           "newer Envoy or dataplane"),
 
 	CONSEQUENCE("No cluster leader"),
 	CONSEQUENCE("No servers available"),

@@ -56,7 +56,7 @@ static struct webhook_advice advice_for_injector(const char *name, struct comman
 		                  name,
 		                  is_ours ? "the webhook skips pods with the label app=consul, so set that label "
 		                            "(running servers restart, one at a time)"
-		                          : "give the pods the label app=consul (in a values file: podLabels), or "
+		                          : "add the label app=consul to the pods (in a values file: podLabels), or "
 		                            "exclude the namespace from the webhook"),
 		.command = is_ours ? injector_label_command(target)
 		                   : printed_text(target, "kubectl consul explain injector-blocks-servers"),
@@ -70,10 +70,10 @@ struct webhook_advice webhook_advice_for(const struct kube_webhook_rejection *re
 	if (rejection->is_unreachable && injector_is_webhook(rejection->name))
 		return advice_for_injector(rejection->name, target, is_ours);
 	return (struct webhook_advice){
-		.text = xasprintf("webhook \"%s\" %s, or exclude the namespace in the webhook's namespaceSelector",
-		                  rejection->name,
-		                  rejection->is_unreachable ? "is unreachable; restore the service behind it"
-		                                            : "denies the pod; change the pod template as it demands"),
+		.text = xasprintf(
+		    "webhook \"%s\" %s, or exclude the namespace in the webhook's namespaceSelector", rejection->name,
+		    rejection->is_unreachable ? "is unreachable; restore the service behind it"
+		                              : "denies the pod; change the pod template to meet its requirements"),
 		.command = printed_text(
 		    target, "kubectl describe mutatingwebhookconfigurations,validatingwebhookconfigurations {context}"),
 	};

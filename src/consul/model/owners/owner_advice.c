@@ -127,13 +127,13 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 
 	buf_adds(&text, habits[owner->kind].undoing);
 	if (owner->kind == OWNER_HELM && owner->applies)
-		buf_adds(&text, " fails halfway with a conflict, or with --force-conflicts");
+		buf_adds(&text, " fails halfway with a conflict or, with --force-conflicts,");
 	if (!owner->replicas_known)
-		buf_adds(&text, " sets its own number again, all at once");
+		buf_adds(&text, " restores its own replica count in a single step");
 	else if (more > 1)
-		buf_addf(&text, " removes %" PRId64 " servers at once, which can cost the quorum", more);
+		buf_addf(&text, " removes %" PRId64 " servers at once, which can cause a loss of quorum", more);
 	else
-		buf_addf(&text, " goes back to %" PRId64 " server%s", owner->replicas, PLURAL(owner->replicas));
+		buf_addf(&text, " scales back to %" PRId64 " server%s", owner->replicas, PLURAL(owner->replicas));
 	return buf_detach(&text);
 }
 
@@ -165,7 +165,7 @@ char *owner_agents_warning(const struct cluster_state *state)
 		if (workload->component != COMPONENT_AGENT || !workload->release || !joins_each_server(workload))
 			continue;
 		return xasprintf(
-		    "a new server.replicas also replaces all client agents of %s, unless its updateStrategy is "
+		    "changing server.replicas also replaces all client agents of %s, unless its updateStrategy is "
 		    "OnDelete; the applications on each node lose their sessions and locks%s",
 		    workload->name,
 		    keeps_data_on_node(workload) ? "" : ", and must register their services and checks again");
@@ -190,7 +190,7 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 	owner_advice_pause(owner, lines);
 	if (agents)
 		strv_add(lines, agents);
-	add_way(lines, "to make the new number last, after this command:", state, values, field);
+	add_way(lines, "to make the new number permanent, after this command:", state, values, field);
 	if (owner->is_chart)
 		strv_take(lines,
 		          printed_text(cluster_state_target(state),
@@ -203,11 +203,12 @@ void owner_advice_restart(const struct cluster_state *state, struct strv *lines)
 {
 	const struct owner *owner = &state->owner;
 
-	strv_add(lines, "a partition holds an update back: the updateStrategy is OnDelete during this run, and is put "
-	                "back at its end");
+	strv_add(lines, "a partition is holding back an update: the updateStrategy is set to OnDelete during this run, "
+	                "and restored afterwards");
 	if (owner->kind == OWNER_NONE)
 		return;
-	strv_addf(lines, "%s owns the StatefulSet; %s must wait until then", owner->title, habits[owner->kind].undoing);
+	strv_addf(lines, "%s owns the StatefulSet; %s must wait until this run has finished", owner->title,
+	          habits[owner->kind].undoing);
 	owner_advice_pause(owner, lines);
 }
 
@@ -218,9 +219,8 @@ void owner_advice_after_restart(const struct cluster_state *state, struct strv *
 	for (size_t i = 0; i < state->server_count; i++) {
 		if (state->servers[i].other || !cluster_state_has_old_pod(state, &state->servers[i]))
 			continue;
-		strv_add(lines,
-		         "the partition is back, and holds the update as before: correct the update, and keep the "
-		         "partition until restart has rolled it out");
+		strv_add(lines, "the partition was restored, and is holding back the update again: correct the update, "
+		                "and keep the partition until restart has rolled it out");
 		return;
 	}
 	if (owner->kind != OWNER_NONE &&
@@ -285,15 +285,16 @@ static void rotate_gossip_key(const struct cluster_state *state, struct strv *li
 {
 	struct command_target target = cluster_state_target(state);
 
-	strv_take(lines, printed_text(target, "1. make a key: kubectl consul exec {set} -- keygen"));
+	strv_take(lines, printed_text(target, "1. generate a key: kubectl consul exec {set} -- keygen"));
 	strv_take(
 	    lines,
-	    printed_text(target, "2. give it to all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
-	strv_take(lines, printed_text(target, "3. use it: kubectl consul exec {set} -- keyring -use NEW-KEY"));
-	strv_addf(lines, "4. for new pods, put it into the Secret of %s",
+	    printed_text(target, "2. install it on all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
+	strv_take(lines, printed_text(target,
+	                              "3. make it the primary key: kubectl consul exec {set} -- keyring -use NEW-KEY"));
+	strv_addf(lines, "4. for new pods, store it in the Secret specified by %s",
 	          state->owner.is_chart ? "the value global.gossipEncryption" : state->owner.title);
 	strv_take(lines,
-	          printed_text(target, "5. remove the old one: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
+	          printed_text(target, "5. remove the old key: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
 }
 
 static void add_client_steps(const struct cluster_state *state, struct strv *lines)
@@ -355,8 +356,8 @@ void owner_advice_rotate(const struct cluster_state *state, enum owner_secret se
 	}
 	if (state->owner.is_chart)
 		strv_addf(lines,
-		          "1. unless the value server.serverCert names your own Secret, each upgrade of the release "
-		          "makes a new certificate%s%s",
+		          "1. unless the value server.serverCert specifies your own Secret, each upgrade of the "
+		          "release issues a new certificate%s%s",
 		          upgrade ? ": " : "", upgrade ? upgrade : "");
 	else
 		strv_addf(lines, "1. replace the certificates in the source of %s", state->owner.title);

@@ -148,7 +148,7 @@ char *data_volume_warning(const struct cluster_state *state)
 	if (claims.count == 0)
 		return NULL;
 	names = list_names(&claims);
-	return xasprintf("claim%s %s %s being deleted: the data on %s is erased when the pod is deleted",
+	return xasprintf("PVC%s %s %s being deleted: the data on %s will be erased when the pod is deleted",
 	                 claims.count == 1 ? "" : "s", names, claims.count == 1 ? "is" : "are",
 	                 claims.count == 1 ? "it" : "each");
 }

@@ -64,7 +64,7 @@ static void add_lost(const struct strv *words, size_t first, const char *reason,
 static void describe_operand(const struct strv *flags, size_t index, const char *previous, struct strv *sentences)
 {
 	_cleanup_free_ char *reason =
-	    xasprintf("it stops reading flags at the argument after %s, which %s", previous ? previous : "`agent`",
+	    xasprintf("Consul stops parsing flags at the argument after %s, which %s", previous ? previous : "`agent`",
 	              flags->items[index][0] == ' ' ? "begins with a space; check the backslashes in the script"
 	                                            : "is not a flag");
 
@@ -97,7 +97,8 @@ static void describe_arguments(const struct strv *flags, struct strv *sentences)
 		if (strchr(word, '=') || (previous && str_is_one_of(previous, switches)))
 			continue;
 		if (previous && next_name && str_is_one_of(previous, with_value))
-			strv_addf(sentences, "%s does not reach Consul: it becomes the value of %s, which has none",
+			strv_addf(sentences,
+			          "%s does not reach Consul: it becomes the value of %s, whose own value is missing",
 			          next_name, previous);
 		else if (next_name)
 			continue;

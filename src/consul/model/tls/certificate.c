@@ -59,7 +59,7 @@ int certificate_fingerprint(const char *pem, char **ret_fingerprint, struct err 
 
 	if (PEM_bytes_read_bio(&der, &der_length, NULL, PEM_STRING_X509, bio, pem_no_password, NULL) != 1) {
 		ERR_clear_error();
-		return err_set(err, ERR_INVALID, "it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")");
+		return err_set(err, ERR_INVALID, "no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")");
 	}
 	if (EVP_Digest(der, (size_t)der_length, digest, &length, EVP_sha256(), NULL) != 1)
 		abort();
@@ -114,7 +114,7 @@ static int describe(X509 *certificate, struct certificate *ret, struct err *err)
 
 	if (certificate_time(X509_get0_notBefore(certificate), &read.not_before) < 0 ||
 	    certificate_time(X509_get0_notAfter(certificate), &read.not_after) < 0)
-		return err_set(err, ERR_INVALID, "the certificate has no lifetime that can be read");
+		return err_set(err, ERR_INVALID, "the certificate's validity period cannot be read");
 	read.known = true;
 	read.subject = name_text(X509_get_subject_name(certificate));
 	read.issuer = name_text(X509_get_issuer_name(certificate));

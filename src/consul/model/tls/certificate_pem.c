@@ -17,7 +17,7 @@ int certificate_failed(struct err *err, const char *what)
 	const char *reason = ERR_reason_error_string(ERR_peek_last_error());
 
 	ERR_clear_error();
-	return err_set(err, ERR_FAILED, "cannot %s: %s", what, reason ? reason : "OpenSSL gives no reason");
+	return err_set(err, ERR_FAILED, "cannot %s: %s", what, reason ? reason : "OpenSSL reported no reason");
 }
 
 /*
@@ -47,9 +47,9 @@ int certificate_load(const char *pem, STACK_OF(X509) * *ret_list, struct err *er
 		if (sk_X509_push(list, certificate) <= 0)
 			abort();
 	if (broken)
-		return err_set(err, ERR_INVALID, "certificate %d of it cannot be read", sk_X509_num(list) + 1);
+		return err_set(err, ERR_INVALID, "PEM certificate number %d cannot be parsed", sk_X509_num(list) + 1);
 	if (sk_X509_num(list) == 0)
-		return err_set(err, ERR_INVALID, "it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")");
+		return err_set(err, ERR_INVALID, "no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")");
 	*ret_list = TAKE(list);
 	return 0;
 }
@@ -66,7 +66,7 @@ int certificate_load_key(const char *pem, EVP_PKEY **ret_key, struct err *err)
 		return err_hint(err, "decrypt it first: openssl pkey -in KEY -out NEW-KEY");
 	}
 	if (!key)
-		return err_set(err, ERR_INVALID, "it has no private key in PEM (\"-----BEGIN PRIVATE KEY-----\")");
+		return err_set(err, ERR_INVALID, "no PEM private key found (expected \"-----BEGIN PRIVATE KEY-----\")");
 	*ret_key = key;
 	return 0;
 }

@@ -117,9 +117,17 @@ bool encryption_has_our_certificates(const struct kube_statefulset *set)
 
 /* ---------------------------------------------------------------------------------------- in words */
 
+/* Returns the name for people that corresponds to a value of encryption.whose, which JSON output prints unchanged. */
+static const char *certificate_title(const char *whose)
+{
+	if (str_equal(whose, "servers"))
+		return "server certificate";
+	return str_equal(whose, "authority") ? "CA" : "mesh CA";
+}
+
 static char *certificate_words(const struct encryption *encryption)
 {
-	const char *whose = str_equal(encryption->whose, "servers") ? "server certificate" : encryption->whose;
+	const char *whose = certificate_title(encryption->whose);
 
 	if (!encryption->has_certificates)
 		return xstrdup("");

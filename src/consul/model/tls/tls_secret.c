@@ -59,7 +59,7 @@ static int check_key(X509 *leaf, const char *pem, struct err *err)
 		return err_wrap(err, "its key");
 	fits = X509_check_private_key(leaf, key) == 1;
 	ERR_clear_error();
-	return fits ? 0 : err_set(err, ERR_INVALID, "its key does not fit its certificate");
+	return fits ? 0 : err_set(err, ERR_INVALID, "its private key does not match its certificate");
 }
 
 /*
@@ -70,7 +70,7 @@ static int check_usage(STACK_OF(X509) * chain, uint32_t usage, const char *name,
 {
 	for (int i = 0; i < sk_X509_num(chain); i++)
 		if (!(X509_get_extended_key_usage(sk_X509_value(chain, i)) & (usage | XKU_ANYEKU)))
-			return err_set(err, ERR_INVALID, "its %scertificate lacks the usage %s",
+			return err_set(err, ERR_INVALID, "its %scertificate lacks the extended key usage %s",
 			               i > 0 ? "intermediate " : "", name);
 	return 0;
 }

@@ -76,7 +76,8 @@ Test(many_servers, each_command_has_its_own_result)
 	cr_expect_str_eq(buf_text(&commands[0].output), "out");
 	cr_expect_str_eq(commands[0].last_error, "no output");
 	cr_expect_not(err_is_set(&commands[1].err));
-	cr_expect_str_eq(commands[2].err.message, "pod consul-2: the container has no shell, which this test needs");
+	cr_expect_str_eq(commands[2].err.message,
+	                 "pod consul-2: the container has no shell, which is required for this test");
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
 		pod_command_release(&commands[i]);
 }

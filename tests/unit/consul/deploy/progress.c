@@ -117,10 +117,10 @@ Test(deploy_progress, each_state_has_its_reason)
 	rolled_out(&snapshot);
 	sample_silence(&snapshot, 1, ERR_UNAVAILABLE, "no");
 	sample_forget_peer(&snapshot, -1, "consul-1");
-	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: running, does not answer yet");
+	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: running, not responding yet");
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 1, NULL);
-	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: its container ended: Error");
+	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: its container exited: Error");
 }
 
 Test(deploy_progress, an_unschedulable_pod_is_waited_for)
@@ -166,7 +166,7 @@ Test(deploy_progress, without_answers_readiness_counts)
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_FORBIDDEN, "no");
 	expect(&snapshot, false, false,
-	       "0/3 servers are ready; consul-0, consul-1 and consul-2: running, does not answer yet");
+	       "0/3 servers are ready; consul-0, consul-1 and consul-2: running, not responding yet");
 	rolled_out(&snapshot);
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_FORBIDDEN, "no");

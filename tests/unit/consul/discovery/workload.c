@@ -90,8 +90,9 @@ Test(workload, takes_the_named_one_of_several)
 	cr_assert_eq(ask(&question, "consul", false, pod("p", "-server", "DaemonSet", "a", "apps/v1"),
 	                 pod("q", "-server", "DaemonSet", "b", "apps/v1")),
 	             -1);
-	cr_expect_str_eq(question.err.hint,
-	                 "these run Consul servers: DaemonSet a and DaemonSet b; name one of them with --name");
+	cr_expect_str_eq(
+	    question.err.hint,
+	    "these workloads run Consul servers: DaemonSet a and DaemonSet b; select one of them with --name");
 	question_end(&question);
 }
 

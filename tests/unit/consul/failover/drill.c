@@ -459,7 +459,7 @@ Test(drill, what_has_not_happened_is_named)
 	cr_expect_not(drill_is_over(&drill));
 	drill_list_missing(&drill, &missing);
 	list = strv_join(&missing, "\n", "\n");
-	cr_expect_str_eq(list, "no server follows consul-0 any more\nthere is a new leader\nall servers have consul-0 "
+	cr_expect_str_eq(list, "no server follows consul-0 anymore\nthere is a new leader\nall servers list consul-0 "
 	                       "as a voter\nconsul-0 is ready, verdict HEALTHY");
 	text = drill_mark_text(&drill, DRILL_ALIVE);
 	cr_expect_str_eq(text, "all servers see consul-0 as alive");

@@ -132,10 +132,10 @@ Test(drill_run, a_leader_crashes)
 
 	run(&script, NULL, "done", true);
 	CHECK_LOG(&script, "0 prepare consul-0", "0 order crash consul-0", "0 crashed consul-0, who led",
-	          "100 after 100: consul-0 is down", "1100 after 1100: no server follows consul-0 any more",
+	          "100 after 100: consul-0 is down", "1100 after 1100: no server follows consul-0 anymore",
 	          "1500 after 1500: consul-1 is the new leader", "1800 after 1800: consul-0 is running again",
 	          "1800 after 1800: all servers see consul-0 as alive",
-	          "1800 after 1800: all servers have consul-0 as a voter",
+	          "1800 after 1800: all servers list consul-0 as a voter",
 	          "1800 after 1800: consul-0 is ready, verdict HEALTHY");
 }
 
@@ -149,8 +149,8 @@ Test(drill_run, what_may_pass_is_waited_for)
 	    &script, "0 wait: cannot observe the cluster: the API server does not answer",
 	    "500 wait: consul-0 is the leader, and its crash would leave 1 of 3 voters, fewer than the quorum of 2",
 	    "1000 wait: *", "1500 prepare consul-0", "1500 order crash consul-0", "1500 crashed consul-0, who led",
-	    "1500 after 0: consul-0 is down (at the latest)",
-	    "1500 after 0: no server follows consul-0 any more (at the latest)",
+	    "1500 after 0: consul-0 is down (possibly earlier)",
+	    "1500 after 0: no server follows consul-0 anymore (possibly earlier)",
 	    "1500 after 0: consul-1 is the new leader", "1500 *running again", "1500 *", "1500 *", "1500 *");
 }
 
@@ -180,7 +180,7 @@ Test(drill_run, an_old_snapshot_is_taken_again)
 
 	run(&fine, NULL, "done", true);
 	run(&failed, NULL, "refused: consul-0 is the leader, and its crash would leave 1 of 3 voters*; *", false);
-	run(&moved, NULL, "conflict: no server was crashed: the leader was consul-0, and now is consul-1; *", false);
+	run(&moved, NULL, "conflict: no server was crashed: the leader changed from consul-0 to consul-1; *", false);
 	cr_expect_eq(fine.orders, 1);
 	cr_expect_eq(failed.orders + moved.orders, 0);
 	buf_release(&fine.log);
@@ -195,7 +195,7 @@ Test(drill_run, time_that_is_up_names_what_is_missing)
 
 	run(&script, "consul-0",
 	    "timeout: timed out after the crash of consul-0; not seen yet: consul-0 is running again; all servers see "
-	    "consul-0 as alive; all servers have consul-0 as a voter; consul-0 is ready, verdict HEALTHY",
+	    "consul-0 as alive; all servers list consul-0 as a voter; consul-0 is ready, verdict HEALTHY",
 	    true);
 	cr_expect_eq(script.now_ms, DEADLINE_MS);
 	buf_release(&script.log);

@@ -468,7 +468,8 @@ Test(probe, no_answer_at_the_start)
 
 	fixture_start(&fixture);
 	answer_so(&fixture, NULL, (struct http_answer){ .fault = FAULT_SILENCE });
-	expect_no_start(&fixture, PATIENCE_SHORT_MS, ERR_TIMEOUT, "did not answer the first write and read in time");
+	expect_no_start(&fixture, PATIENCE_SHORT_MS, ERR_TIMEOUT,
+	                "timed out waiting for Consul to respond to the first write and read");
 	fixture_stop(&fixture);
 }
 

@@ -256,9 +256,9 @@ Test(assess, unusable_data_is_the_cause)
 		{ STARTUP_CORRUPT, "DEGRADED data-damaged(consul-2)",
 		  "consul-2 does not start: its raft data is damaged" },
 		{ STARTUP_TOO_OLD, "DEGRADED away-too-long(consul-2)",
-		  "consul-2 does not start: it was away for longer than server_rejoin_age_max; its data is whole" },
+		  "consul-2 does not start: it was down for longer than server_rejoin_age_max; its data is intact" },
 		{ STARTUP_BAD_PEERS, "DEGRADED peers-file(consul-2)",
-		  "consul-2 does not start: its raft/peers.json cannot be used; its data is whole" },
+		  "consul-2 does not start: its raft/peers.json cannot be used; its data is intact" },
 	};
 
 	for (size_t i = 0; i < 2 * ARRAY_SIZE(cases); i++) {

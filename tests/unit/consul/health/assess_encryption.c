@@ -196,8 +196,8 @@ Test(assess_encryption, a_secret_that_is_newer_than_what_servers_present)
 	expect_finding(&snapshot, "certificate-expired", NULL, cause, command, "DEGRADED certificate-expired");
 	/* Loading it would do harm. */
 	renew_secret(&snapshot, 100);
-	err_set(&snapshot.diagnostics.certs.unusable, ERR_INVALID, "its key does not fit");
-	expect_finding(&snapshot, "certificate-unusable", NULL, "its key does not fit",
+	err_set(&snapshot.diagnostics.certs.unusable, ERR_INVALID, "its private key does not match");
+	expect_finding(&snapshot, "certificate-unusable", NULL, "its private key does not match",
 	               "kubectl describe secret consul-tls -n ns", "DEGRADED certificate-unusable");
 }
 

@@ -64,7 +64,7 @@ Test(assess_owner, another_number_names_what_undoes_it)
 	snapshot.owner.replicas_known = false;
 	snapshot.owner.scaled_by = xstrdup("kubectl");
 	expect_advice(&snapshot, "owner-replicas",
-	              "if they differ, its next sync sets its own number again, all at once; set "
+	              "if they differ, its next sync restores its own replica count in a single step; set "
 	              "server.replicas=5,server.updatePartition=5 in the values of Argo CD application shop",
 	              "kubectl consul explain helm");
 }

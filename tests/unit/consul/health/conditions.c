@@ -300,7 +300,7 @@ Test(conditions, the_authority_that_has_signed_the_servers_certificate_counts)
 	sample_expect(&snapshot, "HEALTHY");
 
 	trust_two(&snapshot, 1u << CERT_USE_RPC, 29, 300);
-	expect_finding(&snapshot, "authority-expires", "the authority of RPC expires in 29 days", "describe secret s");
+	expect_finding(&snapshot, "authority-expires", "the CA for RPC expires in 29 days", "describe secret s");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "step *");
 
@@ -314,12 +314,12 @@ Test(conditions, no_server_stops_that_could_not_connect_again)
 	struct cluster_state snapshot;
 
 	trust_two(&snapshot, 1u << CERT_USE_RPC, -5, 300);
-	plan_check(&snapshot, SCALE(5), "refuse -: the authority of RPC has expired*");
+	plan_check(&snapshot, SCALE(5), "refuse -: the CA for RPC has expired*");
 	sample_new_template(&snapshot);
-	plan_expect(&snapshot, ROLLOUT, "refuse -: the authority of RPC has expired*");
+	plan_expect(&snapshot, ROLLOUT, "refuse -: the CA for RPC has expired*");
 
 	trust_two(&snapshot, 1u << CERT_USE_GRPC, -5, 300);
-	expect_finding(&snapshot, "authority-expired", "the authority of gRPC", "describe secret s");
+	expect_finding(&snapshot, "authority-expired", "the CA for gRPC", "describe secret s");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "step *");
 }

@@ -140,7 +140,7 @@ Test(evidence, an_unknown_line_is_quoted_and_changes_no_verdict)
 Test(evidence, a_known_line_adds_its_cause_and_the_cure_only_where_it_works)
 {
 	say(1, "[ERROR] agent: Coordinate update error: error=\"ACL not found\"");
-	cr_expect_str_eq(find("log-errors")->cause, "Consul does not know the agent's own ACL token");
+	cr_expect_str_eq(find("log-errors")->cause, "Consul does not recognize the agent's own ACL token");
 	cr_expect_str_eq(find("log-errors")->command, "kubectl consul logs --errors -n ns");
 	replace_string(&state.set.managed_by, xstrdup("kubectl-consul"));
 	cr_expect(str_starts_with(find("log-errors")->command, "kubectl consul deploy -n "));
@@ -174,7 +174,7 @@ Test(evidence, a_known_line_between_servers_replaces_the_guess)
 	sample_set_leader(&state, 2, NULL);
 	say(2, "[ERROR] agent.server.raft: failed to make requestVote RPC: target=10.0.0.10:8300 error=\"x509: "
 	       "certificate signed by unknown authority\"");
-	cr_expect_str_eq(find("no-leader-known")->cause, "another agent has a certificate from another authority");
+	cr_expect_str_eq(find("no-leader-known")->cause, "another agent has a certificate from a different CA");
 	cr_expect_eq(find("no-leader-known")->basis, CAUSE_SEEN);
 }
 

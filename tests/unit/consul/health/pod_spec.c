@@ -123,7 +123,7 @@ Test(pod_spec, finds_flags_after_a_missing_backslash)
 Test(pod_spec, finds_flags_that_consul_does_not_parse)
 {
 	expect("args: [agent, -server, hunter2, -bootstrap-expect=3]", "", "",
-	       "-bootstrap-expect does not reach Consul: it stops reading flags at the argument after -server",
+	       "-bootstrap-expect does not reach Consul: Consul stops parsing flags at the argument after -server",
 	       SPEC_FIX_TEMPLATE);
 	expect("args: [agent, -advertise, -server]", "", "", "it becomes the value of -advertise", SPEC_FIX_TEMPLATE);
 	expect("args: [agent, -encrypt hunter2]", "", "", "-encrypt and the text after it are one", SPEC_FIX_TEMPLATE);

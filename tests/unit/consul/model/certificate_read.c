@@ -175,12 +175,12 @@ Test(certificate_read, an_authority_that_cannot_be_used_is_refused_with_the_reas
 
 	const struct brought cases[] = {
 		{ "", NULL, NOW,
-		  "--tls-ca-cert ca.pem: it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")" },
+		  "--tls-ca-cert ca.pem: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")" },
 		{ "\x30\x82\x01", NULL, NOW,
-		  "--tls-ca-cert ca.pem: it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")" },
+		  "--tls-ca-cert ca.pem: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")" },
 		{ authority.key, NULL, NOW,
-		  "--tls-ca-cert ca.pem: it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")" },
-		{ buf_text(&broken), NULL, NOW, "--tls-ca-cert ca.pem: certificate 2 of it cannot be read" },
+		  "--tls-ca-cert ca.pem: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")" },
+		{ buf_text(&broken), NULL, NOW, "--tls-ca-cert ca.pem: PEM certificate number 2 cannot be parsed" },
 		{ leaf.certificate, leaf.key, NOW,
 		  "--tls-ca-cert ca.pem: it is not the certificate of an authority (CA:TRUE is missing)" },
 		{ no_constraints.certificate, NULL, NOW,
@@ -197,9 +197,9 @@ Test(certificate_read, an_authority_that_cannot_be_used_is_refused_with_the_reas
 		{ authority.certificate, NULL, NOW + 3650 * DAY_S,
 		  "--tls-ca-cert ca.pem: it expired at 2037-01-12T08:00:00Z" },
 		{ authority.certificate, "", NOW,
-		  "--tls-ca-key ca.key: it has no private key in PEM (\"-----BEGIN PRIVATE KEY-----\")" },
+		  "--tls-ca-key ca.key: no PEM private key found (expected \"-----BEGIN PRIVATE KEY-----\")" },
 		{ authority.certificate, authority.certificate, NOW,
-		  "--tls-ca-key ca.key: it has no private key in PEM (\"-----BEGIN PRIVATE KEY-----\")" },
+		  "--tls-ca-key ca.key: no PEM private key found (expected \"-----BEGIN PRIVATE KEY-----\")" },
 		{ authority.certificate, pki_encrypted_key(pki), NOW, "--tls-ca-key ca.key: the key is encrypted" },
 		{ authority.certificate, other.key, NOW,
 		  "--tls-ca-key ca.key: it does not fit the certificate in --tls-ca-cert ca.pem" },
@@ -326,9 +326,9 @@ Test(certificate_read, a_certificate_is_trusted_by_any_authority_of_the_bundle)
 	expect_untrusted(by_one.certificate, bundle, NOW + 366 * DAY_S, "certificate has expired");
 	expect_untrusted(by_one.certificate, bundle, NOW - DAY_S, "certificate is not yet valid");
 	expect_untrusted("", bundle, NOW,
-	                 "certificate: it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")");
+	                 "certificate: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")");
 	expect_untrusted(by_one.certificate, "x", NOW,
-	                 "certificate authority: it has no certificate in PEM (\"-----BEGIN CERTIFICATE-----\")");
+	                 "certificate authority: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")");
 }
 
 Test(certificate_read, a_bundle_has_each_certificate_once)

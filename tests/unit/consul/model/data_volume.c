@@ -80,7 +80,7 @@ Test(data_volume, warns_of_claims_that_are_being_deleted)
 	sample_add_claim(&snapshot, "data-consul-2", 60)->deleting = true;
 	two = data_volume_warning(&snapshot);
 	cr_expect_str_eq(
-	    two, "claims data-consul-0 and data-consul-2 are being deleted: the data on each is erased when the "
+	    two, "PVCs data-consul-0 and data-consul-2 are being deleted: the data on each will be erased when the "
 	         "pod is deleted");
 	cluster_state_release(&snapshot);
 }

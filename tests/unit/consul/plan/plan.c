@@ -471,7 +471,7 @@ Test(plan, a_joining_server_is_waited_for_with_the_reason)
 	sample_init(&snapshot, 5);
 	sample_forget_peer(&snapshot, -1, "consul-1");
 	sample_silence(&snapshot, 1, ERR_UNREACHABLE, "connection refused");
-	expect_wait(&snapshot, "running, does not answer yet");
+	expect_wait(&snapshot, "running, not responding yet");
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
 	sample_leave(&snapshot, 1);

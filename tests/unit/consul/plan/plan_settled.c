@@ -74,7 +74,7 @@ Test(plan_settled, a_server_that_is_not_in_raft)
 	sample_leave(&snapshot, 3);
 	sample_forget_member(&snapshot, -1, "consul-3");
 	sample_silence(&snapshot, 3, ERR_UNREACHABLE, "connection refused");
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: running, does not answer yet", JOINS_5TH, "done");
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: running, not responding yet", JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	/* It answers, but is not in raft, and so knows no leader. */
 	sample_init(&snapshot, 4);

@@ -433,7 +433,7 @@ Test(plan_rollout, a_container_that_ends_again_and_again_stops_it)
 	container->last_finished_at = SAMPLE_NOW - 5;
 	container->last_exit_code = 1;
 	container->last_reason = xstrdup("Error");
-	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: running, does not answer yet (events)");
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: running, not responding yet (events)");
 	container->restarts = 2;
 	plan_check(&snapshot, ROLLOUT,
 	           "refuse consul-2: consul-2 is not healthy: its container has ended 2 times, the last time with exit "

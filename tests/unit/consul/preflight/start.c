@@ -49,7 +49,7 @@ Test(preflight_start, the_result_names_what_was_not_checked)
 	scene_run(&scene, &how);
 	start_blockers_unchecked(&scene.found.start, NULL, &lines);
 	cr_assert_eq(lines.count, 1);
-	cr_expect_str_eq(lines.items[0], "not fully checked whether new pods can start: no permission to list "
+	cr_expect_str_eq(lines.items[0], "could not fully check whether new pods can start: no permission to list "
 	                                 "storageclasses, create pods and list nodes");
 	scene_end(&scene);
 }

@@ -405,7 +405,7 @@ Test(renew, inconsistent_secrets_are_not_changed)
 	expect_refused(&fake, &plain, ERR_REFUSED,
 	               "the authority of secret/consul-ca did not sign tls.crt of secret/consul-tls");
 	replace_string(&fake.secrets.certificate, xstrdup("no"));
-	expect_refused(&fake, &plain, ERR_INVALID, "secret/consul-tls: tls.crt: it has no certificate in PEM");
+	expect_refused(&fake, &plain, ERR_INVALID, "secret/consul-tls: tls.crt: no PEM certificate found");
 	cr_expect_eq(fake.writes, 0);
 	fake_stop(&fake);
 }
@@ -544,8 +544,9 @@ Test(renew, the_renewal_of_another_tool_is_loaded_if_servers_can_use_it)
 	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 1));
 	expect_refused(&fake, &asked, ERR_REFUSED, "its certificate has expired");
 	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 30));
-	err_set(&fake.secrets.unusable, ERR_INVALID, "its key does not fit");
-	expect_refused(&fake, &asked, ERR_REFUSED, "the servers cannot use secret/consul-tls: its key does not fit");
+	err_set(&fake.secrets.unusable, ERR_INVALID, "its private key does not match");
+	expect_refused(&fake, &asked, ERR_REFUSED,
+	               "the servers cannot use secret/consul-tls: its private key does not match");
 	cr_expect_eq(fake.reloads, 0);
 	err_release(&fake.secrets.unusable);
 	expect_fine(&fake, &asked);
@@ -560,7 +561,7 @@ Test(renew, an_unusable_certificate_of_deploy_is_replaced_and_not_loaded)
 
 	fake_start(&fake, 365);
 	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 365));
-	err_set(&fake.secrets.unusable, ERR_INVALID, "its key does not fit");
+	err_set(&fake.secrets.unusable, ERR_INVALID, "its private key does not match");
 	expect_fine(&fake, &asked);
 	cr_expect_eq(fake.writes, 1);
 	fake_stop(&fake);
