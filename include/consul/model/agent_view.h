@@ -254,7 +254,7 @@ int agent_errors_join(struct err *err, const struct err *by_tunnel, const struct
 
 /*
  * Combines the errors in by_exec, like agent_errors_join. The combined error has the kind of the tunnel's error. It
- * also gets the tunnel's hint if it has no hint of its own.
+ * also gets the tunnel's hint if exec provided no hint.
  */
 int agent_errors_join_after_tunnel(struct err *by_exec, const struct err *by_tunnel);
 

@@ -294,7 +294,7 @@ static void take_name(struct judge *judge, const char *name)
 
 /* ------------------------------------------------------------------------------------- what follows from it */
 
-/* Returns whether a sidecar proxy has no verdict of its own, so that it gets the verdict of its instance. */
+/* Returns whether a sidecar proxy is still undecided, so that it gets the verdict of its instance. */
 static bool follows_instance(const struct catalog_entry *proxy)
 {
 	return is_undecided(proxy) && proxy->reason != REASON_POD_UNCONFIRMED;
