@@ -244,8 +244,8 @@ Test(client, a_dry_run_and_a_refusal_write_nothing)
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
 		free(run(&scene, RUN_ARGV("client", "app", names[i]), 1, "invalid service name"));
 	json_set(scene.kept.objects, SECRET_PATH, json_object("kind", json_string("Secret"), NULL));
-	free(run(&scene, RUN_ARGV(APP), 4, "was not made for this client"));
-	free(run(&scene, RUN_ARGV(APP, "--remove"), 4, "was not made for this client"));
+	free(run(&scene, RUN_ARGV(APP), 4, "was not created for this client"));
+	free(run(&scene, RUN_ARGV(APP, "--remove"), 4, "was not created for this client"));
 	cr_expect_eq(count(&scene, "PUT", "*") + count(&scene, "DELETE", "*"), 0);
 	for (size_t i = 0; i < count(&scene, "PATCH", "*"); i++)
 		cr_expect(strstr(apiserver_find(cluster_api(scene.cluster), "PATCH", "*", i)->query, "dryRun=All"));

@@ -92,10 +92,11 @@ Test(deploy_inputs, wrong_settings_are_named)
 		  "damaged UTF-16" },
 		{ " \n", "the input is empty" },
 		{ "[1]", "a name is missing" },
-		{ "log_level: debug\n", "\"config:\" of a file for --values" },
+		{ "log_level: debug\n", "\"config:\" in a values file, and pass that file with --values" },
 		{ "{\n  \"log_level\": \"debug\",\n}\n", "line 2 has a comma before \"}\"" },
 		{ "{\"ports\":{\"http\":1},\"datacenter\":\"x\",\"acl\":{\"enabled\":true},\"log_level\":\"DEBUG\"}",
-		  "--set-config: deploy itself sets \"ports.http\" (cannot be changed), \"datacenter\" (use "
+		  "--set-config: cannot override settings that deploy manages: \"ports.http\" (cannot be changed), "
+		  "\"datacenter\" (use "
 		  "--datacenter) "
 		  "and "
 		  "\"acl.enabled\" (use --acls)" },

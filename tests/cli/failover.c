@@ -200,7 +200,7 @@ static const struct quiet_case quiet[] = {
 	  .words = { "failover", "--yes" },
 	  .count = 1,
 	  .exit_code = 4,
-	  .says = { "refused: consul-0 is the only voter (rule: every step must leave a quorum)\n",
+	  .says = { "refused: consul-0 is the only voter (rule: every step must preserve the quorum)\n",
 	            "hint: a cluster needs 3 or more servers to tolerate a failure: kubectl consul scale 3 -n "
 	            "consul" } },
 	{ .name = "two servers",

@@ -281,7 +281,7 @@ Test(gitops, a_refused_deploy_does_not_bring_a_cluster_back)
 	        "status", json_object("phase", json_string("Bound"), NULL), NULL));
 	kept_expect(kept.kubeconfig, RUN_ARGV("uninstall", "--yes"), NULL, 0, "statefulset.apps/consul deleted");
 	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageSize: 1Gi", 4,
-	                 "do not shrink");
+	                 "cannot shrink");
 	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageClass: fast", 4,
 	                 "requires 3 or more servers");
 	kept_expect(kept.kubeconfig, APPLY, "storageSize: 2Gi", 0, "statefulset.apps/consul created");

@@ -361,7 +361,7 @@ Test(recover, a_survivor_that_could_not_start_again_is_not_killed)
 	apiserver_add(cluster_api(play.cluster), routes, NULL, NULL);
 	cli_run_on(play.cluster, RUN_ARGV("recover", "--yes"), &play.result);
 	cr_expect_eq(play.result.exit_code, 4, "%s", play.result.error_output);
-	cli_assert_says(&play.result, "consul-0 would not come back: secret/gone does not exist");
+	cli_assert_says(&play.result, "consul-0 would not start again: secret/gone does not exist");
 	cr_expect_eq(play.crashes, 0);
 	play_end(&play);
 }

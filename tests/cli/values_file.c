@@ -268,7 +268,7 @@ Test(values_file, more_names_for_the_certificate)
 	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
 		_cleanup_free_ char *typed = xasprintf("certificateNames: [%s]", wrong[i]);
 
-		expect_run(&kept, diff, typed, 2, "is neither a DNS name in lower case nor an IP address");
+		expect_run(&kept, diff, typed, 2, "is neither a lowercase DNS name nor an IP address");
 	}
 	certificate_release(&certificate);
 	kept_end(&kept);

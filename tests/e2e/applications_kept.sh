@@ -82,7 +82,7 @@ check 'and does not name the application at the agent' fails grep deployment/nea
 check 'the Secret has both CAs' test "$(authorities)" = 2
 check 'the application restarts' app_restart direct
 answered true rotate ca "${target[@]}"
-expect 'the second run finishes' 0 'has only the new authority'
+expect 'the second run finishes' 0 'now contains only the new CA'
 check 'the Secret has one CA' test "$(authorities)" = 1
 ours client app direct --to-namespace "$users"
 expect 'client app has nothing to add' 0 'consul-app-direct unchanged'
@@ -105,12 +105,12 @@ until_true 300 kube get secret "$copy" &&
 wait "$replace"
 check 'an interrupted replace leaves a copy' kube get secret "$copy"
 plugin_until 0 replace consul-0 --older-than 2020-01-01T00:00:00Z --yes "${target[@]}"
-expect 'the next run registers it' 0 'consul-0 gets its services and checks back'
+expect 'the next run registers it' 0 'the services and checks of consul-0 are restored'
 check 'and deletes the copy' fails kube get secret "$copy"
 
 kube create quota secrets --hard "secrets=$(kube get secrets -o name | wc -l)" >/dev/null
 ours deploy --storage-size 2Gi --yes --timeout 15m
-expect 'new volumes, under a quota that allows no Secret' 0 'lost if this run is interrupted' 'consul-0 gets its services and checks back'
+expect 'new volumes, under a quota that allows no Secret' 0 'lost if this run is interrupted' 'the services and checks of consul-0 are restored'
 check 'definitions and tokens are the same' test "$(files)" = "$before"
 check 'the service is in the catalog' until_true 300 is_listed kept
 check 'both work, so the agents connect with the new CA' both_work
@@ -119,7 +119,7 @@ check 'no agent has restarted' diff <(echo "$agents") <(agent_ids)
 consul_in consul-0 acl policy create -name blind -rules 'operator = "write" agent_prefix "" { policy = "write" } node_prefix "" { policy = "read" }' >/dev/null
 consul_in consul-0 acl token create -policy-name blind -format json | jq -r .SecretID >"$scratch/blind"
 ours restart --dry-run --token-file "$scratch/blind"
-expect 'a token that cannot see them' 0 'not checked which services and sessions .* is not allowed to read all services and sessions'
+expect 'a token that cannot see them' 0 'could not check which services and sessions .* is not allowed to read all services and sessions'
 
 # ------------------------------------------------------------------------------------------------ the agents
 
@@ -142,5 +142,5 @@ check 'agents without the volume do not get it unasked' kubectl diff -f "$scratc
 has_agents() { consul_in consul-0 members | grep 'alive .*client'; }
 ours scale 1 --force --yes
 ours restart --yes
-expect 'the only server restarts' 0 'applications at client agents have no server meanwhile'
+expect 'the only server restarts' 0 'applications that use client agents have no server during this time'
 check 'and has its agents again' until_true 120 has_agents

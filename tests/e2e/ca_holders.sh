@@ -105,7 +105,7 @@ expect 'the pause names every holder' 0 'patch secret copy' '2. restart the conn
 check 'the steps of the pause succeed' follow "$out"
 check 'all holders connect during the pause' all_connect "${holders[@]}"
 ours rotate ca
-expect 'the rotation finishes' 0 'has only the new authority'
+expect 'the rotation finishes' 0 'now contains only the new CA'
 check 'no step is left' fails grep 'follow these steps' <<<"$out"
 check 'all holders connect afterward' all_connect "${holders[@]}"
 check 'the copy has kept its other key' test "$(secret_of copy other)" = kept
@@ -157,7 +157,7 @@ check 'a cluster with another issuer, agents and an application' set_up_issuer
 
 check 'the issuer renews the CA with the same key' reissue 901
 ours deploy --secrets=only
-expect "deploy updates the application's Secret" 0 'consul-app-web .* has the same authorities'
+expect "deploy updates the application's Secret" 0 'consul-app-web .* was updated with the same CAs'
 check 'and prints no step' fails grep 'follow these steps' <<<"$out"
 check 'the application connects without a restart' connects web
 check 'health is quiet after a renewal with the same key' is_quiet

@@ -18,7 +18,7 @@ read_token
 for kind in dns prometheus; do
 	consul_in consul-0 acl policy create -name "kubectl-consul-$kind" -rules 'key_prefix "" { policy = "write" }' >/dev/null
 	client "$kind"
-	expect "$kind: a policy with other rules is not used" 4 'with other rules'
+	expect "$kind: a policy with other rules is not used" 4 'with different rules'
 done
 check 'keys stay closed' is_closed
 consul_in consul-0 acl policy delete -name kubectl-consul-dns >/dev/null

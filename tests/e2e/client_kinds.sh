@@ -59,9 +59,9 @@ everything >"$scratch/before"
 client app web --to-namespace "$users"
 expect 'again' 0 'secret/consul-app-web unchanged'
 client app mine --to-namespace "$users"
-expect "a user's own Secret is not overwritten" 4 'was not made for this client'
+expect "a user's own Secret is not overwritten" 4 'was not created for this client'
 client app mine --to-namespace "$users" --remove
-expect 'nor deleted' 4 'was not made for this client'
+expect 'nor deleted' 4 'was not created for this client'
 client app web --to-namespace "$users" --remove --dry-run
 expect '--remove --dry-run' 0 'revoked \(dry run\)'
 check 'none of that has changed anything' is_as_before
@@ -149,7 +149,7 @@ healthy_again
 
 # ------------------------------------------------------------------------------------------------- another authority
 plugin rotate ca -n "$namespace" --timeout 12m
-expect 'rotate ca updates both Secrets' 0 'consul-app-web .* has the same authorities' 'prometheus .* has the same authorities' \
+expect 'rotate ca updates both Secrets' 0 'consul-app-web .* was updated with the same CAs' 'prometheus .* was updated with the same CAs' \
 	'follow these steps now'
 check 'the token stays' test "$(their_key consul-app-web CONSUL_HTTP_TOKEN)" = "$web_token"
 check 'the application restarts' start_app "$scratch/app.yaml"

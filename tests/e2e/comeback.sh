@@ -49,9 +49,9 @@ before=$(pods)
 
 quota limits.cpu=8,limits.memory=8Gi
 plugin restart -n "$namespace" --yes
-expect 'a quota that wants limits: restart is refused' 4 'would not come back.*must specify limits'
+expect 'a quota that wants limits: restart is refused' 4 'would not start again.*must specify limits'
 plugin restart -n "$namespace" --dry-run
-expect 'and its dry run' 4 'would not come back'
+expect 'and its dry run' 4 'would not start again'
 values large 'resources: {limits: {cpu: 1, memory: 3Gi}}'
 plugin deploy -n "$namespace" --values "$scratch/large.yaml" --yes
 expect 'limits that fit the quota only twice are refused' 4 'resourcequota/team has no room'

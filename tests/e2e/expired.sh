@@ -35,6 +35,6 @@ expect 'restart is refused' 4 'has expired'
 plugin rotate certs -n "$namespace"
 expect 'rotate certs names the cure' 4 'has expired' 'kubectl consul rotate ca'
 plugin rotate ca -n "$namespace"
-expect 'rotate ca is the cure' 0 'in the place of the expired one' '^HEALTHY'
+expect 'rotate ca is the cure' 0 'in place of the expired CA' '^HEALTHY'
 plugin restart consul-2 -n "$namespace" --yes
 expect 'a server that restarts connects again' 0 '3/3 voters'

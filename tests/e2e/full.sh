@@ -34,7 +34,7 @@ until_true 120 says CON414 || true
 expect 'writes that do not commit are critical' 2 'CRITICAL .* writes do not commit' "volumes of ${followers[0]} and ${followers[1]} are full"
 before=$(uids)
 plugin restart -n "$namespace" --yes
-expect 'restart is refused' 4 'no server stops while writes do not commit'
+expect 'restart is refused' 4 'no server is stopped while writes cannot be committed'
 check 'all pods are still there' test "$(uids)" = "$before"
 
 for pod in "${followers[@]}"; do in_pod "$pod" rm /consul/data/filler; done

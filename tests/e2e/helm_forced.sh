@@ -35,7 +35,7 @@ delete_pods "${newer[0]}" # it leaves: two voters remain
 check 'the quorum is lost' until_true 300 now_says 'CON401 .*cannot read' health
 expect 'health says to replace the pod' 2 "CON112 .* next +kubectl delete pod $old -n"
 kc restart --force --yes --timeout 15m
-expect 'restart does that without a leader' 0 "replace $old: it does not run" 'all servers are updated and voting'
+expect 'restart does that without a leader' 0 "replace $old: it is not running" 'all servers are updated and voting'
 kc health --wait --timeout 6m
 expect 'all three vote again' 0 '3/3 voters'
 check 'the old server has the new version' grep -F "v${E2E_IMAGE##*:}" <(in_pod "$old" consul version)

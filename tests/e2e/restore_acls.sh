@@ -44,9 +44,9 @@ kube delete statefulset "$servers" >/dev/null
 install again
 before=$(as_owned && pod_uids)
 restore lost --dry-run
-expect 'the plan knows it beforehand' 0 'The file lacks your ACL token' 'auth methods \(1\)' 'from a login \(1\)'
+expect 'the plan knows it beforehand' 0 'The snapshot does not contain your ACL token' 'auth methods \(1\)' 'created by a login \(1\)'
 restore lost --yes
-expect 'the restore ends healthy' 0 'ACL tokens written again' '^HEALTHY'
+expect 'the restore ends healthy' 0 'ACL tokens restored' '^HEALTHY'
 check "the Secret's token reads the data" test "$(api 'kv/password?raw')" = secret
 check "the server's agent token works" with "$agent" put catalog/register '{"Node": "probe", "Address": "192.0.2.1"}'
 check 'a component that had logged in works' with "$component" put kv/again yes
@@ -78,5 +78,5 @@ expect 'also for some keys' 0 '^Warning: the snapshot contains ACL tokens'
 plugin snapshot save -n "$namespace" "$scratch/open.snap"
 namespace=$again token=$owner
 restore open --yes
-expect 'a file without any token is restored into the release' 0 'has no management token' 'written again'
+expect 'a file without any token is restored into the release' 0 'contains no management token' 'ACL tokens? restored'
 check "the Secret's token still works" api acl/tokens

@@ -94,7 +94,7 @@ raise_ca_index() { api connect/ca/configuration | jq --arg ttl "$1" '{Provider, 
 check 'the mesh CA issues certificates' eval 'raise_ca_index 71h && issues_leaf'
 restore other --dry-run
 expect 'the plan names the trust domain, the auth method and the workloads' 0 'trust domain changes from' \
-	'auth methods, which the file lacks.*components' 'login tokens of these workloads.*deployment/injector' \
+	'auth methods, which are not in the snapshot.*components' 'login tokens of these workloads.*deployment/injector' \
 	'previous mesh CA: deployment/web' '^1\. connect injector' '^2\. mesh pods'
 check 'a dry run changes nothing' injector_works
 restore other --yes
@@ -129,7 +129,7 @@ check 'the injector keeps its token' injector_works
 ours snapshot save "$scratch/valid.snap"
 write_method eyJhbGciOiJSUzI1NiJ9.e30.AAAA
 restore valid --yes
-expect 'a restore undoes a broken JWT' 0 'has the settings of the file'
+expect 'a restore undoes a broken JWT' 0 'uses the settings from the snapshot'
 check 'a login works again' can_log_in
 
 # ----------------------------------------------------------------------------------- a restore without the plugin

@@ -67,7 +67,7 @@ ours rotate ca --pause --dry-run
 expect 'a dry run names the Secret' 0 'would get both CAs' 'secret/early'
 check 'and changes nothing' publishes 1
 ours rotate ca --pause
-expect 'rotate ca pauses' 0 'secret/early .* has the same authorities' '^  kubectl consul rotate ca -n'
+expect 'rotate ca pauses' 0 'secret/early .* was updated with the same CAs' '^  kubectl consul rotate ca -n'
 check 'the ConfigMap has both authorities' publishes 2
 check 'a client with only the old one still works' verifies "$scratch/early.crt" second.example.com 0
 ours rotate certs
@@ -75,16 +75,16 @@ expect 'a renewal does not end the pause' 4 'is paused' 'rotate ca -n'
 ours health
 expect 'health tells of the pause' 0 CON531 'only when all clients have both CAs' 'rotate ca -n'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --dry-run
-expect 'a dry run with other names refuses' 4 'a change of the authority is under way'
+expect 'a dry run with other names refuses' 4 'a CA change is in progress'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --yes
-expect 'other names do not end the pause' 4 'a change of the authority is under way'
+expect 'other names do not end the pause' 4 'a CA change is in progress'
 ours deploy
 check 'nor does a deploy' publishes 2
 copy late >/dev/null
 ours rotate ca
 expect 'rotate ca goes on' 0 HEALTHY
 check 'a Secret that a user has written keeps both' diff <(secret_of early 'ca\.crt') "$scratch/late.crt"
-check 'the ConfigMap has only the new authority' publishes 1
+check 'the ConfigMap has only the new CA' publishes 1
 check 'a client with both works' verifies "$scratch/late.crt" second.example.com 0
 check 'one with only the old one does not' verifies "$scratch/early.crt" second.example.com 60
 check 'the address is kept, too' is_named 203.0.113.7
@@ -95,7 +95,7 @@ kube create -f - >/dev/null <<<'{"apiVersion": "rbac.authorization.k8s.io/v1", "
 	"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]}'
 kube create rolebinding all --role all --user tenant >/dev/null
 ours rotate ca --as tenant
-expect 'rotate ca says what it cannot do' 0 'configmap/consul-ca is not updated: it does not exist' \
+expect 'rotate ca says what it cannot do' 0 'configmap/consul-ca was not updated: it does not exist' \
 	'not checked: the Secrets of applications'
 ours deploy
 check 'the next deploy makes the ConfigMap' publishes 1

@@ -36,7 +36,7 @@ measure_skip
 victim=$(other_than "$(leader)")
 before=$(uids pvc "data-$victim")
 ours replace "$victim" --dry-run
-expect 'replace shows its steps' 0 "delete claim data-$victim" "replace $victim"
+expect 'replace shows its steps' 0 "delete PVC data-$victim" "replace $victim"
 check 'and changes nothing' test "$(uids pvc "data-$victim")" = "$before"
 role_for reader portforward
 ours replace "$victim" --yes --as reader
@@ -48,7 +48,7 @@ check 'and the data' until_true 120 has_key "$victim"
 check '3 voters, none failed' until_true 120 exactly 3
 measured 'a follower is replaced'
 ours deploy --storage-size 500Mi --yes
-expect 'volumes do not shrink' 4 'do not shrink'
+expect 'volumes do not shrink' 4 'cannot shrink'
 ours deploy --storage-class "none-$$" --yes
 expect 'a class that does not exist is refused' 4 'does not exist'
 

@@ -74,7 +74,7 @@ full() {
 	drive 2Gi enlarge &
 	ours deploy --storage-size 2Gi --yes
 	wait $!
-	done_well 'deploy --storage-size works without a leader' 'stores nothing until it restarts'
+	done_well 'deploy --storage-size works without a leader' 'cannot store any data until it restarts'
 	check 'and ends with a cluster that writes' writes
 	check 'and has its keys' has_keys consul-1
 	healthy_again

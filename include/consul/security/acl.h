@@ -60,7 +60,7 @@
  * true, the Secret must exist, and the management token is checked even if Consul knows the servers' tokens.
  *
  * The function sets *reset if Consul's response to the bootstrap request is lost, for example because the leader
- * changed. Consul might then have created a token that nobody knows, so the next call must reset the bootstrap. Before
+ * changed. Consul might then have created a token that was never saved, so the next call must reset the bootstrap. Before
  * 1.15, Consul returns the management token only once, so a reset is also needed if the plugin is killed before it
  * saves the token.
  *

@@ -103,14 +103,14 @@ static int check_names(const struct manifest_settings *settings, struct err *err
 {
 	if (!is_label(settings->namespace_name, strlen(settings->namespace_name)))
 		return bad(err, "namespace", settings->namespace_name,
-		           "use lower case letters, digits and '-', at most 63 characters");
+		           "use lowercase letters, digits and '-', at most 63 characters");
 	if (!is_label(settings->name, strlen(settings->name)) || !is_one_of(settings->name[0], lower) ||
 	    strlen(settings->name) > NAME_MAX_BYTES)
 		return bad(err, "name", settings->name,
-		           "use lower case letters, digits and '-', at most 52 characters, and begin with a letter");
+		           "use lowercase letters, digits and '-', at most 52 characters, and start with a letter");
 	if (!is_datacenter(settings->datacenter))
 		return bad(err, "datacenter", settings->datacenter,
-		           "use lower case letters, digits, '-' and '_', at most 63 characters");
+		           "use lowercase letters, digits, '-' and '_', at most 63 characters");
 	return 0;
 }
 
@@ -124,8 +124,7 @@ static int check_storage(const struct manifest_settings *settings, struct err *e
 		return bad(err, "storage-size", settings->storage_size,
 		           "too small for Consul's data; use Mi, Gi or Ti");
 	if (!str_is_empty(settings->storage_class) && !is_subdomain(settings->storage_class))
-		return bad(err, "storage-class", settings->storage_class,
-		           "use lower case letters, digits, '-' and '.'");
+		return bad(err, "storage-class", settings->storage_class, "use lowercase letters, digits, '-' and '.'");
 	return 0;
 }
 
@@ -143,7 +142,7 @@ int manifest_check(const struct manifest_settings *settings, struct err *err)
 		return bad(err, "image", settings->image, problem.message);
 	if (settings->license_secret && !is_subdomain(settings->license_secret))
 		return bad(err, "license-secret", settings->license_secret,
-		           "use lower case letters, digits, '-' and '.'");
+		           "use lowercase letters, digits, '-' and '.'");
 	return check_storage(settings, err);
 }
 
@@ -165,8 +164,9 @@ int manifest_check_volume(const struct manifest_settings *settings, struct err *
 
 	if (!has_wal || kube_quantity(settings->storage_size) >= WAL_SEGMENTS_MIN * mebibytes * 0x1p20)
 		return 0;
-	what = xasprintf("Consul's log takes %.0f MiB at a time, and needs room for three such files; use 1Gi or more",
-	                 mebibytes);
+	what = xasprintf(
+	    "Consul allocates its Raft log in files of %.0f MiB, and needs space for three of them; use 1Gi or more",
+	    mebibytes);
 	return bad(err, "storage-size", settings->storage_size, what);
 }
 
@@ -179,12 +179,12 @@ void manifest_warn_replicas(int64_t replicas, struct strv *warnings)
 		          replicas, PLURAL(replicas), replicas == 1 ? "s" : "");
 	else if (replicas % 2 == 0)
 		strv_addf(warnings,
-		          "%" PRId64 " servers tolerate %" PRId64 " failure%s, no more than %" PRId64
-		          " servers do; use an odd number",
+		          "%" PRId64 " servers tolerate %" PRId64 " failure%s, the same as %" PRId64
+		          " servers; use an odd number",
 		          replicas, tolerated, PLURAL(tolerated), replicas - 1);
 	if (replicas > REPLICAS_WISE_MAX)
 		strv_addf(warnings,
-		          "every write waits for a majority of %" PRId64
-		          " servers; more than %d only make writes slower",
+		          "every write must wait for a majority of the %" PRId64
+		          " servers; using more than %d servers only makes writes slower",
 		          replicas, (int)REPLICAS_WISE_MAX);
 }

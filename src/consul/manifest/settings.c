@@ -60,12 +60,12 @@ const struct setting settings_table[] = {
 	              .help = "Enable the service mesh: Consul's CA for services and client agents, and gRPC ports for "
 	                      "consul-dataplane. A change restarts the servers."),
 	  .default_text = "false", .targets = SETTING_SERVER_POD | SETTING_AGENTS,
-	  .strong_text = "true", .weakening = "services get no more certificates" },
+	  .strong_text = "true", .weakening = "services no longer receive certificates" },
 	{ WITH_OPTION("metrics", metrics, OPTION_FLAG, "metrics",
 	              .help = "Enable metrics for Prometheus. A change restarts the servers. See `kubectl consul explain "
 	                      "monitoring`."),
 	  .default_text = "false", .targets = SETTING_SERVER_POD,
-	  .strong_text = "true", .weakening = "Prometheus gets no more metrics" },
+	  .strong_text = "true", .weakening = "Prometheus no longer receives metrics" },
 	{ WITH_OPTION("storageSize", storage_size, OPTION_STRING, "storage-size", .value_name = "SIZE",
 	              .help = "Size of each server's volume, " MANIFEST_STORAGE_SIZE " by default. Existing volumes are "
 	                      "expanded if possible, or else replaced. Volumes cannot shrink."),
@@ -90,7 +90,7 @@ const struct setting settings_table[] = {
 	             .help = "Labels of the nodes that may run servers." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.nodeSelector" },
 	{ .field = { .name = "tolerations", .kind = VALUES_OBJECT, .is_list = true, .fields = values_toleration,
-	             .help = "Taints of nodes that servers tolerate." },
+	             .help = "Node taints that the servers tolerate." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.tolerations" },
 	{ .field = { .name = "affinity", .kind = VALUES_OBJECT, .fields = values_affinity,
 	             .help = "Affinity rules of the server pods. podAntiAffinity replaces the default rule, which "

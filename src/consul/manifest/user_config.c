@@ -35,8 +35,9 @@ int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err)
 	if (!is_yaml(text))
 		return -1;
 	err_release(err);
-	err_set(err, ERR_CONFIG, "this is YAML, but Consul's settings are HCL or JSON");
-	return err_hint(err, "to keep YAML, put the settings below the key \"config:\" of a file for --values");
+	err_set(err, ERR_CONFIG, "the file is YAML, but Consul settings must be in HCL or JSON");
+	return err_hint(err, "to use YAML, put the settings under the key \"config:\" in a values file, and pass that "
+	                     "file with --values");
 }
 
 char *user_config_text(const cJSON *extra)
@@ -258,13 +259,15 @@ static int refuse_extra(const struct refusals *refusals, struct err *err)
 	_cleanup_free_ char *secret_keys = strv_join(&refusals->secrets, ", ", " and ");
 
 	if (refusals->reserved.count > 0)
-		err_set(err, ERR_USAGE, "deploy itself sets %s", reserved_keys);
+		err_set(err, ERR_USAGE, "cannot override settings that deploy manages: %s", reserved_keys);
 	else
 		err_set(err, ERR_USAGE,
 		        "%s contain%s a secret, but all users who can read pods can read these settings", secret_keys,
 		        refusals->secrets.count == 1 ? "s" : "");
 	if (refusals->reserved.count > 0 && refusals->secrets.count > 0)
-		return err_hint(err, "%s may not be there either: all users who can read pods can read these settings",
+		return err_hint(err,
+		                "also remove %s: these settings must not contain secrets, because all users who can "
+		                "read pods can read them",
 		                secret_keys);
 	return -1;
 }
@@ -313,8 +316,8 @@ int user_config_check_backend(const cJSON *before, const cJSON *extra, struct er
 	err_set(err, ERR_REFUSED,
 	        BACKEND " cannot change from %s to %s: the servers have data, and Consul does not convert it", from,
 	        to);
-	return err_hint(err, "keep the setting as it is, or move the data to a new cluster with a snapshot\n"
-	                     "Consul's documented way, for one server at a time: stop the server, remove its whole "
-	                     "raft directory, change the setting, start the server\n"
-	                     "see: kubectl consul explain settings");
+	return err_hint(err,
+	                "keep the current setting, or move the data to a new cluster with a snapshot\nConsul documents "
+	                "this procedure, for one server at a time: stop the server, remove its whole raft directory, "
+	                "change the setting, start the server\nsee: kubectl consul explain settings");
 }

@@ -141,7 +141,7 @@ static cJSON *check_settings(cJSON *value, const char *path, struct problems *pr
 
 	if (!cJSON_IsString(value)) {
 		if (!cJSON_IsObject(value))
-			add_problem(problems, path, "\"%s\" must be an object, or a text in HCL", path);
+			add_problem(problems, path, "\"%s\" must be an object, or a string that contains HCL", path);
 		return value;
 	}
 	if (user_config_from_text(value->valuestring, &extra, &err) < 0) {
@@ -195,7 +195,8 @@ static void check_entries(enum values_kind kind, cJSON *object, const char *path
 		next = entry->next;
 		if (cJSON_IsNull(entry)) {
 			if (kind == VALUES_TEXTS)
-				add_problem(problems, below, "\"%s\" has no value: for an empty one write \"\"", below);
+				add_problem(problems, below, "\"%s\" has no value: for an empty value, write \"\"",
+				            below);
 			cJSON_Delete(cJSON_DetachItemViaPointer(object, entry));
 			continue;
 		}
@@ -323,7 +324,7 @@ static void check_items(const cJSON *values, const char *list, const char *key, 
 		if (has_item(own, key, value))
 			strv_addf(problems, "%s: \"%s\" is set by deploy: choose another %s", list, shown, key);
 		else if (strv_contains(&seen, value))
-			strv_addf(problems, "%s: \"%s\" is there twice", list, shown);
+			strv_addf(problems, "%s: \"%s\" is listed twice", list, shown);
 		strv_add(&seen, value ? value : "");
 	}
 }
@@ -400,8 +401,8 @@ static void check_names(const cJSON *values, struct strv *problems)
 		_cleanup_free_ char *shown = str_visible(item->valuestring, 128);
 
 		if (!name)
-			strv_addf(problems,
-			          VALUES_NAMES ": \"%s\" is neither a DNS name in lower case nor an IP address", shown);
+			strv_addf(problems, VALUES_NAMES ": \"%s\" is neither a lowercase DNS name nor an IP address",
+			          shown);
 	}
 }
 
@@ -414,7 +415,7 @@ static void check_tls_secret(const cJSON *values, struct strv *problems)
 	if (name && json_get(values, VALUES_ISSUER))
 		strv_add(problems, VALUES_TLS_SECRET " and " VALUES_ISSUER " cannot be combined");
 	if (name && json_get(values, VALUES_NAMES))
-		strv_add(problems, VALUES_NAMES ": give them to the tool that renews " VALUES_TLS_SECRET);
+		strv_add(problems, VALUES_NAMES ": configure these names in the tool that renews " VALUES_TLS_SECRET);
 }
 
 static void check_config(const cJSON *values, struct strv *problems)
@@ -491,7 +492,7 @@ static int check(const cJSON *values, struct err *err)
 		return fail(&problems, err);
 	text = json_text(values);
 	if (strlen(text) > VALUES_TEXT_MAX)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu KiB of values", VALUES_TEXT_MAX / 1024);
+		return err_set(err, ERR_TOO_LARGE, "the values are larger than %zu KiB", VALUES_TEXT_MAX / 1024);
 	return 0;
 }
 
@@ -534,13 +535,16 @@ int values_parse(const char *text, size_t length, const struct values_options *o
 		return err_set(err, ERR_CONFIG, "the file must contain keys with values, such as \"resources:\"");
 	if (json_get(values, "kind") && json_get(values, "apiVersion")) {
 		err_set(err, ERR_CONFIG, "this is a Kubernetes object, not a values file");
-		return err_hint(err,
-		                "apply objects with -f; for the keys of a values file: kubectl consul explain values");
+		return err_hint(
+		    err, "use -f to apply objects; to list the keys of a values file: kubectl consul explain values");
 	}
 	if (key_of_chart(values)) {
-		err_set(err, ERR_CONFIG, "these are values of the Helm chart (\"%s\"), and deploy has other keys",
+		err_set(err, ERR_CONFIG,
+		        "this file contains values for a Helm chart (key \"%s\"), but deploy uses different keys",
 		        key_of_chart(values));
-		return err_hint(err, "give this file to helm; for the keys of deploy: kubectl consul explain values");
+		return err_hint(
+		    err,
+		    "use this file with helm; to list the keys that deploy accepts: kubectl consul explain values");
 	}
 	if (check_keys(values, options, text, length, err) < 0)
 		return -1;

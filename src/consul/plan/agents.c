@@ -104,7 +104,7 @@ static void note_foreign(const struct cluster_state *state, const struct invento
 	else
 		strv_addf(&plan->notes,
 		          "%s is skipped, because none of its pods is a member of this cluster and its spec does not "
-		          "name these servers; to restart its pods anyway, pass their names",
+		          "refer to these servers; to restart its pods anyway, pass their names",
 		          name);
 }
 
@@ -314,8 +314,9 @@ void agents_plan_finish(struct agents_plan *plan, struct strv *notes)
 		applications_note_locks_gap(&step->registrations, notes);
 	list = list_names(&unchecked);
 	if (reason)
-		strv_addf(notes, "not checked, and not waited for: the services and sessions on %s (%s)", list,
-		          reason->message);
+		strv_addf(notes,
+		          "could not check the services and sessions on %s, so the restart does not wait for them (%s)",
+		          list, reason->message);
 }
 
 void agents_plan_release(struct agents_plan *plan)

@@ -81,13 +81,14 @@ static bool refuse_stranger(struct planner *planner, const struct server_info *s
 	int64_t below = stranger->server->ordinal - set->ordinal_start;
 
 	plan_refuse(planner, RULE_AGREEMENT, false, stranger,
-	            "%s belongs to another cluster: it has no raft peer in common with %s", stranger->server->name,
+	            "%s belongs to another cluster: it has no Raft peer in common with %s", stranger->server->name,
 	            diagnosis->peers_of->name);
 	if (stranger->server->ordinal >= 0 && below == set->replicas - 1)
-		plan_hint(planner,
-		          "if you do not need its data, delete its claim after this command: kubectl scale statefulset "
-		          "%s {namespace} --replicas=%" PRId64,
-		          diagnosis->set_word, below);
+		plan_hint(
+		    planner,
+		    "if you do not need its data, run this command and then delete its PVC: kubectl scale statefulset "
+		    "%s {namespace} --replicas=%" PRId64,
+		    diagnosis->set_word, below);
 	else
 		plan_hint_health(planner, "find out why");
 	return true;
@@ -138,7 +139,7 @@ static bool refuse_silence(struct planner *planner, const struct silence *silenc
 
 	plan_refuse(planner, RULE_UNKNOWN, silence->is_transient, NULL, "%s%s%s", what, why ? ": " : "",
 	            why ? why : "");
-	return plan_hint_health(planner, "the servers must answer first");
+	return plan_hint_health(planner, "the servers must respond first");
 }
 
 /* Refuses to continue because fewer voters than the quorum are known to be alive. */
@@ -148,8 +149,8 @@ static bool refuse_lost_quorum(struct planner *planner)
 	const struct quorum *quorum = &planner->assessment.quorum;
 	struct silence silence = find_silence(planner);
 	_cleanup_free_ char *text =
-	    xasprintf("%" PRId64 " of %" PRId64 " voters are known to be alive, quorum %" PRId64, quorum->live_voters,
-	              quorum->voters, quorum->quorum);
+	    xasprintf("%" PRId64 " of %" PRId64 " voters are known to be alive, but the quorum is %" PRId64,
+	              quorum->live_voters, quorum->voters, quorum->quorum);
 	int64_t others = 0;
 
 	for (size_t i = 0; i < diagnosis->peers_of->view.peer_count; i++)
@@ -161,7 +162,7 @@ static bool refuse_lost_quorum(struct planner *planner)
 		                         planner->state->other_count > 0 ? "these StatefulSets" : "this StatefulSet",
 		                         others == 1 ? "s" : ""));
 	if (silence.count > 0) {
-		replace_string(&text, xasprintf("%s; %" PRId64 " running server%s did not answer", text, silence.count,
+		replace_string(&text, xasprintf("%s; %" PRId64 " running server%s did not respond", text, silence.count,
 		                                PLURAL(silence.count)));
 		return refuse_silence(planner, &silence, text);
 	}
@@ -203,7 +204,7 @@ static bool has_no_leader(struct planner *planner)
 	if (!diagnosis->leaders_disagree && diagnosis->leader_address && !has_leader_gone_silent(diagnosis))
 		return false;
 	plan_refuse(planner, RULE_AGREEMENT, true, NULL,
-	            diagnosis->leaders_disagree ? "the servers do not name the same leader"
+	            diagnosis->leaders_disagree ? "the servers report different leaders"
 	                                        : "there is no leader that all servers agree on");
 	return plan_hint_health(planner, "the servers must agree first");
 }
@@ -230,7 +231,7 @@ static bool lacks_token(struct planner *planner)
 	cause = acl_denial_cause(diagnosis);
 	plan_refuse(planner, RULE_NONE,
 	            planner->state->token.source == TOKEN_FOUND || acl_denial_is_unknown_token(diagnosis), NULL,
-	            "Consul's ACLs hide the state of the servers: %s", cause);
+	            "cannot read the state of the servers because of Consul's ACLs: %s", cause);
 	return plan_hint(planner, "details: kubectl consul health {set}");
 }
 
@@ -241,12 +242,12 @@ static bool knows_too_little(struct planner *planner)
 	if (lacks_token(planner))
 		return true;
 	if (planner->diagnosis.answered == 0)
-		return refuse_silence(planner, &silence, "no server answers");
+		return refuse_silence(planner, &silence, "no server responds");
 	if (has_no_leader(planner))
 		return true;
 	if (!planner->assessment.quorum.known)
-		return refuse_silence(planner, &silence, "no server reports the voters");
-	return !planner->diagnosis.members_of && refuse_silence(planner, &silence, "no server reports its members");
+		return refuse_silence(planner, &silence, "no server reports the list of voters");
+	return !planner->diagnosis.members_of && refuse_silence(planner, &silence, "no server reports the member list");
 }
 
 bool plan_check_agreement(struct planner *planner)
@@ -255,19 +256,19 @@ bool plan_check_agreement(struct planner *planner)
 	const struct server_info *dissenter;
 
 	if (planner->state->set.replicas == 0 && planner->state->server_count == 0) {
-		plan_refuse(planner, RULE_AGREEMENT, false, NULL, "the StatefulSet is scaled to 0: no server runs");
-		return plan_hint(
-		    planner,
-		    "start all servers again: kubectl scale statefulset %s {namespace} --replicas=N, with the N "
-		    "it had before",
-		    diagnosis->set_word);
+		plan_refuse(planner, RULE_AGREEMENT, false, NULL,
+		            "the StatefulSet is scaled to 0: no server is running");
+		return plan_hint(planner,
+		                 "start all servers again: kubectl scale statefulset %s {namespace} --replicas=N, with "
+		                 "the previous number of replicas as N",
+		                 diagnosis->set_word);
 	}
 	if (knows_too_little(planner))
 		return true;
 	dissenter = find_dissenter(planner);
 	if (!dissenter)
 		return false;
-	plan_refuse(planner, RULE_AGREEMENT, true, dissenter, "%s and %s do not have the same raft peers",
+	plan_refuse(planner, RULE_AGREEMENT, true, dissenter, "%s and %s do not have the same Raft peers",
 	            dissenter->server->name, diagnosis->peers_of->name);
 	return plan_hint_health(planner, "the servers must agree first");
 }
@@ -353,7 +354,7 @@ static bool refuse_unfinished(struct planner *planner, const struct server_info 
 {
 	plan_refuse(planner, RULE_ONE_CHANGE, false, info, "a deploy was interrupted: it has not replaced %s yet",
 	            info->server->name);
-	return plan_hint(planner, "continue it first: kubectl consul deploy {set}");
+	return plan_hint(planner, "finish the deploy first: kubectl consul deploy {set}");
 }
 
 /*
@@ -375,7 +376,7 @@ static bool is_rolling(struct planner *planner)
 		plan_refuse(planner, RULE_ONE_CHANGE, false, info,
 		            "a rolling update is in progress: Kubernetes has not replaced %s yet", info->server->name);
 		set_word = shell_quote(set->name);
-		return plan_hint(planner, "wait for its end: kubectl rollout status statefulset/%s {namespace}",
+		return plan_hint(planner, "wait for it to finish: kubectl rollout status statefulset/%s {namespace}",
 		                 set_word);
 	}
 	return false;
@@ -388,10 +389,11 @@ static bool refuse_dead(struct planner *planner, const struct server_info *info)
 	const struct err *err = agent_view_first_err(&info->server->view);
 
 	if (info->running && !info->answered) {
-		plan_refuse(planner, RULE_UNKNOWN, true, info, "%s is a voter but does not answer%s%s",
+		plan_refuse(planner, RULE_UNKNOWN, true, info, "%s is a voter but does not respond%s%s",
 		            info->server->name, err ? ": " : "", err ? err->message : "");
 	} else if (info->running && !info->server->pod.deleting) {
-		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but hears no leader", info->server->name);
+		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but has no contact with a leader",
+		            info->server->name);
 	} else {
 		not_ready_explain(info->server, true, true, &not_ready);
 		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but is not alive: %s", info->server->name,
@@ -408,7 +410,7 @@ static bool is_half_known(struct planner *planner, const struct server_info *inf
 
 	if (view->members_known && view->peers_known && view->self_known)
 		return false;
-	plan_refuse(planner, RULE_UNKNOWN, true, info, "%s answers only in part%s%s", info->server->name,
+	plan_refuse(planner, RULE_UNKNOWN, true, info, "%s responds to only some queries%s%s", info->server->name,
 	            err ? ": " : "", err ? err->message : "");
 	return true;
 }
@@ -455,8 +457,8 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
 {
 	plan_refuse(planner, RULE_STORES, true, info, "%s is a voter but %s", info->server->name,
 	            condition_is_sealed(planner->state, info->server)
-	                ? "stores nothing until it restarts"
-	                : "lacks committed entries, and was not seen to store any");
+	                ? "cannot store any data until it restarts"
+	                : "is missing committed entries, and was not seen to store any");
 	return plan_hint_health(planner, "all remaining servers must be able to write first");
 }
 
@@ -466,7 +468,7 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
  */
 static bool is_unstable(struct planner *planner, const struct server_info *info)
 {
-	const char *role = info->reserve ? info->reserve : "a raft voter";
+	const char *role = info->reserve ? info->reserve : "a Raft voter";
 	const struct server_status *status = &planner->assessment.servers[info - planner->diagnosis.infos];
 	const char *name = info->server->name;
 	const struct server *doubter;
@@ -484,9 +486,10 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 	if (doubter)
 		return plan_wait(planner, info, "%s: %s, but %s sees it as failed", name, role, doubter->name);
 	if (has_former_address(planner, info))
-		return plan_wait(planner, info, "%s: raft still has its former address, %s", name, info->peer->address);
+		return plan_wait(planner, info, "%s: Raft still has its previous address, %s", name,
+		                 info->peer->address);
 	if (!info->server->view.self.leader_address)
-		return plan_wait(planner, info, "%s: %s, but it knows no leader", name, role);
+		return plan_wait(planner, info, "%s: %s, but it reports no leader", name, role);
 	/* A server that is far behind might be loading a snapshot, so wait for it. */
 	if (status->lag_known && status->lag > LAG_MAX_ENTRIES && !condition_is_sealed(planner->state, info->server))
 		return plan_wait(planner, info, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
@@ -517,7 +520,7 @@ static bool joins_again(struct planner *planner, const struct server_info *info)
 		return false;
 	if (!server_has_settled(&planner->diagnosis, info))
 		return plan_wait(planner, info, "%s: %s lists it as left", info->server->name, believer->name);
-	step = plan_step(planner, STEP_JOIN, info->server->name, "%s joins again: %s lists it as left",
+	step = plan_step(planner, STEP_JOIN, info->server->name, "%s rejoins, because %s lists it as left",
 	                 info->server->name, believer->name);
 	step->through = xstrdup(info->server->name);
 	step->object = node_addresses_join_server(info->server, to);

@@ -51,10 +51,10 @@ static void note_services(const struct server *server, enum agent_fate fate, str
 	add_part(&parts, "check", &own->checks);
 	what = strv_join(&parts, ", ", ", and ");
 	if (fate == AGENT_REMOVED)
-		strv_addf(notes, "%s has %s: lost, until registered with another agent", server->name, what);
+		strv_addf(notes, "%s has %s: lost until registered with another agent", server->name, what);
 	else if (!returns(server, fate))
-		strv_addf(notes, "%s has %s: lost, until registered again; no copy can be made: %s", server->name, what,
-		          own->copy_err.message);
+		strv_addf(notes, "%s has %s: lost until registered again, because no copy can be made: %s",
+		          server->name, what, own->copy_err.message);
 	else if (fate == AGENT_ERASED && own->can_copy)
 		strv_addf(notes, "%s has %s: missing until copied to its new volume", server->name, what);
 	else
@@ -131,8 +131,9 @@ static void note_duplicates(const struct cluster_state *state, const enum agent_
 static void note_only_server(const struct cluster_state *state, const struct server *server, struct strv *notes)
 {
 	if (cluster_state_size(state) == 1 && agent_view_has_client(&server->view))
-		strv_add(notes, "applications at client agents have no server meanwhile, and may lose their locks; "
-		                "agents that `client agent` did not make may need a restart afterwards");
+		strv_add(notes,
+		         "applications that use client agents have no server during this time, and may lose their "
+		         "locks; agents that were not created by `client agent` may need a restart afterward");
 }
 
 /* Adds one note for each distinct error that prevented reading a server's registrations. */
@@ -152,7 +153,8 @@ static void note_unchecked(const struct cluster_state *state, const enum agent_f
 			    str_equal(state->servers[i].registrations.err.message, reasons.items[k]))
 				strv_add(&names, state->servers[i].name);
 		list = list_names(&names);
-		strv_addf(notes, "not checked which services and sessions depend on %s: %s", list, reasons.items[k]);
+		strv_addf(notes, "could not check which services and sessions depend on %s: %s", list,
+		          reasons.items[k]);
 	}
 }
 
@@ -169,7 +171,7 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 	}
 	note_duplicates(state, fates, notes);
 	if (notes->count > before)
-		strv_add(notes, "applications avoid that if they use a client agent: kubectl consul explain clients");
+		strv_add(notes, "applications can avoid this by using a client agent: kubectl consul explain clients");
 	if (state->server_count > 0 && fates[0] != AGENT_STAYS)
 		note_only_server(state, &state->servers[0], notes);
 	note_unchecked(state, fates, notes);
@@ -188,8 +190,8 @@ void applications_goal_notes(const struct cluster_state *state, const struct goa
 
 		fates[i] = goal_fate_of(goal, state, server);
 		if (server->registrations.copy_waits)
-			strv_addf(notes, "an unfinished run has copied the services and checks of %s, %s ago",
-			          server->name, age);
+			strv_addf(notes, "an unfinished run copied the services and checks of %s %s ago", server->name,
+			          age);
 	}
 	applications_notes(state, fates, notes);
 }
@@ -233,7 +235,7 @@ bool plan_registers_again(struct planner *planner)
 		if (!server->registrations.copy_waits || !server_is_running(server) ||
 		    !server->view.self.leader_address)
 			continue;
-		step = plan_step(planner, STEP_REGISTER, server->name, "%s gets its services and checks back",
+		step = plan_step(planner, STEP_REGISTER, server->name, "the services and checks of %s are restored",
 		                 server->name);
 		step->object = xstrdup(server->name);
 		step->through = xstrdup(server->name);

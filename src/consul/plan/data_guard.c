@@ -57,8 +57,8 @@ static void say_why(const struct server *server, const struct data_volume *home,
 		        home->volume);
 	else
 		err_set(err, ERR_REFUSED,
-		        "%s would lose its data: claim %s is being deleted and is removed together with the pod", name,
-		        home->claim);
+		        "%s would lose its data: PVC %s is being deleted, and will be removed together with the pod",
+		        name, home->claim);
 }
 
 static int refuse(const struct cluster_state *state, const struct server *server, const struct data_volume *home,
@@ -69,10 +69,12 @@ static int refuse(const struct cluster_state *state, const struct server *server
 
 	say_why(server, home, err);
 	if (!snapshot_source(state) && !(server->container && server->container->running))
-		return err_hint(err, "no running server can give a snapshot; do not delete any pod until one can");
+		return err_hint(
+		    err,
+		    "no running server can provide a snapshot; do not delete any pod until a snapshot can be saved");
 	return err_hint(err,
-	                "save the data first: %s\n"
-	                "then start servers that keep their data on a PersistentVolumeClaim, and load the snapshot: %s",
+	                "save the data first: %s\nthen start servers that keep their data on a PersistentVolumeClaim, "
+	                "and restore the snapshot: %s",
 	                save, restore);
 }
 
@@ -104,8 +106,8 @@ int data_guard_pod(const struct cluster_state *state, const struct server *serve
 		return 0;
 	if (is_claim_unseen(state, &home))
 		return err_set(err, may_be_told_later(&state->claims_err) ? ERR_UNAVAILABLE : ERR_REFUSED,
-		               "cannot tell whether claim %s, which has the data of %s, is being deleted: claims "
-		               "cannot be listed: %s",
+		               "cannot determine whether PVC %s, which holds the data of %s, is being deleted: cannot "
+		               "list PVCs: %s",
 		               home.claim, server->name,
 		               state->claims_err.message ? state->claims_err.message : "unknown reason");
 	return data_volume_outlives_pod(&home) ? 0 : refuse(state, server, &home, err);
@@ -200,7 +202,7 @@ static bool outlives_step(const struct cluster_state *state, const struct goal *
 
 /*
  * The server may restart without its data, because other servers have a copy. This function refuses the step if the
- * empty server would then bootstrap a cluster of its own.
+ * empty server would then bootstrap a separate cluster.
  */
 static int check_return(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                         const struct server *server, struct err *err)
@@ -211,12 +213,12 @@ static int check_return(const struct cluster_state *state, const struct goal *go
 	if (!server->has_pod || outlives_step(state, goal, step, server, &home))
 		return 0;
 	if (!expect->known && may_be_told_later(&expect->err))
-		return err_set(err, ERR_UNAVAILABLE, "cannot tell whether %s would start a separate cluster: %s",
+		return err_set(err, ERR_UNAVAILABLE, "cannot determine whether %s would start a separate cluster: %s",
 		               server->name, expect->err.message);
 	if (!expect->known || expect->expect != 1)
 		return 0;
 	if (is_claim_unseen(state, &home))
-		return err_set(err, ERR_UNAVAILABLE, "cannot tell whether %s would restart with its data: %s",
+		return err_set(err, ERR_UNAVAILABLE, "cannot determine whether %s would restart with its data: %s",
 		               server->name, state->claims_err.message);
 	err_set(err, ERR_REFUSED,
 	        "%s would restart without data and, with bootstrap_expect 1, start a separate cluster", server->name);
@@ -268,7 +270,7 @@ static int check_erasing(const struct cluster_state *state, const struct goal *g
 	if (!is_forgotten && !others_have_it(state, step, server))
 		return err_set(
 		    err, ERR_UNAVAILABLE,
-		    "%s may have the last copy of the data: the other servers are not a quorum of its cluster",
+		    "%s may have the last copy of the data: the other servers do not form a quorum of its cluster",
 		    server->name);
 	return check_return(state, goal, step, server, err);
 }
@@ -291,6 +293,6 @@ int data_guard_step(const struct cluster_state *state, const struct goal *goal, 
 		                                : data_guard_pod(state, server, err);
 	if (step->kind != STEP_DELETE_CLAIM || (step->after.known && step->after.live_voters >= step->after.quorum))
 		return 0;
-	return err_set(err, ERR_REFUSED, "claim %s may have the last copy of the data: too few other voters are alive",
+	return err_set(err, ERR_REFUSED, "PVC %s may have the last copy of the data: too few other voters are alive",
 	               step->object);
 }

@@ -23,13 +23,15 @@ static void note_old_data(const struct cluster_state *state, const struct goal *
 		_cleanup_free_ char *age = claim ? plan_claim_age(state, claim) : NULL;
 
 		if (claim && !claim->deleting && !goal->delete_claims)
-			strv_addf(list,
-			          "%s-%" PRId64
-			          " will use the data of claim %s (%s old); --delete-claims starts it without",
-			          set->name, set->ordinal_start + i, claim->name, age);
+			strv_addf(
+			    list,
+			    "%s-%" PRId64
+			    " will use the data on PVC %s (%s old); to start it without that data, add --delete-claims",
+			    set->name, set->ordinal_start + i, claim->name, age);
 	}
 	if (list->count > before)
-		strv_add(list, "not checked: old data cannot join if the gossip key was changed by hand since then");
+		strv_add(list, "not checked: a server with old data cannot join if the gossip key has since been "
+		               "changed manually");
 }
 
 /* Adds notes about the PVCs of servers that were or will be removed by scaling down. */
@@ -53,11 +55,11 @@ static void note_claims_left(const struct cluster_state *state, const struct goa
 	kept_text = list_names(&kept);
 	if (going.count > 0)
 		strv_addf(list,
-		          "Kubernetes will delete claim%s %s and the data: persistentVolumeClaimRetentionPolicy has "
-		          "whenScaled: Delete",
+		          "Kubernetes will delete PVC%s %s, including the data, because "
+		          "persistentVolumeClaimRetentionPolicy has whenScaled: Delete",
 		          PLURAL(going.count), going_text);
 	if (kept.count > 0)
-		strv_addf(list, "claim%s kept: %s; delete %s with --delete-claims", PLURAL(kept.count), kept_text,
+		strv_addf(list, "PVC%s kept: %s; delete %s with --delete-claims", PLURAL(kept.count), kept_text,
 		          kept.count == 1 ? "it" : "them");
 }
 
@@ -92,7 +94,7 @@ static void note_leader(const struct diagnosis *diagnosis, const struct goal *go
 static void note_unknown(const struct cluster_state *state, struct strv *list)
 {
 	if (!state->claims_known)
-		strv_addf(list, "old data is not detected, since claims cannot be listed: %s",
+		strv_addf(list, "cannot check for old data, because PVCs cannot be listed: %s",
 		          state->claims_err.message ? state->claims_err.message : "unknown reason");
 	if (err_is_set(&state->expect.err))
 		strv_addf(
@@ -100,7 +102,9 @@ static void note_unknown(const struct cluster_state *state, struct strv *list)
 		    "bootstrap_expect cannot be read; if it is 1, a new server would start a separate cluster: %s",
 		    state->expect.err.message);
 	if (!state->autopilot.known)
-		strv_addf(list, "min_quorum is changed only if autopilot's settings can be read at the end: %s",
+		strv_addf(list,
+		          "min_quorum will be updated only if the autopilot configuration can be read at the end of "
+		          "the run: %s",
 		          state->autopilot.err.message ? state->autopilot.err.message : "unknown reason");
 }
 
@@ -152,9 +156,9 @@ static void note_left(const struct diagnosis *diagnosis, const struct goal *goal
 	if (names.count == 0 || goal->prune)
 		return;
 	text = list_names(&names);
-	strv_addf(list, "%s ha%s left and %s still listed: Consul forgets %s after 72 hours, or at once with --prune",
-	          text, names.count == 1 ? "s" : "ve", names.count == 1 ? "is" : "are",
-	          names.count == 1 ? "it" : "them");
+	strv_addf(
+	    list, "%s ha%s left and %s still listed: Consul removes %s after 72 hours, or immediately with --prune",
+	    text, names.count == 1 ? "s" : "ve", names.count == 1 ? "is" : "are", names.count == 1 ? "it" : "them");
 }
 
 /* A single server has no other server that could take over while it restarts. */
@@ -173,9 +177,8 @@ static void note_agent_token(const struct cluster_state *state, struct strv *lis
 	for (size_t i = 0; i < state->server_count; i++)
 		has_acls |= state->servers[i].view.self.acls_enabled == 1;
 	if (has_acls && !statefulset_is_ours(&state->set))
-		strv_add(list,
-		         "a server that starts without data has no agent token if that was set through the API, as "
-		         "HashiCorp's chart does; to set it again: kubectl consul explain volumes");
+		strv_add(list, "a server that starts without data loses its agent token if the token was set through "
+		               "the API, as HashiCorp's chart does; to set it again: kubectl consul explain volumes");
 }
 
 /* Adds notes about servers that lose their data when their pods are replaced. */

@@ -25,19 +25,19 @@ const char *rule_name(enum rule rule)
 {
 	static const char *const names[] = {
 		[RULE_NONE] = "none",
-		[RULE_QUORUM] = "every step must leave a quorum",
+		[RULE_QUORUM] = "every step must preserve the quorum",
 		[RULE_ONE_CHANGE] = "one change at a time",
 		[RULE_COULD_RETURN] = "a server that could return is never removed",
 		[RULE_AGREEMENT] = "no change without a leader that all servers agree on",
-		[RULE_UNKNOWN] = "a server that does not answer counts as dead",
+		[RULE_UNKNOWN] = "a server that does not respond is treated as dead",
 		[RULE_SIZE] = "an odd number of servers, 3 or more",
 		[RULE_OLD_DATA] = "no server starts with data that is too old",
 		[RULE_DATA] = "the last copy of the data is never erased",
-		[RULE_COMES_BACK] = "no server is stopped or added that cannot start",
-		[RULE_WRITES] = "no server stops while writes do not commit",
-		[RULE_CONNECTS] = "no server stops that could not connect again",
+		[RULE_COMES_BACK] = "no server is stopped or added if its new pod cannot start",
+		[RULE_WRITES] = "no server is stopped while writes cannot be committed",
+		[RULE_CONNECTS] = "no server is stopped if it could not reconnect",
 		[RULE_STORES] = "a voter counts only while it stores the leader's entries",
-		[RULE_IN_USE] = "a claim that another pod uses is not deleted",
+		[RULE_IN_USE] = "a PVC that another pod uses is not deleted",
 		[RULE_ONE_CLUSTER] = "a joining server never starts a separate cluster",
 	};
 
@@ -229,7 +229,8 @@ static bool is_wrong_size(struct planner *planner)
 		return false;
 	if (size < 3)
 		plan_refuse(planner, RULE_SIZE, false, NULL,
-		            "a cluster of %" PRId64 " server%s stops when one server fails", size, PLURAL(size));
+		            "a cluster of %" PRId64 " server%s stops working when one server fails", size,
+		            PLURAL(size));
 	else
 		plan_refuse(planner, RULE_SIZE, false, NULL,
 		            "%" PRId64 " servers tolerate no more failures than %" PRId64, size, size - 1);

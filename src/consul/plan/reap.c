@@ -75,10 +75,10 @@ static bool remove_peer(struct planner *planner, const struct peer *peer)
 	struct step *step;
 
 	if (living)
-		return plan_refuse(planner, RULE_COULD_RETURN, true, NULL, "raft peer %s belongs to %s, which is alive",
+		return plan_refuse(planner, RULE_COULD_RETURN, true, NULL, "Raft peer %s belongs to %s, which is alive",
 		                   peer->address, living->name);
 	step = plan_step(planner, STEP_REMOVE_PEER, peer->name ? peer->name : peer->address,
-	                 "remove peer %s (%s) from raft", peer->address, name);
+	                 "remove peer %s (%s) from Raft", peer->address, name);
 	step->by_address = by_address;
 	step->object = xstrdup(by_address ? peer->address : peer->id);
 	step->through = xstrdup_null(plan_through(planner, NULL));
@@ -110,7 +110,7 @@ static bool refuses_shared_id(struct planner *planner, const struct member *memb
 		return false;
 	return plan_refuse(
 	    planner, RULE_COULD_RETURN, false, info,
-	    "%s, which is gone, has the same node id as %s, which is alive: removing one would remove both",
+	    "the removed server %s has the same node ID as %s, which is alive: removing one would remove both",
 	    member->name, info->server->name);
 }
 
@@ -262,7 +262,7 @@ bool plan_reap_peers(struct planner *planner)
 		if (planner->goal->kind != GOAL_REAP)
 			continue; /* the plan next waits for the server without a peer */
 		plan_refuse(planner, RULE_COULD_RETURN, true, peerless,
-		            "peer %s (unknown) may belong to %s, which does not answer or is not in raft",
+		            "peer %s (unknown) may belong to %s, which does not respond or is not in Raft",
 		            peer->address, peerless->server->name);
 		plan_hint(planner, "if you are sure that no server uses it: kubectl consul reap %s {set}", word);
 		return true;
@@ -358,8 +358,8 @@ static bool lives(struct planner *planner, const struct server_info *info)
 {
 	if (!info || !info->live)
 		return false;
-	return plan_refuse(planner, RULE_COULD_RETURN, false, info,
-	                   "%s is alive: reap only removes servers that are gone", info->server->name);
+	return plan_refuse(planner, RULE_COULD_RETURN, false, info, "%s is alive: reap removes only dead servers",
+	                   info->server->name);
 }
 
 static bool refuses_named(struct planner *planner, const struct member *member)
@@ -405,9 +405,9 @@ static bool refuses_guess(struct planner *planner, const struct peer *peer, cons
 	if (!info || !info->peer_is_guessed || names_peer(planner, peer, NULL))
 		return false;
 	plan_refuse(planner, RULE_COULD_RETURN, true, info,
-	            "cannot tell which raft peer belongs to %s: several peers have addresses that no pod has",
+	            "cannot determine which Raft peer belongs to %s: several peers have addresses that match no pod",
 	            info->server->name);
-	plan_hint_health(planner, "name the peer's address or id instead");
+	plan_hint_health(planner, "specify the peer's address or ID instead");
 	return true;
 }
 
@@ -454,9 +454,10 @@ bool plan_reap(struct planner *planner)
 	if (unheard && planner->goal->kind != GOAL_REAP)
 		return false;
 	if (unheard) {
-		plan_refuse(planner, RULE_UNKNOWN, true, unheard,
-		            "%s runs but does not answer, and the servers that answer do not have it as a raft peer",
-		            unheard->server->name);
+		plan_refuse(
+		    planner, RULE_UNKNOWN, true, unheard,
+		    "%s is running but does not respond, and the responding servers do not list it as a Raft peer",
+		    unheard->server->name);
 		plan_hint_health(planner, "it may belong to another cluster");
 		return true;
 	}
@@ -482,7 +483,7 @@ bool plan_check_orphan_voter(struct planner *planner)
 		if (!peer->voter || planner->diagnosis.peer_taken[i] || (member && member->status == MEMBER_ALIVE))
 			continue;
 		word = shell_quote(member ? member->name : str_is_empty(peer->id) ? peer->address : peer->id);
-		plan_refuse(planner, RULE_QUORUM, true, NULL, "raft voter %s (%s) is dead and has no pod",
+		plan_refuse(planner, RULE_QUORUM, true, NULL, "Raft voter %s (%s) is dead and has no pod",
 		            peer->name ? peer->name : "(unknown)", peer->address);
 		plan_hint(planner, "if it will not return: kubectl consul reap %s {set}", word);
 		return true;

@@ -120,7 +120,7 @@ static bool restart_dead(struct planner *planner, const struct server_info *info
 {
 	struct stop_target target = plan_judge_stop(planner, info);
 
-	return restart(planner, &target, "does not run", false);
+	return restart(planner, &target, "is not running", false);
 }
 
 /*
@@ -146,7 +146,7 @@ static bool replaces(struct planner *planner, const struct server_info *info)
 		return true;
 	target = plan_judge_stop(planner, info);
 	if (is_alone(planner))
-		return restart(planner, &target, "restarts, and writes stop meanwhile", false);
+		return restart(planner, &target, "restarts, and writes fail until it is back", false);
 	return plan_stop_server(planner, &target, restart);
 }
 
@@ -184,8 +184,8 @@ static bool refuse_crashing(struct planner *planner, const struct server_info *i
 	const char *separator = said ? ": " : ", ";
 
 	plan_refuse(planner, RULE_ONE_CHANGE, true, info,
-	            "%s is not healthy: its container has ended %" PRId64
-	            " times, the last time with exit code %" PRId64 "%s%s",
+	            "%s is not healthy: its container has exited %" PRId64
+	            " times, most recently with exit code %" PRId64 "%s%s",
 	            info->server->name, container->restarts, container->last_exit_code, why ? separator : "",
 	            why ? why : "");
 	plan_hint_health(planner, "all servers must be healthy before the next one is replaced");
@@ -313,7 +313,8 @@ static bool wait_for_update(struct planner *planner, const struct server_info *n
 		return plan_wait(planner, next, "a rolling update is in progress: Kubernetes has not replaced %s yet",
 		                 name);
 	plan_refuse(planner, RULE_ONE_CHANGE, true, next,
-	            "a rolling update is stuck: Kubernetes waits until %s is ready (OrderedReady), but it does not run",
+	            "a rolling update is stuck: Kubernetes is waiting for %s to become ready (OrderedReady), but that "
+	            "server is not running",
 	            name);
 	plan_hint(planner, "recreate the pod with the new template: kubectl delete pod %s {namespace}", name);
 	planner->decision->broken = true;
@@ -345,7 +346,7 @@ static bool refuses_in_order(struct planner *planner, const struct server_info *
 	if (all.count == 1 && cluster_state_size(planner->state) > 2)
 		return false;
 	plan_refuse(planner, RULE_COMES_BACK, false, sealed,
-	            "%s must restart, but with OrderedReady Kubernetes may not create a deleted pod again",
+	            "%s must restart, but with OrderedReady, Kubernetes might not recreate a deleted pod",
 	            group_names(&all));
 	return plan_hint(planner, "restart the containers in their pods instead: kubectl consul explain store-sealed");
 }
@@ -370,10 +371,10 @@ static bool restarts_sealed(struct planner *planner)
 	 */
 	if (condition_lacks_segment(planner->state, sealed->server) && !(claim && volumes_is_growing(claim))) {
 		plan_refuse(planner, RULE_STORES, false, sealed,
-		            "a restart does not cure %s yet: its volume has no room for the %d MiB that its "
-		            "write-ahead log needs",
+		            "restarting %s will not help yet: its volume has less than the %d MiB of free space that "
+		            "its write-ahead log needs",
 		            sealed->server->name, WAL_SEGMENT_MIB);
-		return plan_hint_health(planner, "enlarge the volume first");
+		return plan_hint_health(planner, "expand the volume first");
 	}
 	if (!str_equal(set->pod_management, "Parallel") && cluster_state_size(planner->state) > 1)
 		return refuses_in_order(planner, sealed);
@@ -382,7 +383,7 @@ static bool restarts_sealed(struct planner *planner)
 	if (waits_for_pods(planner))
 		return true;
 	target = plan_judge_stop(planner, sealed);
-	restart(planner, &target, "stores nothing until it restarts", false);
+	restart(planner, &target, "cannot store any data until it restarts", false);
 	planner->decision->step.needs_no_quorum = true;
 	return true;
 }
@@ -417,13 +418,13 @@ static bool are_too_few(struct planner *planner)
 	if (size >= 3)
 		return false;
 	plan_refuse(planner, RULE_DATA, false, NULL,
-	            "a server gets a new volume only while two others have the data, and %s",
+	            "a server's volume can be replaced only while two other servers have the data, but %s",
 	            size == 2 ? "there are only 2 servers" : "there is only one server");
 	if (state->expect.known && state->expect.expect == 1 && !state->expect.can_change)
 		planner->decision->hint = plan_expect_hint(state, 3, true);
 	else
 		plan_hint(planner,
-		          "add servers first, and remove them afterwards: kubectl consul scale %" PRId64 " {set}",
+		          "add servers first, and remove them afterward: kubectl consul scale %" PRId64 " {set}",
 		          state->set.replicas + 3 - size);
 	return true;
 }
@@ -439,13 +440,12 @@ static bool is_out_of_reach(struct planner *planner, const struct server_info *i
 	if (!info->server->pod.node_lost || info->answered || !info->server->pod.node)
 		return false;
 	node = shell_quote(info->server->pod.node);
-	plan_refuse(planner, RULE_COULD_RETURN, false, info, "%s may still run: its node %s is NotReady",
+	plan_refuse(planner, RULE_COULD_RETURN, false, info, "%s may still be running: its node %s is NotReady",
 	            info->server->name, info->server->pod.node);
-	return plan_hint(
-	    planner,
-	    "if the node will never return, make sure that it is off, and delete it first: kubectl delete node %s "
-	    "{context}\nKubernetes then takes about a minute to remove the pod",
-	    node);
+	return plan_hint(planner,
+	                 "if the node will never return, make sure that it is powered off, and delete it first: "
+	                 "kubectl delete node %s {context}\nKubernetes then takes about a minute to remove the pod",
+	                 node);
 }
 
 /*
@@ -461,11 +461,12 @@ static bool is_claim_held(struct planner *planner, const struct server_info *inf
 	if (!claim || !claim->finalizer || planner->goal->unchecked || stays_down(info))
 		return false;
 	plan_refuse(planner, RULE_COMES_BACK, false, info,
-	            "%s gets no new volume while another controller holds claim %s: it has the finalizer %s",
+	            "%s cannot get a new volume while another controller blocks the deletion of PVC %s: the PVC has "
+	            "the finalizer %s",
 	            info->server->name, claim->name, claim->finalizer);
 	return plan_hint(planner,
-	                 "wait until that controller is done; details: kubectl describe pvc %s {namespace}\n"
-	                 "if you are sure that it lets the claim go, add --skip-preflight",
+	                 "wait until that controller has finished; details: kubectl describe pvc %s {namespace}\nif "
+	                 "you are sure that the controller will release the PVC, add --skip-preflight",
 	                 claim->name);
 }
 
@@ -485,6 +486,6 @@ bool plan_replaces_volumes(struct planner *planner)
 		return plan_is_unsettled(planner, NULL);
 	/* Do not wait if the server cannot start, because that server blocks the rolling update. */
 	if (cluster_state_is_rolling(planner->state) && !stays_down(next))
-		return plan_wait(planner, NULL, "the end of a rolling update");
+		return plan_wait(planner, NULL, "a rolling update is in progress");
 	return replaces(planner, next);
 }

@@ -16,7 +16,7 @@ bool plan_lacks_claims(struct planner *planner)
 	const struct cluster_state *state = planner->state;
 
 	return !state->claims_known &&
-	       plan_refuse(planner, RULE_UNKNOWN, true, NULL, "claims cannot be listed: %s",
+	       plan_refuse(planner, RULE_UNKNOWN, true, NULL, "cannot list PVCs: %s",
 	                   state->claims_err.message ? state->claims_err.message : "unknown reason");
 }
 
@@ -28,7 +28,7 @@ static bool may_be_of_a_voter(struct planner *planner, const struct kube_claim *
 	for (size_t i = 0; i < view->peer_count && !plan_nodes_are_pods(planner); i++)
 		if (view->peers[i].voter && !planner->diagnosis.peer_taken[i])
 			return plan_refuse(planner, RULE_COULD_RETURN, true, NULL,
-			                   "claim %s may have the data of raft voter %s (%s), which has no pod",
+			                   "PVC %s may hold the data of Raft voter %s (%s), which has no pod",
 			                   claim->name, view->peers[i].name ? view->peers[i].name : "(unknown)",
 			                   view->peers[i].address);
 	return false;
@@ -40,14 +40,14 @@ bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim,
 	struct step *step;
 
 	if (claim->mounted_by) {
-		plan_refuse(planner, RULE_IN_USE, false, NULL, "pod %s still mounts claim %s", claim->mounted_by,
+		plan_refuse(planner, RULE_IN_USE, false, NULL, "pod %s still mounts PVC %s", claim->mounted_by,
 		            claim->name);
-		return plan_hint(
-		    planner,
-		    "a finished pod holds it, too; if that pod has done its work: kubectl delete pod %s {namespace}",
-		    claim->mounted_by);
+		return plan_hint(planner,
+		                 "even a completed pod blocks the deletion of a PVC; if that pod is no longer needed: "
+		                 "kubectl delete pod %s {namespace}",
+		                 claim->mounted_by);
 	}
-	step = plan_step(planner, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
+	step = plan_step(planner, STEP_DELETE_CLAIM, server, "delete PVC %s (%s old)", claim->name, age);
 	step->object = xstrdup(claim->name);
 	step->uid = xstrdup_null(claim->uid);
 	return true;
@@ -61,7 +61,7 @@ static bool delete_claim(struct planner *planner, const struct kube_claim *claim
 	if (planner->state->mounts_unknown) {
 		plan_refuse(
 		    planner, RULE_COULD_RETURN, false, NULL,
-		    "cannot tell whether a pod mounts claim %s: the namespace has too many pods to list at once",
+		    "cannot determine whether a pod mounts PVC %s: the namespace has too many pods to list at once",
 		    claim->name);
 		return plan_hint(
 		    planner,
@@ -92,7 +92,7 @@ static bool deletes_claims(struct planner *planner)
 		if (ordinal < 0 || cluster_state_wants_ordinal(state, ordinal))
 			continue;
 		if (claim->deleting)
-			return plan_wait(planner, NULL, "claim %s: being deleted", claim->name);
+			return plan_wait(planner, NULL, "PVC %s: being deleted", claim->name);
 		server = xasprintf("%s-%" PRId64, state->set.name, ordinal);
 		return delete_claim(planner, claim, server);
 	}
@@ -127,8 +127,8 @@ static bool refuses_old_data(struct planner *planner)
 				continue;
 			age = plan_claim_age(planner->state, claim);
 			plan_refuse(planner, RULE_OLD_DATA, false, NULL,
-			            "claim %s is %s old and Consul does not know %s any more: a server that was away "
-			            "for more than 168 hours may not start with its old data",
+			            "PVC %s is %s old, and Consul no longer knows %s: a server that was down for more "
+			            "than 168 hours might not start with its old data",
 			            claim->name, age, server);
 			planner->decision->hint =
 			    xstrdup("--delete-claims starts the server without the old data; --force uses the data");
@@ -154,10 +154,10 @@ static bool refuses_old_key(struct planner *planner)
 		if (!claim->has_old_key || claim->deleting || cluster_state_wants_ordinal(state, ordinal) ||
 		    !cluster_state_would_want(state, ordinal, goal->replicas))
 			continue;
-		plan_refuse(
-		    planner, RULE_COMES_BACK, false, NULL,
-		    "%s could not join: `rotate` has marked claim %s as having the gossip key from before a rotation",
-		    cluster_state_claim_pod(state, claim->name), claim->name);
+		plan_refuse(planner, RULE_COMES_BACK, false, NULL,
+		            "%s would be unable to join: `rotate` has marked PVC %s as containing a gossip key that "
+		            "has since been rotated",
+		            cluster_state_claim_pod(state, claim->name), claim->name);
 		return plan_hint(
 		    planner,
 		    "--delete-claims starts the server without the old data\n"
@@ -218,9 +218,9 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 		_cleanup_free_ char *agents = owner_agents_warning(state);
 
 		if (adds)
-			return xasprintf("let %s add servers first: %s%s%s", state->owner.title, way,
+			return xasprintf("first add servers through %s: %s%s%s", state->owner.title, way,
 			                 agents ? "\n" : "", agents ? agents : "");
-		return xasprintf("%s owns that setting: %s", state->owner.title, way);
+		return xasprintf("%s manages that setting: %s", state->owner.title, way);
 	}
 	if (!place)
 		return xasprintf("bootstrap_expect is in the configuration or the arguments of the servers: %s", rest);
@@ -242,7 +242,8 @@ static bool settles_expect(struct planner *planner, const char *server)
 	 */
 	if (!expect->known && err_is_set(&expect->err) && expect->err.kind != ERR_FORBIDDEN)
 		return plan_refuse(planner, RULE_UNKNOWN, true, NULL,
-		                   "cannot tell whether %s would bootstrap alone: %s", server, expect->err.message);
+		                   "cannot determine whether %s would start a separate cluster: %s", server,
+		                   expect->err.message);
 	if (!expect->known || expect->expect != 1)
 		return false;
 	if (!expect->can_change) {
@@ -250,8 +251,8 @@ static bool settles_expect(struct planner *planner, const char *server)
 		planner->decision->hint = plan_expect_hint(planner->state, planner->goal->replicas, false);
 		return true;
 	}
-	step = plan_step(planner, STEP_EXPECT, NULL, "bootstrap_expect 1 -> %d, so that no server bootstraps alone",
-	                 EXPECT_OF_JOINING);
+	step = plan_step(planner, STEP_EXPECT, NULL,
+	                 "bootstrap_expect 1 -> %d, so that no server starts a separate cluster", EXPECT_OF_JOINING);
 	step->number = EXPECT_OF_JOINING;
 	return true;
 }
@@ -344,7 +345,8 @@ static bool matches_render(struct planner *planner)
 	if (!owner_syncs_render(&planner->state->owner) || !expect->can_change || expect->expect == wanted ||
 	    wanted == 1)
 		return false;
-	step = plan_step(planner, STEP_EXPECT, NULL, "bootstrap_expect %" PRId64 " -> %" PRId64 ", as in a new render",
+	step = plan_step(planner, STEP_EXPECT, NULL,
+	                 "bootstrap_expect %" PRId64 " -> %" PRId64 ", to match newly rendered manifests",
 	                 expect->expect, wanted);
 	step->number = wanted;
 	return true;

@@ -68,9 +68,9 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 		if (blocker->is_transient || !stands_in_way(state, blocker, goal, server))
 			continue;
 		if (server)
-			err_set(err, ERR_REFUSED, "%s would not come back: %s", server, blocker->text);
+			err_set(err, ERR_REFUSED, "%s would not start again: %s", server, blocker->text);
 		else
-			err_set(err, ERR_REFUSED, "not all of %" PRId64 " servers would start: %s", goal->replicas,
+			err_set(err, ERR_REFUSED, "not all %" PRId64 " servers would start: %s", goal->replicas,
 			        blocker->text);
 		return err_hint(err, "%s\nif you are sure that the pods will start, add --skip-preflight",
 		                blocker->hint);
@@ -97,7 +97,7 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (!prevents_crash(state, blocker))
 			continue;
-		err_set(err, ERR_REFUSED, "%s would not come back: %s%s (rule: %s)", server->name, blocker->text,
+		err_set(err, ERR_REFUSED, "%s would not start again: %s%s (rule: %s)", server->name, blocker->text,
 		        blocker->object ? ", and its container needs it to start" : "", rule_name(RULE_COMES_BACK));
 		err_hint(err, "%s", blocker->hint);
 		return err_label(err, "refused");
@@ -122,7 +122,7 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 		}
 	}
 	if (state->blockers.is_key_unchecked && starts_empty(state, goal, NULL))
-		strv_add(list, "not checked whether a server without data gets the gossip key that is in use: Consul "
+		strv_add(list, "could not check whether a server without data would get the current gossip key: Consul "
 		               "did not list its keys");
 	start_blockers_unchecked(&state->blockers, goal->new_volumes, list);
 }
@@ -132,7 +132,7 @@ void start_guard_crash_notes(const struct cluster_state *state, struct strv *lis
 	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (blocker->kind != BLOCKER_POD)
 			continue;
-		strv_addf(list, "servers restart in their pods, but no pod that is deleted would come back: %s",
+		strv_addf(list, "servers restart in their existing pods, but a deleted pod would not start again: %s",
 		          blocker->text);
 		break;
 	}

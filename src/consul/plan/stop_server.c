@@ -93,16 +93,16 @@ static bool refuse_to_kill(struct planner *planner, const struct stop_target *ta
 	    planner, RULE_QUORUM, is_transient, target->info,
 	    "%s %s, and stopping it would leave %" PRId64 " of %" PRId64 " voters, fewer than the quorum of %" PRId64,
 	    target->info->server->name, why, quorum->live_voters - target->voter, quorum->voters, quorum->quorum);
-	return plan_hint_health(planner, "the server must run and be able to leave");
+	return plan_hint_health(planner, "the server must be running and able to leave");
 }
 
 /* A ready pod is a voter. If the responding servers do not list it, it might be a voter in a different cluster. */
 static bool refuse_unknown(struct planner *planner, const struct server_info *info)
 {
 	plan_refuse(planner, RULE_UNKNOWN, true, info,
-	            "%s is ready but does not answer, and the other servers do not have it as a raft peer",
+	            "%s is ready but does not respond, and the other servers do not list it as a Raft peer",
 	            info->server->name);
-	return plan_hint_health(planner, "the server must answer first");
+	return plan_hint_health(planner, "the server must respond first");
 }
 
 bool plan_stop_server(struct planner *planner, const struct stop_target *target, plan_end *end)
@@ -130,7 +130,7 @@ bool plan_stop_server(struct planner *planner, const struct stop_target *target,
 	if (target->leaves_cleanly && target->may_die)
 		return end(planner, target, "leaves and stops", true);
 	if (!target->voter && target->may_die)
-		return end(planner, target, "stops (it does not vote)", false);
+		return end(planner, target, "stops (it is not a voter)", false);
 	if (!cannot)
 		return leave(planner, target);
 	return target->may_die_now ? end(planner, target, "stops (it cannot leave)", false)

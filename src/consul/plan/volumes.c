@@ -24,10 +24,10 @@ bool volumes_is_growing(const struct kube_claim *claim)
 
 static int refuse_shrinking(const struct kube_claim *claim, const char *size, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "claim %s has %s, and volumes do not shrink to %s", claim->name, claim->requested,
-	        size);
+	err_set(err, ERR_REFUSED, "PVC %s has a size of %s, and volumes cannot shrink to %s", claim->name,
+	        claim->requested, size);
 	err_set_cause(err, ERR_CAUSE_OPTION, "storage-size");
-	return err_hint(err, "give --storage-size %s, or more", claim->requested);
+	return err_hint(err, "use --storage-size %s or more", claim->requested);
 }
 
 /* Returns true if the PVC holds Consul's data. PVCs from additional PVC templates that users have added do not. */
@@ -50,11 +50,12 @@ static int judge_without_servers(const struct err *why, bool template_changes, s
 	const char *reason = why->message ? why->message : "unknown reason";
 
 	if (why->kind != ERR_FORBIDDEN) {
-		err_set(err, ERR_UNAVAILABLE, "cannot tell whether the volumes are as wanted: %s", reason);
+		err_set(err, ERR_UNAVAILABLE,
+		        "cannot determine whether the volumes have the requested size and class: %s", reason);
 		return err_hint(err, "run the command again");
 	}
 	if (template_changes)
-		return err_set(err, ERR_REFUSED, "the volumes cannot change, since claims cannot be listed: %s",
+		return err_set(err, ERR_REFUSED, "cannot change the volumes, because PVCs cannot be listed: %s",
 		               reason);
 	return 0;
 }

@@ -23,16 +23,19 @@ static bool refuses_writes(struct planner *planner, const struct server_info *ta
 
 	condition_group(&planner->diagnosis, condition_is_full, &full);
 	if (diagnosis_is_stalled(&planner->diagnosis))
-		plan_refuse(planner, RULE_WRITES, true, NULL, "writes do not commit%s%s",
-		            full.count > 0 ? ": there is no room on the data volume of " : "", group_names(&full));
+		plan_refuse(planner, RULE_WRITES, true, NULL, "writes are not being committed%s%s",
+		            full.count > 0 ? ": there is no free space on the data volume of " : "",
+		            group_names(&full));
 	else if (planner->state->diagnostics.stall.is_undecided)
 		plan_refuse(planner, RULE_WRITES, true, NULL,
-		            "it is not known whether writes commit: the leader did not answer again");
+		            "cannot determine whether writes are being committed: the leader did not respond to a "
+		            "second query");
 	else if (target && full.count > condition_is_full(planner->state, target->server) &&
 	         count_writers(planner, target) < planner->assessment.quorum.quorum)
-		plan_refuse(planner, RULE_WRITES, true, NULL,
-		            "without %s writes would not commit: there is no room on the data volume of %s",
-		            target->server->name, group_names(&full));
+		plan_refuse(
+		    planner, RULE_WRITES, true, NULL,
+		    "without %s, writes could not be committed: there is no free space on the data volume of %s",
+		    target->server->name, group_names(&full));
 	else
 		return false;
 	return plan_hint_health(planner, "a quorum of the voters must be able to write first");
@@ -46,10 +49,11 @@ static bool refuses_certificates(struct planner *planner)
 	condition_group(&planner->diagnosis, condition_cert_untrusted, &untrusted);
 	if (expired)
 		plan_refuse(planner, RULE_CONNECTS, false, NULL,
-		            "%s has expired: a server that starts cannot connect to the others", expired);
+		            "%s has expired: a starting server would be unable to connect to the other servers",
+		            expired);
 	else if (untrusted.count > 0)
 		plan_refuse(planner, RULE_CONNECTS, false, NULL,
-		            "a server that starts reads a new authority, which has not signed the certificate of %s",
+		            "a starting server would load a new CA, which did not sign the certificate of %s",
 		            group_names(&untrusted));
 	else
 		return false;

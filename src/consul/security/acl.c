@@ -238,9 +238,10 @@ static int write_recovery(struct acl_setup *setup, const char *agent, char **kep
 	if (is_new && change_served(setup, agent, served, err) < 0)
 		return -1;
 	if (is_new)
-		progress_notify(&setup->progress,
-		                "recovery token created, in secret/%s; each server knows it after its next start",
-		                setup->name);
+		progress_notify(
+		    &setup->progress,
+		    "recovery token created and stored in secret/%s; each server loads it at its next start",
+		    setup->name);
 	free_secret(*kept);
 	*kept = TAKE(served);
 	return 0;
@@ -476,15 +477,16 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 {
 	if (setup->resets == RESETS_MAX)
 		return err_set(err, ERR_UNAVAILABLE,
-		               "ACLs are not bootstrapped after %d resets, because the leader changes", RESETS_MAX);
+		               "ACLs are still not bootstrapped after %d resets, because the leader keeps changing",
+		               RESETS_MAX);
 	if ((setup->resets++ > 0 && find_leader(setup, err) < 0) || lease_check(&setup->progress.lease, err) < 0)
 		return -1;
 	if (acl_write_reset_file(&(struct acl_caller){ .client = setup->client,
 	                                               .server = setup->leader,
 	                                               .deadline_ms = setup->deadline_ms },
 	                         setup->reset_index, err) < 0)
-		return err_wrap(err, "cannot reset the bootstrapping of ACLs in pod %s", setup->leader->name);
-	progress_notify(&setup->progress, "ACL bootstrapping reset on the leader %s: the management token was lost",
+		return err_wrap(err, "cannot reset the ACL bootstrap in pod %s", setup->leader->name);
+	progress_notify(&setup->progress, "ACL bootstrap reset on the leader %s, because the management token was lost",
 	                setup->leader->name);
 	setup->acls.bootstrapped = false;
 	return 0;
@@ -508,7 +510,8 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	if (write_acl(setup, &add, "create the management token", &word, &failure) < 0) {
 		if (setup->acls.may_reset && !strstr(buf_text(&add.answer), "Invalid Token"))
 			return err_move(err, &failure);
-		progress_notify(&setup->progress, "secret/%s gets another token: %s", setup->name, failure.message);
+		progress_notify(&setup->progress, "secret/%s will be updated with a different token: %s", setup->name,
+		                failure.message);
 		setup->acls.revives = false;
 		return 0;
 	}
@@ -520,7 +523,8 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	progress_notify(&setup->progress, "the unused token of that bootstrap may be left: %s", failure.message);
+	progress_notify(&setup->progress, "the unused token that the bootstrap created may still exist: %s",
+	                failure.message);
 	return 0;
 }
 
@@ -636,12 +640,12 @@ static int lost(struct acl_setup *setup, struct err *err)
 {
 	_cleanup_free_ char *command = printed_command(cluster_state_target(setup->state), "deploy --reset-acls");
 
-	err_set(err, ERR_REFUSED, "ACLs are bootstrapped already, and Consul does not know the token in secret/%s",
+	err_set(err, ERR_REFUSED, "ACLs are already bootstrapped, but Consul does not know the token in secret/%s",
 	        setup->name);
 	return err_hint(err,
-	                "if you have a management token, give it with --token-file, or write it to that Secret under "
-	                "the key \"" KEY_TOKEN "\"; if it is lost, create a new one (other tokens and policies stay): "
-	                "%s",
+	                "if you have a management token, pass it with --token-file, or write it to that Secret under "
+	                "the key \"" KEY_TOKEN
+	                "\"; if it is lost, create a new one (other tokens and policies are kept): %s",
 	                command);
 }
 
@@ -654,12 +658,14 @@ static int missing(struct acl_setup *setup, struct err *err)
 	err_wrap(err, "Consul does not know the servers' tokens, and creating them needs a management token");
 	if (!is_gone)
 		return -1;
-	return err_hint(err, "give yours with --token-file; if it is lost, create a new one: %s", command);
+	return err_hint(err, "pass your management token with --token-file; if it is lost, create a new one: %s",
+	                command);
 }
 
 static int not_given(struct acl_setup *setup, struct err *err)
 {
-	return err_set(err, ERR_FORBIDDEN, "Consul on %s does not know the given ACL token", setup->leader->name);
+	return err_set(err, ERR_FORBIDDEN, "Consul on %s does not know the ACL token that you passed",
+	               setup->leader->name);
 }
 
 /* ------------------------------------------------------------------------------------------------ all */
@@ -752,7 +758,7 @@ static int create_client(struct acl_setup *setup, const char *token, struct err 
 	if (setup->acls.missing) {
 		err_move(err, &setup->missing);
 		err_wrap(err, "creating an ACL token for clients needs a management token");
-		return err_hint(err, "give yours with --token-file");
+		return err_hint(err, "pass your management token with --token-file");
 	}
 	if (put(setup, "/v1/acl/policy", policy, "create an ACL policy", err) < 0 ||
 	    put(setup, "/v1/acl/token", body, "create an ACL token", err) < 0)

@@ -114,9 +114,9 @@ int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char
 
 	/* The error must not quote the response, which contains a secret. */
 	if (!json)
-		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping is not JSON");
+		return err_set(err, ERR_PROTOCOL, "the response to the bootstrap request is not JSON");
 	if (!token || !accessor || access_check_token(token, &cause) < 0)
-		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping has no token");
+		return err_set(err, ERR_PROTOCOL, "the response to the bootstrap request contains no token");
 	buf_adds(&path, "/v1/acl/token/");
 	buf_add_url(&path, accessor);
 	*ret_path = buf_detach(&path);
@@ -138,7 +138,7 @@ int acl_decode_policies(const char *text, size_t length, bool has[ACL_TOKENS], s
 	if (json_parse(text, length, &list, err) < 0)
 		return err_wrap(err, "the list of ACL policies");
 	if (!cJSON_IsArray(list))
-		return err_set(err, ERR_PROTOCOL, "the answer is not a list of ACL policies");
+		return err_set(err, ERR_PROTOCOL, "the response is not a list of ACL policies");
 	JSON_FOR_EACH (item, list)
 		for (int i = 0; i < ACL_TOKENS; i++)
 			if (str_equal(json_string_at(item, "Name"), rows[i].name))
@@ -193,7 +193,7 @@ static int take_token(const char *token, const char *key, char **ret_token, stru
 	_cleanup_err_ struct err cause = ERR_INIT;
 
 	if (!token || access_check_token(token, &cause) < 0)
-		return err_set(err, ERR_INVALID, "its key \"%s\" has no token", key);
+		return err_set(err, ERR_INVALID, "the key \"%s\" contains no token", key);
 	*ret_token = xstrdup(token);
 	return 0;
 }
@@ -203,7 +203,7 @@ int acl_decode_agent(const char *text, char **ret_token, struct err *err)
 	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
 
 	if (!json)
-		return err_set(err, ERR_INVALID, "its key \"agent.json\" is not JSON");
+		return err_set(err, ERR_INVALID, "the key \"agent.json\" does not contain valid JSON");
 	return take_token(json_string_at(json, "acl.tokens.agent"), "agent.json", ret_token, err);
 }
 

@@ -133,7 +133,7 @@ int acl_objects_write(const struct acl_caller *caller, const struct acl_objects 
 				continue;
 			if (err->kind != ERR_FAILED && err->kind != ERR_FORBIDDEN)
 				return -1;
-			err_wrap(err, "%s %s was not written again", steps[i].kind, name ? name : "?");
+			err_wrap(err, "%s %s could not be restored", steps[i].kind, name ? name : "?");
 			strv_add(failures, err->message);
 			err_release(err);
 		}

@@ -42,7 +42,8 @@ int acl_get(const struct acl_caller *caller, const char *path, const char *token
 		return -1;
 	/* The error must not quote the response, which might contain a secret. */
 	if (call.http_status == 200 && json_parse(buf_text(&call.answer), call.answer.len, ret_json, &cause) < 0)
-		return err_set(err, ERR_PROTOCOL, "the answer of %s to %s is not JSON", caller->server->name, path);
+		return err_set(err, ERR_PROTOCOL, "the response from %s for %s is not JSON", caller->server->name,
+		               path);
 	return 0;
 }
 
@@ -100,7 +101,8 @@ int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *gr
 	}
 	if (!grant->rules || !json_get(policy, "Rules") || str_equal(json_string_at(policy, "Rules"), grant->rules))
 		return 0;
-	err_set(err, ERR_REFUSED, "the ACL policy %s exists, with other rules than this command gives", grant->policy);
+	err_set(err, ERR_REFUSED,
+	        "the ACL policy %s already exists, with different rules than this command would create", grant->policy);
 	return err_hint(err, "rename or delete that policy, and run this command again");
 }
 
@@ -217,7 +219,7 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 	if (acl_get(caller, ANONYMOUS_PATH, NULL, &token, err) < 0)
 		return -1;
 	if (!cJSON_IsObject(token))
-		return err_set(err, ERR_PROTOCOL, "the answer of %s is no ACL token", caller->server->name);
+		return err_set(err, ERR_PROTOCOL, "the response from %s is not an ACL token", caller->server->name);
 	*ret_had = false;
 	links = json_array(has ? json_object("Name", json_string(grant->policy), NULL) : NULL);
 	cJSON_ArrayForEach (link, json_get(token, "Policies"))

@@ -165,11 +165,12 @@ void auth_methods_describe(const struct auth_methods *methods, struct strv *note
 {
 	add_note(notes,
 	         "These auth methods keep their current Kubernetes address, CA and reviewer JWT, unless only the "
-	         "settings in the file work",
+	         "settings in the snapshot work",
 	         methods->configs);
-	add_note(notes, "Pods use these auth methods, which the file lacks. They are kept with their binding rules",
+	add_note(notes,
+	         "Pods use these auth methods, which are not in the snapshot. They are kept with their binding rules",
 	         methods->missing.methods);
-	add_note(notes, "Logins need these ACL roles, which the file lacks. They are kept with their policies",
+	add_note(notes, "Logins need these ACL roles, which are not in the snapshot. They are kept with their policies",
 	         methods->missing.roles);
 }
 
@@ -237,7 +238,7 @@ static int keep_settings(const struct acl_caller *caller, const char *name, cons
 	if (acl_object_read(caller, "auth-method", name, &restored, err) < 0)
 		return -1;
 	if (!cJSON_IsObject(restored))
-		return err_set(err, ERR_FAILED, "Consul does not have the auth method");
+		return err_set(err, ERR_FAILED, "the auth method does not exist in Consul");
 	kept = cJSON_Duplicate(restored, true);
 	json_free_secret(cJSON_DetachItemFromObjectCaseSensitive(kept, "Config"));
 	json_set(kept, "Config", cJSON_Duplicate(config, true));
@@ -251,7 +252,8 @@ static int keep_settings(const struct acl_caller *caller, const char *name, cons
 		if (second.result != TEST_PASSED)
 			return acl_method_write(caller, kept, err);
 		test->result = TEST_PASSED;
-		progress_notify(progress, "auth method %s has the settings of the file, because only those work", name);
+		progress_notify(progress, "auth method %s uses the settings from the snapshot, because only those work",
+		                name);
 		return 0;
 	}
 	progress_notify(progress, "auth method %s keeps its current reviewer JWT", name);
@@ -287,7 +289,7 @@ static int take_step(const struct acl_caller *caller, struct auth_methods *metho
 	if (!name) {
 		strv_release(&methods->failures);
 		if (acl_objects_write(caller, &methods->missing, &methods->failures, err) < 0)
-			return err_wrap(err, "Auth methods or roles that the file lacks were not kept");
+			return err_wrap(err, "Auth methods or roles that are not in the snapshot could not be kept");
 	} else if (repair_method(caller, methods, name, progress, err) < 0) {
 		return err_wrap(err, "Auth method %s did not keep its current reviewer JWT", name);
 	}

@@ -119,7 +119,7 @@ static int push_dns_name(GENERAL_NAMES *list, const char *text, struct err *err)
 		if (*c > ' ' && *c < 0x7f)
 			continue;
 		ASN1_IA5STRING_free(value);
-		return err_set(err, ERR_INVALID, "a certificate cannot have the name \"%s\"", text);
+		return err_set(err, ERR_INVALID, "\"%s\" is not a valid name for a certificate", text);
 	}
 	if (!value || ASN1_STRING_set(value, text, -1) != 1)
 		abort();
@@ -151,7 +151,7 @@ static int add_names(X509 *certificate, const struct certificate_request *reques
 			return -1;
 	if (sk_GENERAL_NAME_num(list) > 0 &&
 	    X509_add1_ext_i2d(certificate, NID_subject_alt_name, list, 0, X509V3_ADD_APPEND) != 1)
-		return certificate_failed(err, "put the names into a certificate");
+		return certificate_failed(err, "add the names to a certificate");
 	return 0;
 }
 
@@ -285,7 +285,7 @@ int certificate_make_authority(const char *name, int64_t now_s, int64_t days, st
 	if (!certificate || !add_extension(certificate, &signer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
 	    !add_extension(certificate, &signer, NID_key_usage, "critical,keyCertSign,cRLSign") ||
 	    !add_key_identifiers(certificate, &signer))
-		return certificate_failed(err, "make a certificate authority");
+		return certificate_failed(err, "create a CA");
 	return finish(certificate, key, &signer, ret, err);
 }
 
@@ -301,7 +301,7 @@ static int issue(const struct signer *signer, const struct certificate_request *
 	    !add_extension(certificate, signer, NID_key_usage, "critical,digitalSignature") ||
 	    !add_extension(certificate, signer, NID_ext_key_usage, "serverAuth,clientAuth") ||
 	    !add_key_identifiers(certificate, signer))
-		return certificate_failed(err, "make a certificate");
+		return certificate_failed(err, "create a certificate");
 	if (add_names(certificate, request, err) < 0)
 		return -1;
 	return finish(certificate, key, signer, ret, err);
@@ -323,7 +323,8 @@ int certificate_issue(const struct key_pair *authority, const struct certificate
 	signer = (struct signer){ .certificate = sk_X509_value(chain, 0), .key = key };
 	if (X509_check_private_key(signer.certificate, key) != 1) {
 		ERR_clear_error();
-		return err_set(err, ERR_INVALID, "certificate authority: the key does not fit the certificate");
+		return err_set(err, ERR_INVALID,
+		               "certificate authority: the private key does not match the certificate");
 	}
 	if (certificate_time(X509_get0_notBefore(signer.certificate), &authority_from_s) < 0 ||
 	    certificate_time(X509_get0_notAfter(signer.certificate), &authority_until_s) < 0)
@@ -368,15 +369,17 @@ static int check_authority(X509 *certificate, int64_t now_s, struct err *err)
 	if (flags & EXFLAG_INVALID)
 		return err_set(err, ERR_INVALID, "its extensions cannot be read");
 	if (!(flags & EXFLAG_CA)) {
-		err_set(err, ERR_INVALID, "it is not the certificate of an authority (CA:TRUE is missing)");
-		return err_hint(err, "give the authority that signs the servers' certificates, not one of these");
+		err_set(err, ERR_INVALID, "it is not a CA certificate (CA:TRUE is missing)");
+		return err_hint(err, "pass the CA that signs the server certificates, not a server certificate");
 	}
 	if (X509_check_ca(certificate) != 1)
-		return err_set(err, ERR_INVALID, "it may not sign certificates (key usage has no keyCertSign)");
+		return err_set(err, ERR_INVALID,
+		               "it is not allowed to sign certificates (its key usage does not include keyCertSign)");
 	if (X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 1) != 1 ||
 	    X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 1) != 1)
-		return err_set(err, ERR_INVALID,
-		               "it may not sign certificates of TLS servers and clients (extended key usage)");
+		return err_set(
+		    err, ERR_INVALID,
+		    "it is not allowed to sign certificates for TLS servers and clients (see its extended key usage)");
 	return check_lifetime(certificate, now_s, err);
 }
 
@@ -389,7 +392,8 @@ static int read_key(X509 *certificate, const char *key_pem, const char *certific
 		return -1;
 	if (X509_check_private_key(certificate, key) != 1) {
 		ERR_clear_error();
-		return err_set(err, ERR_INVALID, "it does not fit the certificate in %s", certificate_name);
+		return err_set(err, ERR_INVALID, "the private key does not match the certificate in %s",
+		               certificate_name);
 	}
 	return certificate_key_pem(key, ret_key, err);
 }

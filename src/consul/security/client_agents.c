@@ -38,10 +38,10 @@ static void advise_restart(struct command_target target, const struct progress *
 {
 	_cleanup_free_ char *command = printed_command(target, "restart --agents");
 
-	progress_notify(
-	    progress,
-	    "To restart the agents, which ends sessions and erases services that are not kept on the node: %s",
-	    command);
+	progress_notify(progress,
+	                "To restart the agents (this invalidates sessions, and erases services that are not stored on "
+	                "the node): %s",
+	                command);
 }
 
 /* ---------------------------------------------------------------------------------------------- gossip */
@@ -110,9 +110,10 @@ static int join(struct consul_cluster *cluster, const struct progress *progress,
 			continue;
 		err_release(err);
 		if (join_all(cluster, &state, json_string_at(pod, "status.podIP"), port, err) == 0) {
-			progress_notify(progress,
-			                "the servers have joined the client agent %s, which they did not list",
-			                json_string_at(pod, "metadata.name"));
+			progress_notify(
+			    progress,
+			    "the servers have joined the client agent %s, which was missing from their member list",
+			    json_string_at(pod, "metadata.name"));
 			return 0;
 		}
 		if (err->kind == ERR_INTERRUPTED)
@@ -129,7 +130,7 @@ int client_agents_join(struct consul_cluster *cluster, const struct progress *pr
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	progress_notify(progress, "Warning: client agents may not know the servers: %s", failure.message);
+	progress_notify(progress, "Warning: client agents may be disconnected from the servers: %s", failure.message);
 	advise_restart(cluster_target(cluster), progress);
 	return 0;
 }

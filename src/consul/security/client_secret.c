@@ -60,8 +60,9 @@ static int find(const struct client_secret *secret, struct found *found, struct 
 		return -1;
 	object = &found->list.items[0];
 	if (object->live && !apply_is_part(object->json, object->live)) {
-		err_set(err, ERR_REFUSED, "%s in namespace %s was not made for this client of %s/%s", object->resource,
-		        secret->namespace_name, secret->state->namespace_name, secret->state->set.name);
+		err_set(err, ERR_REFUSED, "%s in namespace %s was not created for this client of %s/%s",
+		        object->resource, secret->namespace_name, secret->state->namespace_name,
+		        secret->state->set.name);
 		if (str_equal(secret->kind, CLIENT_KIND_UI))
 			return err_hint(err, "delete that Secret if it is not used");
 		return err_hint(
@@ -151,7 +152,7 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 		    !client_secret_is_edited(object->live, text->string))
 			add_text(data, text->string, text->valuestring);
 		else
-			report(secret, text->string, "was edited, and stays as it is", false);
+			report(secret, text->string, "was edited, so it is left unchanged", false);
 	if (token)
 		add_text(data, secret->token_key, token);
 	if (apply_send(secret->caller->client, object, &options, err) == 0)
@@ -160,7 +161,7 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 		replace_string(&err->hint, xstrdup("create the namespace, or change --to-namespace"));
 	if (err->kind == ERR_CONFLICT)
 		replace_string(&err->hint,
-		               xstrdup("that key was edited: remove it from the Secret, and run this again"));
+		               xstrdup("that key was edited: remove it from the Secret, and run this command again"));
 	return -1;
 }
 
@@ -184,13 +185,13 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 	*ret_changed = object->change == APPLY_CONFIGURED && !secret->dry_run;
 	if (is_new && !secret->dry_run &&
 	    acl_token_create(secret->caller, &secret->grant, found.description, token, err) < 0)
-		return err_wrap(err, "the token in %s may not work, until this command has succeeded",
-		                object->resource);
+		return err_wrap(err, "the token in %s may not work until this command succeeds", object->resource);
 	if (is_new)
 		report(secret, "ACL token", "created", false);
 	if (is_new && found.accessors.count > 0)
 		progress_notify(
-		    secret->progress, "Warning: earlier tokens of this client are still valid (%zu); %s revokes all",
+		    secret->progress,
+		    "Warning: earlier tokens of this client are still valid (%zu); %s revokes all of its tokens",
 		    found.accessors.count, str_equal(secret->kind, CLIENT_KIND_UI) ? "--revoke-token" : "--remove");
 	if (token && add_policies(secret, token, err) < 0)
 		return -1;

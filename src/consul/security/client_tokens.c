@@ -104,7 +104,7 @@ static int note_unread(struct client_tokens *tokens, struct err *err)
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	if (err->kind != ERR_NOT_FOUND)
-		strv_addf(&tokens->unchecked, "a token of clients may stop working: %s", err->message);
+		strv_addf(&tokens->unchecked, "a client's ACL token may stop working: %s", err->message);
 	err_release(err);
 	return 0;
 }
@@ -192,9 +192,9 @@ static int repair(const struct acl_caller *caller, const cJSON *policies, const 
 	if (acl_token_extend(caller, without_roles, &changed, err) < 0)
 		return -1;
 	if (changed)
-		progress_notify(progress, "ACL token of %s written again", token->place);
+		progress_notify(progress, "ACL token of %s restored", token->place);
 	if (json_first(json_get(token->json, "Roles")) && acl_token_extend(caller, token->json, &changed, err) < 0)
-		return err_wrap(err, "cannot give it its roles");
+		return err_wrap(err, "cannot attach the token's roles");
 	return 0;
 }
 

@@ -196,22 +196,26 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 	JSON_FOR_EACH (token, acls->kept.tokens)
 		logins += !str_is_empty(json_string_at(token, "AuthMethod"));
 	if (acls->is_reinstalled)
-		strv_addf(
-		    notes,
-		    "The file lacks your ACL token, as after a new installation. So that you and the agents keep "
-		    "access, all present tokens that it lacks (%d) are written again after the restore, with their "
-		    "policies and roles. All tokens of the file work, too, also if they were revoked since.",
-		    tokens);
+		strv_addf(notes,
+		          "The snapshot does not contain your ACL token, which is typical after a new installation. So "
+		          "that you and the agents keep access, all current tokens that are not in the snapshot (%d) "
+		          "are recreated after the restore, with their policies and roles. All tokens in the snapshot "
+		          "also become valid, even if they have since been revoked.",
+		          tokens);
 	else
-		strv_addf(notes, "Your own token and those of a chart's servers are kept: the file lacks %d of them.",
+		strv_addf(notes,
+		          "Your own token and the tokens of a Helm chart's servers are kept. The snapshot is missing "
+		          "%d of them.",
 		          tokens);
 	if (methods > 0)
-		strv_addf(notes, "The present auth methods (%d) keep their settings and binding rules.", methods);
+		strv_addf(notes, "The current auth methods (%d) keep their settings and binding rules.", methods);
 	if (logins > 0)
-		strv_addf(notes, "Tokens from a login (%d) become ordinary tokens, which no logout deletes.", logins);
+		strv_addf(notes,
+		          "Tokens created by a login (%d) become ordinary tokens, which a logout does not delete.",
+		          logins);
 	if (saved->management.count == 0)
-		strv_add(notes, "Warning: the file has no management token, so ACLs are bootstrapped again for that. "
-		                "This may need pods/exec on the leader.");
+		strv_add(notes, "Warning: the snapshot contains no management token, so ACLs are bootstrapped again in "
+		                "order to recreate the tokens. This may need pods/exec on the leader.");
 }
 
 /* ----------------------------------------------------------------------------------- after the restore */
@@ -232,7 +236,7 @@ static int bootstrap(const struct acl_caller *caller, char **ret_secret, char **
 		return acl_decode_bootstrap(buf_text(&call.answer), call.answer.len, ret_secret, ret_path, err);
 	if (acl_read(call.http_status, buf_text(&call.answer), &index) == ACL_RESPONSE_BOOTSTRAPPED &&
 	    acl_write_reset_file(caller, index, err) < 0)
-		return err_wrap(err, "cannot reset the bootstrapping of ACLs in pod %s", caller->server->name);
+		return err_wrap(err, "cannot reset the ACL bootstrap in pod %s", caller->server->name);
 	agent_refused(&call, caller->server, "bootstrap ACLs", "acl:write", err);
 	err->kind = ERR_UNAVAILABLE;
 	return -1;
@@ -290,7 +294,7 @@ int owner_acls_write(const struct acl_caller *caller, const struct owner_acls *a
 	for (size_t i = 0; i < writing.failures.count; i++)
 		progress_notify(progress, "Warning: %s", writing.failures.items[i]);
 	if (status == 0 && writing.failures.count == 0)
-		progress_notify(progress, "%d ACL token%s written again", tokens, PLURAL(tokens));
+		progress_notify(progress, "%d ACL token%s restored", tokens, PLURAL(tokens));
 	free_secret(writing.bootstrapped);
 	free(writing.path);
 	strv_release(&writing.failures);

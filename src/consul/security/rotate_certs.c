@@ -87,7 +87,7 @@ static int read_next(const struct renew_state *state, struct facts *facts, struc
 		return 0;
 	if (certificate_read(state->next.certificate, &facts->next, err) < 0 ||
 	    certificate_is_part(state->next.certificate, state->bundle, &facts->trusts_next, err) < 0)
-		return err_wrap(err, "the next authority");
+		return err_wrap(err, "the next CA");
 	facts->by_next = is_signed_by(&facts->server, state->certificate, state->next.certificate);
 	return 0;
 }
@@ -105,10 +105,10 @@ static int read_facts(const struct renew_state *state, const struct renew_order 
 	                        !(facts->domain && certificate_same_domain(facts->domain, request->cluster_domain));
 	if (certificate_read(state->authority.certificate, &facts->authority, err) < 0 ||
 	    certificate_is_part(state->authority.certificate, state->bundle, &facts->trusts_authority, err) < 0)
-		return err_wrap(err, "the authority in use");
+		return err_wrap(err, "the current CA");
 	facts->has_expired = facts->authority.not_after <= order->now_s;
 	if (request->authority && certificate_read(request->authority->certificate, &facts->given, err) < 0)
-		return err_wrap(err, "the given authority");
+		return err_wrap(err, "the CA that you passed");
 	return read_next(state, facts, err);
 }
 
@@ -131,12 +131,13 @@ static int find_key(const struct key_pair *stored, const struct certificate *is,
 		ret->key = (char *)(uintptr_t)request->key_in_use;
 	if (ret->key)
 		return 0;
-	err_set(err, ERR_REFUSED, "the key of %s (%s) is missing: it is not in the Secret, and was not given", which,
+	err_set(err, ERR_REFUSED,
+	        "the private key of %s (%s) is missing: it is not in the Secret, and you did not pass it", which,
 	        is->subject);
 	if (is_same(is, &facts->authority) && request->new_authority)
-		return err_hint(err, "give it with --tls-ca-key-in-use: it signs the certificate that all servers "
-		                     "trust until they know the new authority");
-	return err_hint(err, "give both: --tls-ca-cert and --tls-ca-key");
+		return err_hint(err, "pass it with --tls-ca-key-in-use: it signs the certificate that the servers use "
+		                     "until they all trust the new CA");
+	return err_hint(err, "pass both --tls-ca-cert and --tls-ca-key");
 }
 
 /* Checks that the key from the user matches the current CA. Otherwise, no server would trust the new certificates. */
@@ -146,8 +147,8 @@ static int check_key_in_use(const struct renew_state *state, const struct renew_
 
 	if (!order->request->key_in_use || state->authority.key)
 		return 0;
-	return certificate_read_authority(state->authority.certificate, "the authority in use",
-	                                  order->request->key_in_use, "--tls-ca-key-in-use", order->now_s, &pair, err);
+	return certificate_read_authority(state->authority.certificate, "the current CA", order->request->key_in_use,
+	                                  "--tls-ca-key-in-use", order->now_s, &pair, err);
 }
 
 /* --------------------------------------------------------------------------------- new certificates */
@@ -208,8 +209,7 @@ static int trust_both(const struct renew_state *state, const struct renew_order 
 	_cleanup_free_ char *both = NULL;
 	struct key_pair signer;
 
-	if (find_key(&state->authority, &facts->authority, facts, order->request, "the authority in use", &signer,
-	             err) < 0 ||
+	if (find_key(&state->authority, &facts->authority, facts, order->request, "the current CA", &signer, err) < 0 ||
 	    certificate_bundle(state->authority.certificate, state->next.certificate, &both, err) < 0)
 		return -1;
 	return make(RENEW_TRUST_BOTH, state->bundle, both, &signer, order, facts, step, err);
@@ -222,8 +222,8 @@ static int hint_to_give_up(const struct renew_order *order, struct err *err)
 
 	return printed_hint(
 	    err, (struct command_target){ order->connection, order->namespace_name, order->name },
-	    "%s\nif it is lost, give the change up (it has signed no certificate yet): kubectl patch "
-	    "secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
+	    "%s\nif the key is lost, cancel the CA change (the next CA has not signed a certificate yet): kubectl "
+	    "patch secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
 	    usual, order->name);
 }
 
@@ -243,19 +243,20 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	 * CA yet.
 	 */
 	if (request->added) {
-		err_set(err, ERR_REFUSED, "a change of the authority is under way");
+		err_set(err, ERR_REFUSED, "a CA change is in progress");
 		return printed_hint_command(
 		    err, (struct command_target){ order->connection, order->namespace_name, order->name },
-		    "when all clients have the new authority, finish it", "rotate ca");
+		    "when all clients have the new CA, finish the change", "rotate ca");
 	}
 	if (facts->given.known && !is_same(&facts->given, &facts->next) && !is_same(&facts->given, &facts->authority)) {
-		err_set(err, ERR_REFUSED, "a change to another authority (%s, fingerprint %.16s) is under way",
+		err_set(err, ERR_REFUSED, "a change to another CA (%s, fingerprint %.16s) is in progress",
 		        facts->next.subject, facts->next.fingerprint);
-		return err_hint(err, "finish that change first: run this without an authority, or with that one");
+		return err_hint(err,
+		                "finish that change first: run this command without passing a CA, or pass that CA");
 	}
 	/* An expired CA cannot sign anything, and no connection depends on it anymore. */
 	if (facts->has_expired && (facts->trusts_authority || !facts->trusts_next || !facts->by_next)) {
-		if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
+		if (find_key(&state->next, &facts->next, facts, request, "the next CA", &signer, err) < 0)
 			return -1;
 		return make(RENEW_REPLACE, state->next.certificate, NULL, &signer, order, facts, step, err);
 	}
@@ -275,7 +276,7 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 		step->kind = RENEW_DONE;
 		return 0;
 	}
-	if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
+	if (find_key(&state->next, &facts->next, facts, request, "the next CA", &signer, err) < 0)
 		return facts->by_next ? -1 : hint_to_give_up(order, err);
 	if (!facts->by_next)
 		return make(RENEW_USE_NEW, state->bundle, NULL, &signer, order, facts, step, err);
@@ -298,16 +299,16 @@ static int check_fit(const struct renew_state *state, const struct renew_order *
 	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (!facts->trusts_authority) {
-		err_set(err, ERR_REFUSED, "ca.crt of secret/%s-tls does not contain the authority of secret/%s-ca",
+		err_set(err, ERR_REFUSED, "ca.crt in secret/%s-tls does not contain the CA from secret/%s-ca",
 		        order->name, order->name);
-		return err_hint(err, "one of them was changed by hand: write the authority that signed tls.crt of the "
-		                     "first to tls.crt of the second");
+		return err_hint(err, "one of the Secrets was changed manually: find the CA that signed tls.crt in the "
+		                     "first Secret, and write it to tls.crt in the second Secret");
 	}
 	if (certificate_verify(state->certificate, state->authority.certificate, CERTIFICATE_ANY_TIME, &reason) < 0)
-		return err_set(err, ERR_REFUSED, "the authority of secret/%s-ca did not sign tls.crt of secret/%s-tls",
+		return err_set(err, ERR_REFUSED, "the CA in secret/%s-ca did not sign tls.crt in secret/%s-tls",
 		               order->name, order->name);
 	if (!order->request->new_authority && facts->given.known && !is_same(&facts->given, &facts->authority))
-		return err_set(err, ERR_REFUSED, "the given authority (%s) is not the one in use (%s)",
+		return err_set(err, ERR_REFUSED, "the CA that you passed (%s) is not the current CA (%s)",
 		               facts->given.subject, facts->authority.subject);
 	return 0;
 }
@@ -328,14 +329,14 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 	if (facts->has_expired && request->new_authority)
 		return prepare(order, step, err);
 	if (facts->has_expired) {
-		err_set(err, ERR_REFUSED, "the authority in use (%s) has expired, and can sign no certificate",
+		err_set(err, ERR_REFUSED, "the current CA (%s) has expired, and cannot sign certificates",
 		        facts->authority.subject);
 		return printed_hint_command(
 		    err, (struct command_target){ order->connection, order->namespace_name, order->name },
-		    "to change to a new one", "rotate ca");
+		    "to change to a new CA", "rotate ca");
 	}
 	/* Step 1 of a CA change also needs the current CA's key, so check for it before anything is written. */
-	if (find_key(&state->authority, &facts->authority, facts, request, "the authority in use", &signer, err) < 0)
+	if (find_key(&state->authority, &facts->authority, facts, request, "the current CA", &signer, err) < 0)
 		return -1;
 	if (request->new_authority && !order->begun && !is_same(&facts->given, &facts->authority))
 		return prepare(order, step, err);
@@ -347,7 +348,8 @@ static int check_pause(const struct renew_order *order, const struct facts *fact
 	if (!order->request->pauses || !(facts->has_expired || facts->by_next))
 		return 0;
 	err_set(err, ERR_REFUSED, "the change cannot pause after its first step: %s",
-	        facts->by_next ? "it is past that step" : "the authority in use has expired, and is replaced at once");
+	        facts->by_next ? "it is past that step"
+	                       : "the current CA has expired, and is replaced in a single step");
 	return err_hint(err, "omit --pause");
 }
 
@@ -369,7 +371,7 @@ static int load(const struct renew_state *state, const struct renew_order *order
 		err_set(err, ERR_REFUSED, "%s renews secret/%s%s", state->renewer, name,
 		        order->settled ? ", and all servers present its certificate" : "");
 		return err_hint(err, "renew it with that tool%s",
-		                state->authority.certificate ? "; to overwrite it all the same, add --force" : "");
+		                state->authority.certificate ? "; to overwrite it anyway, add --force" : "");
 	}
 	if (err_is_set(&state->unusable))
 		return err_set(err, ERR_REFUSED, "the servers cannot use secret/%s: %s", name, state->unusable.message);
@@ -428,7 +430,7 @@ static bool presents(const struct run *run, size_t server, const char *fingerpri
 	if (run->ops->present(run->ops->context, server, &pem, err) < 0)
 		return false;
 	if (!pem) {
-		err_set(err, ERR_REFUSED, "%s has no HTTPS port: TLS is off",
+		err_set(err, ERR_REFUSED, "%s has no HTTPS port: TLS is disabled",
 		        run->ops->server_name(run->ops->context, server));
 		return false;
 	}
@@ -457,12 +459,12 @@ static int late(const struct run *run, size_t server, const struct err *cause, s
 	_cleanup_free_ char *secret = secret_name(run->order);
 
 	if (err_is_set(cause))
-		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s: %s", name, secret,
+		err_set(err, ERR_TIMEOUT, "%s does not present the certificate from secret/%s: %s", name, secret,
 		        cause->message);
 	else
-		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s yet", name, secret);
-	return err_hint(err,
-	                "the kubelet updates the files in the pods within two minutes; run this again to continue");
+		err_set(err, ERR_TIMEOUT, "%s does not present the certificate from secret/%s yet", name, secret);
+	return err_hint(
+	    err, "the kubelet updates the files in the pods within two minutes; run this command again to continue");
 }
 
 /* Tells the server to reload until it presents the certificate. */
@@ -520,12 +522,12 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 		const char *secret, *has;
 	} rows[] = {
 		[RENEW_CERTIFICATE] = { "tls", "has a new certificate" },
-		[RENEW_PREPARE] = { "ca", "has the next certificate authority" },
-		[RENEW_TRUST_BOTH] = { "tls", "trusts the old authority and the new one (turn 1 of 3)" },
-		[RENEW_USE_NEW] = { "tls", "has a certificate by the new authority (turn 2 of 3)" },
-		[RENEW_TRUST_NEW] = { "tls", "trusts only the new authority (turn 3 of 3)" },
-		[RENEW_REPLACE] = { "tls", "has the new authority in the place of the expired one" },
-		[RENEW_ADOPT] = { "ca", "has only the new authority" },
+		[RENEW_PREPARE] = { "ca", "now contains the next CA" },
+		[RENEW_TRUST_BOTH] = { "tls", "now trusts both the old CA and the new CA (step 1 of 3)" },
+		[RENEW_USE_NEW] = { "tls", "now has a certificate signed by the new CA (step 2 of 3)" },
+		[RENEW_TRUST_NEW] = { "tls", "now trusts only the new CA (step 3 of 3)" },
+		[RENEW_REPLACE] = { "tls", "now contains the new CA in place of the expired CA" },
+		[RENEW_ADOPT] = { "ca", "now contains only the new CA" },
 	};
 
 	if (rows[kind].has)
@@ -624,7 +626,7 @@ static int read_secret(const struct kube_ops *ops, const char *name, cJSON **sec
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err->kind = ERR_REFUSED;
-		return err_hint(err, "only certificates of a cluster that deploy created with TLS can be renewed");
+		return err_hint(err, "certificates can be renewed only for a cluster that deploy created with TLS");
 	}
 	if (secret == &ops->ca && !manifest_is_ours(*secret))
 		return err_set(err, ERR_REFUSED,
@@ -687,7 +689,8 @@ static int change_secret(const struct kube_ops *ops, cJSON **secret, const struc
 	if (secret_patch(ops->client, MANIFEST_MANAGED_BY, secret, changes, count, false, in_ms(REQUEST_MS), err) == 0)
 		return 0;
 	if (err->kind == ERR_CONFLICT)
-		err_hint(err, "another user changes it at the same time; wait until that is done, then run this again");
+		err_hint(err, "someone else is changing the Secret; wait until that change is finished, then run this "
+		              "command again");
 	return -1;
 }
 
@@ -752,9 +755,9 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, const ch
 		return err_move(err, &failure);
 	ops->skips_config_map = !manifest_is_ours(live);
 	if (ops->skips_config_map)
-		progress_notify(ops->progress, "configmap/%s is not updated: %s", name,
+		progress_notify(ops->progress, "configmap/%s was not updated: %s", name,
 		                live                            ? "it was not created by kubectl consul"
-		                : failure.kind == ERR_FORBIDDEN ? "you may not get it"
+		                : failure.kind == ERR_FORBIDDEN ? "permission denied (verb \"get\")"
 		                                                : "it does not exist; the next deploy creates it");
 	if (ops->skips_config_map || str_equal(json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY), bundle))
 		return 0;
@@ -767,7 +770,7 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, const ch
 		json_set(body, "metadata", json_object("annotations", marks, NULL));
 	if (kube_patch(ops->client, &patch, body, NULL, err) < 0)
 		return err_wrap(err, "cannot update configmap/%s", name);
-	progress_notify(ops->progress, "configmap/%s has the same authorities, for clients", name);
+	progress_notify(ops->progress, "configmap/%s was updated with the same CAs, for clients", name);
 	return 0;
 }
 
@@ -792,9 +795,10 @@ static int renew_agents(const struct kube_ops *ops, const struct key_pair *next,
 	                             &failure) == 0))
 		return 0;
 	if (failure.kind == ERR_FORBIDDEN)
-		progress_notify(ops->progress,
-		                "Warning: client agents, if there are any, get no certificate of the new CA: %s",
-		                failure.message);
+		progress_notify(
+		    ops->progress,
+		    "Warning: client agents, if there are any, will not get a certificate from the new CA: %s",
+		    failure.message);
 	return failure.kind == ERR_NOT_FOUND || failure.kind == ERR_FORBIDDEN ? 0 : err_move(err, &failure);
 }
 
@@ -890,10 +894,11 @@ static int take_servers(struct kube_ops *ops, struct err *err)
 			continue;
 		if (!server->has_pod || !server->container || !agent_view_answered(&server->view)) {
 			err_set(err, ERR_REFUSED,
-			        "%s does not answer: certificates are renewed only while all servers do", server->name);
+			        "%s does not respond: all servers must be reachable while certificates are renewed",
+			        server->name);
 			return printed_hint(
 			    err, cluster_state_target(state),
-			    "wait until `kubectl consul health {set}` says HEALTHY, then run this again");
+			    "wait until `kubectl consul health {set}` reports HEALTHY, then run this command again");
 		}
 		ops->servers[ops->count++] = server;
 	}

@@ -150,10 +150,10 @@ static int check_members(const struct server *viewer, struct err *err)
 {
 	ARRAY_FOR_EACH (member, viewer->view.members, viewer->view.member_count)
 		if (member->status != MEMBER_ALIVE && member->status != MEMBER_LEFT)
-			return err_set(
-			    err, ERR_REFUSED,
-			    "%s is %s in the gossip of %s: it would return with only the old key, and could not join",
-			    member->name, member_status_name(member->status), viewer->name);
+			return err_set(err, ERR_REFUSED,
+			               "%s is %s in the member list of %s: it would return with only the old key, and "
+			               "could not join",
+			               member->name, member_status_name(member->status), viewer->name);
 	return 0;
 }
 
@@ -163,9 +163,9 @@ static int check_silent(const struct server *server, struct err *err)
 	const struct err *cause = &server->view.members_err;
 
 	if (!err_is_set(cause))
-		return err_set(err, ERR_REFUSED, "%s does not list its members", server->name);
+		return err_set(err, ERR_REFUSED, "cannot read the member list of %s", server->name);
 	return err_set(err, cause->kind == ERR_FORBIDDEN ? ERR_FORBIDDEN : ERR_REFUSED,
-	               "%s does not list its members: %s", server->name, cause->message);
+	               "cannot read the member list of %s: %s", server->name, cause->message);
 }
 
 static int check_server(const struct cluster_state *state, const struct server *server, struct err *err)
@@ -180,7 +180,7 @@ static int check_server(const struct cluster_state *state, const struct server *
 		return -1;
 	ARRAY_FOR_EACH (other, state->servers, state->server_count)
 		if (cluster_state_wants_ordinal(state, other->ordinal) && !server_sees_alive(server, other))
-			return err_set(err, ERR_REFUSED, "%s does not see %s alive", server->name, other->name);
+			return err_set(err, ERR_REFUSED, "%s does not see %s as alive", server->name, other->name);
 	return 0;
 }
 
@@ -293,7 +293,7 @@ static int read_secret(struct rotation *rotation, struct err *err)
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err->kind = ERR_REFUSED;
-		return err_hint(err, "only the gossip key of a cluster that deploy created can be changed");
+		return err_hint(err, "the gossip key can be changed only for a cluster that deploy created");
 	}
 	if (!manifest_is_ours(rotation->secret))
 		return err_set(err, ERR_REFUSED,
@@ -309,9 +309,8 @@ static int change_secret(struct rotation *rotation, const struct secret_change *
 	if (secret_patch(rotation->client, MANIFEST_MANAGED_BY, &rotation->secret, changes, count, false,
 	                 clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
 		if (err->kind == ERR_CONFLICT)
-			err_hint(
-			    err,
-			    "another user changes it at the same time; wait until that is done, then run this again");
+			err_hint(err, "someone else is changing the Secret; wait until that change is finished, then "
+			              "run this command again");
 		return -1;
 	}
 	return take_secret(rotation, err);
@@ -366,12 +365,12 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 		if (pool->nodes >= wanted)
 			continue;
 		err_set(err, ERR_REFUSED,
-		        "only %" PRId64 " of %" PRId64
-		        " agents in the %s gossip answer %s: no further steps until all do",
+		        "only %" PRId64 " of %" PRId64 " agents in the %s gossip pool respond to %s: the rotation "
+		                                       "cannot continue until all agents respond",
 		        pool->nodes, wanted, pool->is_wan ? "WAN" : "LAN", rotation->server->name);
-		return printed_hint(
-		    err, cluster_state_target(rotation->state),
-		    "wait until `kubectl consul health {set}` says HEALTHY, then run this again to continue");
+		return printed_hint(err, cluster_state_target(rotation->state),
+		                    "wait until `kubectl consul health {set}` reports HEALTHY, then run this command "
+		                    "again to continue");
 	}
 	return 0;
 }
@@ -426,7 +425,7 @@ static int store(struct rotation *rotation, const char *key, struct err *err)
 
 static int refuse_other_key(const struct rotation *rotation, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "not all agents use the gossip key in secret/%s: another user changed it",
+	err_set(err, ERR_REFUSED, "not all agents use the gossip key in secret/%s: someone else has changed the key",
 	        rotation->name);
 	return err_hint(err, "`consul keyring -list` on a server shows the key in use; write it to the Secret (key "
 	                     "\"" MANIFEST_GOSSIP_FILE "\"), or make all agents use the key in the Secret");
@@ -539,7 +538,8 @@ static void notify_leftovers(const struct rotation *rotation)
 	command = printed_text(cluster_state_target(state), "kubectl consul scale %" PRId64 " --delete-claims {set}",
 	                       state->set.replicas);
 	progress_notify(rotation->progress,
-	                "the data in %s has the old key: a server that starts with it cannot join; `%s` deletes it",
+	                "the data in %s still has the old key, so a server that starts with this data cannot join; "
+	                "`%s` deletes the data",
 	                names, command);
 }
 
@@ -600,7 +600,7 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 	int status = keyring_check(state, err);
 
 	if (status == 0 && !rotation.server)
-		status = err_set(err, ERR_REFUSED, "no server answers");
+		status = err_set(err, ERR_REFUSED, "no server responds");
 	if (status < 0)
 		return err_wrap(err, "the gossip key was not changed");
 	if (read_secret(&rotation, err) < 0)
@@ -611,8 +611,8 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 	if (status < 0)
 		return -1;
 	if (rotation.resumed)
-		progress_notify(progress,
-		                "this finished an earlier change, and made no new key: run it again for another key");
+		progress_notify(progress, "this run finished an earlier rotation, and did not generate a new key: run "
+		                          "the command again to get a new key");
 	notify_leftovers(&rotation);
 	return 0;
 }

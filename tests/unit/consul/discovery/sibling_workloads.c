@@ -184,7 +184,7 @@ Test(several_sets, changes_one_set_at_a_time)
 	snapshot.servers[2].pod.revision = xstrdup("old");
 	plan_check(&snapshot, SCALE(3),
 	           "refuse consul-c-0: a rolling update is in progress: Kubernetes has not replaced consul-c-0 yet "
-	           "(*); wait for its end: kubectl rollout status statefulset/consul-c -n ns");
+	           "(*); wait for it to finish: kubectl rollout status statefulset/consul-c -n ns");
 	plan_expect(&snapshot, ROLLOUT, "refuse consul-c-0: a rolling update is in progress*");
 }
 

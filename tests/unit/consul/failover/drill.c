@@ -46,16 +46,17 @@ Test(drill, no_crash_that_costs_the_quorum)
 	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
-	check(&snapshot, NULL, "refuse consul-0: consul-0 is the only voter (every step must leave a quorum)" MORE(3));
+	check(&snapshot, NULL,
+	      "refuse consul-0: consul-0 is the only voter (every step must preserve the quorum)" MORE(3));
 	sample_init(&snapshot, 2);
 	check(&snapshot, "consul-1",
 	      "refuse consul-1: consul-1 is a voter, and its crash would leave 1 of 2 voters, fewer than the quorum of "
-	      "2 (every step must leave a quorum)" MORE(3));
+	      "2 (every step must preserve the quorum)" MORE(3));
 	sample_init(&snapshot, 3);
 	sample_stop(&snapshot, 2, "CrashLoopBackOff");
 	check(&snapshot, NULL,
 	      "refuse consul-0: consul-0 is the leader, and its crash would leave 1 of 3 voters, fewer than the quorum "
-	      "of 2 (every step must leave a quorum) (may pass)" WELL_FIRST);
+	      "of 2 (every step must preserve the quorum) (may pass)" WELL_FIRST);
 }
 
 Test(drill, no_crash_while_another_server_is_down)
@@ -65,8 +66,8 @@ Test(drill, no_crash_while_another_server_is_down)
 	sample_init(&snapshot, 5);
 	sample_silence(&snapshot, 4, ERR_TIMEOUT, "no answer");
 	check(&snapshot, NULL,
-	      "refuse consul-4: consul-4 is a voter but does not answer: no answer (a server that does not answer "
-	      "counts as dead) (may pass); all remaining servers must be healthy first" HEALTH);
+	      "refuse consul-4: consul-4 is a voter but does not respond: no answer (a server that does not respond is "
+	      "treated as dead) (may pass); all remaining servers must be healthy first" HEALTH);
 }
 
 Test(drill, no_crash_of_an_unknown_server)
@@ -106,7 +107,7 @@ Test(drill, no_crash_during_another_change)
 	sample_roll(&snapshot, 1);
 	check(&snapshot, NULL,
 	      "refuse consul-1: a rolling update is in progress: Kubernetes has not replaced consul-1 yet (one change "
-	      "at a time); wait for its end: kubectl rollout status statefulset/consul -n ns");
+	      "at a time); wait for it to finish: kubectl rollout status statefulset/consul -n ns");
 }
 
 Test(drill, no_crash_while_servers_disagree)
@@ -116,7 +117,7 @@ Test(drill, no_crash_while_servers_disagree)
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 2, "consul-1", MEMBER_FAILED);
 	check(&snapshot, NULL,
-	      "refuse consul-1: consul-1: a raft voter, but consul-2 sees it as failed (one change at a time) (may "
+	      "refuse consul-1: consul-1: a Raft voter, but consul-2 sees it as failed (one change at a time) (may "
 	      "pass); all servers must be healthy first" HEALTH);
 	sample_init(&snapshot, 3);
 	sample_forget_member(&snapshot, 2, "consul-1");

@@ -90,10 +90,10 @@ Test(conditions, writes_that_do_not_commit_are_critical_and_stop_every_change)
 	snapshot.servers[0].view.self.last_log_index += 3;
 	snapshot.diagnostics.stall.watched_ms = 4100;
 	expect_finding(&snapshot, "writes-stalled", "leader consul-0 · writes do not commit", "logs --errors");
-	plan_check(&snapshot, SCALE(3), "refuse -: writes do not commit*");
-	plan_check(&snapshot, SCALE(7), "refuse -: writes do not commit*");
+	plan_check(&snapshot, SCALE(3), "refuse -: writes are not being committed*");
+	plan_check(&snapshot, SCALE(7), "refuse -: writes are not being committed*");
 	sample_new_template(&snapshot);
-	plan_check(&snapshot, ROLLOUT, "refuse -: writes do not commit*");
+	plan_check(&snapshot, ROLLOUT, "refuse -: writes are not being committed*");
 	cluster_state_release(&snapshot);
 }
 
@@ -348,7 +348,7 @@ Test(conditions, a_new_authority_counts_only_when_the_servers_have_loaded_it)
 	tls_files_find_untrusted(&snapshot, &pair, leaves[1].certificate, authorities[1].certificate);
 	expect_finding(&snapshot, "authority-not-loaded", "consul-0 still uses", "-- reload");
 	sample_new_template(&snapshot);
-	plan_expect(&snapshot, ROLLOUT, "refuse -: a server that starts reads a new authority*");
+	plan_expect(&snapshot, ROLLOUT, "refuse -: a starting server would load a new CA*");
 	for (size_t i = 0; i < 2; i++) {
 		key_pair_release(&authorities[i]);
 		key_pair_release(&leaves[i]);

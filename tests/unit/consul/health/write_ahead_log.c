@@ -75,7 +75,8 @@ Test(write_ahead_log, room_comes_before_the_restart)
 	sample_add_claim(&state, "data-consul-1", 100)->requested = xstrdup("100Mi");
 	expect_next("store-sealed", "200Mi");
 	sample_new_template(&state);
-	plan_check(&state, ROLLOUT, "refuse consul-1: a restart does not cure consul-1 yet: its volume has no room*");
+	plan_check(&state, ROLLOUT,
+	           "refuse consul-1: restarting consul-1 will not help yet: its volume has less than*");
 	replace_string(&state.claims[state.claim_count - 1].capacity, xstrdup("50Mi"));
 	plan_expect(&state, ROLLOUT, "step *consul-1*"); /* the driver may wait for a new pod */
 
@@ -99,12 +100,14 @@ Test(write_ahead_log, no_other_server_stops_beside_one_that_stores_nothing)
 	const struct goal restart = { .kind = GOAL_ROLLOUT, .created_before = SAMPLE_NOW, .servers = &pods };
 
 	say(1, SEALED, ROOM);
-	plan_check(&state, SCALE(5), "refuse consul-1: consul-1 is a voter but stores nothing until it restarts*");
-	plan_expect(&state, &restart, "refuse consul-1: consul-1 is a voter but stores nothing until it restarts*");
+	plan_check(&state, SCALE(5),
+	           "refuse consul-1: consul-1 is a voter but cannot store any data until it restarts*");
+	plan_expect(&state, &restart,
+	            "refuse consul-1: consul-1 is a voter but cannot store any data until it restarts*");
 
 	set_up();
 	state.servers[1].diagnostics.stores_nothing = true;
-	plan_check(&state, &restart, "refuse consul-1: consul-1 is a voter but lacks committed entries*");
+	plan_check(&state, &restart, "refuse consul-1: consul-1 is a voter but is missing committed entries*");
 	sample_new_template(&state);
 	plan_expect(&state, ROLLOUT, "step *consul-1*");
 }

@@ -93,7 +93,7 @@ Test(extra, consul_gets_hcl_as_it_was_written_but_for_comments)
 Test(extra, yaml_is_named_and_a_mistake_in_hcl_is_not_taken_for_it)
 {
 	static const char *const rows[][2] = {
-		{ "log_level: debug\n", "this is YAML" },
+		{ "log_level: debug\n", "the file is YAML" },
 		{ "a = \"b: c\" d", "line 1: " },
 		{ "{\"a\": 1,}", "remove the comma" },
 	};

@@ -182,15 +182,17 @@ Test(certificate_read, an_authority_that_cannot_be_used_is_refused_with_the_reas
 		  "--tls-ca-cert ca.pem: no PEM certificate found (expected \"-----BEGIN CERTIFICATE-----\")" },
 		{ buf_text(&broken), NULL, NOW, "--tls-ca-cert ca.pem: PEM certificate number 2 cannot be parsed" },
 		{ leaf.certificate, leaf.key, NOW,
-		  "--tls-ca-cert ca.pem: it is not the certificate of an authority (CA:TRUE is missing)" },
+		  "--tls-ca-cert ca.pem: it is not a CA certificate (CA:TRUE is missing)" },
 		{ no_constraints.certificate, NULL, NOW,
-		  "--tls-ca-cert ca.pem: it is not the certificate of an authority (CA:TRUE is missing)" },
+		  "--tls-ca-cert ca.pem: it is not a CA certificate (CA:TRUE is missing)" },
 		{ bare.certificate, NULL, NOW,
-		  "--tls-ca-cert ca.pem: it is not the certificate of an authority (CA:TRUE is missing)" },
+		  "--tls-ca-cert ca.pem: it is not a CA certificate (CA:TRUE is missing)" },
 		{ no_sign.certificate, NULL, NOW,
-		  "--tls-ca-cert ca.pem: it may not sign certificates (key usage has no keyCertSign)" },
+		  "--tls-ca-cert ca.pem: it is not allowed to sign certificates (its key usage does not include "
+		  "keyCertSign)" },
 		{ mail.certificate, NULL, NOW,
-		  "--tls-ca-cert ca.pem: it may not sign certificates of TLS servers and clients (extended key "
+		  "--tls-ca-cert ca.pem: it is not allowed to sign certificates for TLS servers and clients (see its "
+		  "extended key "
 		  "usage)" },
 		{ authority.certificate, NULL, NOW - CERTIFICATE_BACKDATE_S - 1,
 		  "--tls-ca-cert ca.pem: it is not valid before 2027-01-15T07:55:00Z" },
@@ -202,7 +204,7 @@ Test(certificate_read, an_authority_that_cannot_be_used_is_refused_with_the_reas
 		  "--tls-ca-key ca.key: no PEM private key found (expected \"-----BEGIN PRIVATE KEY-----\")" },
 		{ authority.certificate, pki_encrypted_key(pki), NOW, "--tls-ca-key ca.key: the key is encrypted" },
 		{ authority.certificate, other.key, NOW,
-		  "--tls-ca-key ca.key: it does not fit the certificate in --tls-ca-cert ca.pem" },
+		  "--tls-ca-key ca.key: the private key does not match the certificate in --tls-ca-cert ca.pem" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)

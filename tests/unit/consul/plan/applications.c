@@ -75,7 +75,7 @@ Test(applications, a_copy_is_announced_only_if_the_files_were_read)
 	cr_expect(says(&replace, "until copied to its new volume") && promises(&replace, "web on consul-4"));
 	own->can_copy = false;
 	err_set(&own->copy_err, ERR_FORBIDDEN, "no exec");
-	cr_expect(says(&replace, "lost, until registered again; no copy can be made: no exec"));
+	cr_expect(says(&replace, "lost until registered again, because no copy can be made: no exec"));
 	cr_expect_not(promises(&replace, "web on consul-4"));
 }
 
@@ -83,7 +83,7 @@ Test(applications, what_the_token_cannot_see_is_said)
 {
 	ARRAY_FOR_EACH (server, state.servers, state.server_count)
 		err_set(&server->registrations.err, ERR_FORBIDDEN, "hidden");
-	cr_expect(says(&shrink, "not checked which services and sessions depend on consul-3 and consul-4: hidden"));
+	cr_expect(says(&shrink, "could not check which services and sessions depend on consul-3 and consul-4: hidden"));
 }
 
 Test(applications, data_that_ends_with_the_pod_is_copied_for_a_restart)

@@ -56,7 +56,7 @@ Test(plan_predict, one_to_three_of_servers_that_would_bootstrap_alone)
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
 	CHECK_FORWARD(&snapshot, SCALE(3),
-	              "step expect 3: bootstrap_expect 1 -> 3, so that no server bootstraps alone; 1/1 -> 1/1",
+	              "step expect 3: bootstrap_expect 1 -> 3, so that no server starts a separate cluster; 1/1 -> 1/1",
 	              "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
 	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
 	cr_expect_eq(snapshot.expect.expect, 3);
@@ -74,11 +74,11 @@ Test(plan_predict, up_with_ordinals_that_start_elsewhere_and_claims_that_are_del
 	sample_add_claim(&snapshot, "data-consul-104", 30 * 86400);
 	sample_add_claim(&snapshot, "data-consul-105", 86400);
 	CHECK_FORWARD(&snapshot, goal,
-	              "step delete-claim data-consul-103: delete claim data-consul-103 (24h old); 3/3 -> 3/3",
+	              "step delete-claim data-consul-103: delete PVC data-consul-103 (24h old); 3/3 -> 3/3",
 	              "step replicas 4: replicas 3 -> 4: consul-103 joins; 3/3 -> 4/4",
-	              "step delete-claim data-consul-104: delete claim data-consul-104 (30d old); 4/4 -> 4/4",
+	              "step delete-claim data-consul-104: delete PVC data-consul-104 (30d old); 4/4 -> 4/4",
 	              "step replicas 5: replicas 4 -> 5: consul-104 joins; 4/4 -> 5/5",
-	              "step delete-claim data-consul-105: delete claim data-consul-105 (24h old); 5/5 -> 5/5", "done");
+	              "step delete-claim data-consul-105: delete PVC data-consul-105 (24h old); 5/5 -> 5/5", "done");
 	cr_expect_eq(snapshot.claim_count, 1);
 	expect_end(&snapshot, goal, 5);
 }

@@ -67,7 +67,7 @@ Test(plan, nothing_is_changed_where_leaders_disagree)
 
 	sample_init(&snapshot, 3);
 	sample_set_leader(&snapshot, 2, "10.0.0.11:8300");
-	expect_both(&snapshot, "refuse -: the servers do not name the same leader (*) (may pass)" AGREE_FIRST);
+	expect_both(&snapshot, "refuse -: the servers report different leaders (*) (may pass)" AGREE_FIRST);
 }
 
 Test(plan, a_leader_must_confirm_it)
@@ -98,7 +98,7 @@ Test(plan, a_leader_that_no_follower_hears_does_not_count)
 Test(plan, nothing_is_changed_where_peer_sets_disagree)
 {
 	struct cluster_state snapshot;
-	const char *expected = "refuse consul-2: consul-2 and consul-0 do not have the same raft peers (no change "
+	const char *expected = "refuse consul-2: consul-2 and consul-0 do not have the same Raft peers (no change "
 	                       "without a leader that all servers agree on) (may pass)" AGREE_FIRST;
 
 	sample_init(&snapshot, 3);
@@ -148,7 +148,7 @@ Test(plan, a_server_of_another_cluster_stops_everything_for_good)
 	sample_init(&snapshot, 3);
 	set_peers(&snapshot, 2, "10.0.0.77");
 	expect_both(&snapshot,
-	            "refuse consul-2: consul-2 belongs to another cluster: it has no raft peer in common with consul-0 "
+	            "refuse consul-2: consul-2 belongs to another cluster: it has no Raft peer in common with consul-0 "
 	            "(no change without a leader that all servers agree on); if you do not need its data, delete its "
 	            "claim after this command: kubectl scale statefulset consul -n ns --replicas=2");
 	sample_init_from(&snapshot, 5, 4);
@@ -167,8 +167,8 @@ Test(plan, nothing_is_changed_without_a_quorum)
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 1);
 	sample_lose_pod(&snapshot, 2);
-	expect_both(&snapshot, "refuse -: 1 of 3 voters are known to be alive, quorum 2 (every step must leave a "
-	                       "quorum) (may pass)" QUORUM_FIRST);
+	expect_both(&snapshot, "refuse -: 1 of 3 voters are known to be alive, but the quorum is 2 (every step must "
+	                       "preserve the quorum) (may pass)" QUORUM_FIRST);
 }
 
 Test(plan, a_statefulset_without_replicas_has_no_servers)
@@ -177,13 +177,14 @@ Test(plan, a_statefulset_without_replicas_has_no_servers)
 
 	sample_init(&snapshot, 3);
 	sample_scale(&snapshot, 0, MEMBER_FAILED);
-	expect_both(&snapshot, "refuse -: the StatefulSet is scaled to 0: no server runs (*); start all servers again: "
-	                       "kubectl scale statefulset consul -n ns --replicas=N, *");
+	expect_both(&snapshot,
+	            "refuse -: the StatefulSet is scaled to 0: no server is running (*); start all servers again: "
+	            "kubectl scale statefulset consul -n ns --replicas=N, *");
 	sample_init(&snapshot, 1);
 	sample_set_replicas(&snapshot, 0);
 	snapshot.servers[0].pod.deleting = true;
 	sample_stop(&snapshot, 0, NULL);
-	expect_both(&snapshot, "refuse -: no server answers (*) (may pass)*");
+	expect_both(&snapshot, "refuse -: no server responds (*) (may pass)*");
 }
 
 Test(plan, hints_name_the_set_where_it_is_not_the_default)
@@ -242,7 +243,7 @@ Test(plan, a_rollout_is_no_time_to_scale)
 	for (size_t old = 0; old < 3; old++) {
 		_cleanup_free_ char *line = xasprintf(
 		    "refuse consul-%zu: a rolling update is in progress: Kubernetes has not replaced consul-%zu yet "
-		    "(one change at a time); wait for its end: kubectl rollout status statefulset/consul -n ns",
+		    "(one change at a time); wait for it to finish: kubectl rollout status statefulset/consul -n ns",
 		    old, old);
 
 		sample_init(&snapshot, 3);
@@ -301,7 +302,7 @@ Test(plan, a_survivor_that_does_not_live_stops_it)
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
 	expect_refused(&snapshot, "refuse consul-1: consul-1 is a voter but is not alive: its pod does not exist yet "
-	                          "(every step must leave a quorum) (may pass)" WELL_FIRST);
+	                          "(every step must preserve the quorum) (may pass)" WELL_FIRST);
 	sample_init(&snapshot, 5);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	expect_refused(
@@ -319,8 +320,8 @@ Test(plan, a_survivor_that_cannot_be_asked_stops_it)
 
 	sample_init(&snapshot, 5);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no answer within 5s");
-	expect_refused(&snapshot, "refuse consul-1: consul-1 is a voter but does not answer: no answer within 5s (a "
-	                          "server that does not answer counts as dead) (may pass)" WELL_FIRST);
+	expect_refused(&snapshot, "refuse consul-1: consul-1 is a voter but does not respond: no answer within 5s (a "
+	                          "server that does not respond is treated as dead) (may pass)" WELL_FIRST);
 }
 
 Test(plan, a_survivor_that_is_cut_off_stops_it)
@@ -330,7 +331,9 @@ Test(plan, a_survivor_that_is_cut_off_stops_it)
 	sample_init(&snapshot, 5);
 	sample_set_leader(&snapshot, 1, NULL);
 	snapshot.servers[1].view.self.role = RAFT_CANDIDATE;
-	expect_refused(&snapshot, "refuse consul-1: consul-1 is a voter but hears no leader (*) (may pass)" WELL_FIRST);
+	expect_refused(
+	    &snapshot,
+	    "refuse consul-1: consul-1 is a voter but has no contact with a leader (*) (may pass)" WELL_FIRST);
 }
 
 Test(plan, a_server_that_answers_in_part_stops_it)
@@ -351,8 +354,8 @@ Test(plan, a_server_that_answers_in_part_stops_it)
 			view->self_known = false;
 			err_set(&view->self_err, ERR_FORBIDDEN, "it may not");
 		}
-		expect_refused(&snapshot, "refuse consul-1: consul-1 answers only in part: it may not (a server that "
-		                          "does not answer counts as dead) (may pass)");
+		expect_refused(&snapshot, "refuse consul-1: consul-1 responds to only some queries: it may not (a "
+		                          "server that does not respond is treated as dead) (may pass)");
 	}
 }
 
@@ -370,16 +373,16 @@ Test(plan, a_server_that_is_listed_as_left_joins_again)
 	struct cluster_state snapshot;
 
 	for (int viewer = 0; viewer < 3; viewer += 2) {
-		_cleanup_free_ char *line = xasprintf(
-		    "step join 10.0.0.10 via consul-1: consul-1 joins again: consul-%d lists it as left; 5/5 -> 5/5",
-		    viewer);
+		_cleanup_free_ char *line = xasprintf("step join 10.0.0.10 via consul-1: consul-1 rejoins, because "
+		                                      "consul-%d lists it as left; 5/5 -> 5/5",
+		                                      viewer);
 
 		for (int status = MEMBER_LEAVING; status <= MEMBER_LEFT; status++) {
 			const struct goal *deaf = SCALE(5, .cannot_join = true);
 			_cleanup_free_ char *young =
 			    xasprintf("wait consul-1: consul-1: consul-%d lists it as left", viewer);
 			const char *otherwise =
-			    viewer ? "done" : "wait consul-1: consul-1: a raft voter, but gossip reports it as *";
+			    viewer ? "done" : "wait consul-1: consul-1: a Raft voter, but gossip reports it as *";
 
 			sample_init(&snapshot, 5);
 			sample_see(&snapshot, viewer, "consul-1", status);
@@ -401,13 +404,13 @@ Test(plan, a_survivor_that_is_not_stable_is_waited_for)
 
 	sample_init(&snapshot, 5);
 	sample_see(&snapshot, -1, "consul-1", MEMBER_LEAVING);
-	expect_wait(&snapshot, "a raft voter, but gossip reports it as leaving");
+	expect_wait(&snapshot, "a Raft voter, but gossip reports it as leaving");
 	sample_init(&snapshot, 5);
 	sample_forget_member(&snapshot, -1, "consul-1");
-	expect_wait(&snapshot, "a raft voter, but gossip reports it as *");
+	expect_wait(&snapshot, "a Raft voter, but gossip reports it as *");
 	sample_init(&snapshot, 5);
 	snapshot.servers[1].view.self.last_log_index = 749;
-	expect_wait(&snapshot, "a raft voter, 251 log entries behind");
+	expect_wait(&snapshot, "a Raft voter, 251 log entries behind");
 	sample_init(&snapshot, 5);
 	snapshot.servers[1].pod.ready = false;
 	expect_wait(&snapshot, "a voter, not ready yet (events)");
@@ -430,20 +433,20 @@ Test(plan, a_server_that_raft_has_under_another_address_is_waited_for)
 
 	sample_init(&snapshot, 5);
 	move_to(&snapshot, 1, "10.0.0.77");
-	expect_wait(&snapshot, "raft still has its former address, 10.0.0.11:8300");
+	expect_wait(&snapshot, "Raft still has its previous address, 10.0.0.11:8300");
 	/* The leader has noticed, or the server itself has, and not both. */
 	sample_init(&snapshot, 5);
 	replace_string(&snapshot.servers[1].view.members[1].address, xstrdup("10.0.0.77"));
-	expect_wait(&snapshot, "raft still has its former address, *");
+	expect_wait(&snapshot, "Raft still has its previous address, *");
 	sample_init(&snapshot, 5);
 	replace_string(&snapshot.servers[0].view.members[1].address, xstrdup("10.0.0.77"));
-	expect_wait(&snapshot, "raft still has its former address, *");
+	expect_wait(&snapshot, "Raft still has its previous address, *");
 	/* One or two peers: Consul does not correct its leader's. */
 	for (size_t servers = 1; servers <= 3; servers++) {
 		sample_init(&snapshot, servers);
 		move_to(&snapshot, 0, "10.0.0.77");
 		plan_expect(&snapshot, SCALE((int64_t)servers),
-		            servers < 3 ? "done" : "wait consul-0: *former address*");
+		            servers < 3 ? "done" : "wait consul-0: *previous address*");
 	}
 }
 
@@ -508,7 +511,7 @@ Test(plan, a_joining_server_that_answers_in_part_stops_it)
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-1", false);
 	agent_view_clear_members(&snapshot.servers[1].view);
-	expect_refused(&snapshot, "refuse consul-1: consul-1 answers only in part (*) (may pass)");
+	expect_refused(&snapshot, "refuse consul-1: consul-1 responds to only some queries (*) (may pass)");
 }
 
 /* Dead servers are reported before late ones. */

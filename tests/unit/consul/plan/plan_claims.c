@@ -18,9 +18,10 @@ Test(plan_claims, leftover_data_is_used_if_it_is_young)
 	sample_add_claim(&snapshot, "data-consul-4", DAY);
 	plan_check_notes(
 	    &snapshot, SCALE(5),
-	    "consul-3 will use the data of claim data-consul-3 (7d old); --delete-claims starts it without\nconsul-4 "
-	    "will use the data of claim data-consul-4 (24h old); --delete-claims starts it without\n"
-	    "not checked: old data cannot join if the gossip key was changed by hand since then");
+	    "consul-3 will use the data on PVC data-consul-3 (7d old); to start it without that data, add "
+	    "--delete-claims\nconsul-4 "
+	    "will use the data on PVC data-consul-4 (24h old); to start it without that data, add --delete-claims\n"
+	    "not checked: a server with old data cannot join if the gossip key has since been changed manually");
 	plan_expect(&snapshot, SCALE(5), "step replicas 4: *");
 }
 
@@ -34,13 +35,13 @@ Test(plan_claims, data_that_is_too_old_is_refused)
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
 	sample_add_claim(&snapshot, "data-consul-4", 7 * DAY + 1);
 	plan_check(&snapshot, SCALE(5),
-	           "refuse -: claim data-consul-4 is 7d old and Consul does not know consul-4 any more: a server that "
-	           "was away for more than 168 hours may not start with its old data (no server starts with data that "
+	           "refuse -: PVC data-consul-4 is 7d old, and Consul no longer knows consul-4: a server that was down "
+	           "for more than 168 hours might not start with its old data (no server starts with data that "
 	           "is too old); --delete-claims starts the server without the old data; --force uses the data");
 	plan_check(&snapshot, SCALE(4, .force = true), "step replicas 4: *");
 	plan_check(&snapshot, SCALE(5, .force = true), "step replicas 4: *");
 	plan_check(&snapshot, SCALE(5, .delete_claims = true),
-	           "step delete-claim data-consul-3: delete claim data-consul-3 (24h old); 3/3 -> 3/3");
+	           "step delete-claim data-consul-3: delete PVC data-consul-3 (24h old); 3/3 -> 3/3");
 	snapshot.claims[2].created_at++;
 	plan_expect(&snapshot, SCALE(5), "step replicas 4: *");
 }
@@ -65,7 +66,7 @@ Test(plan_claims, a_claim_that_a_pod_mounts_is_not_deleted)
 	snapshot.claims[0].mounted_by = xstrdup("rescue");
 	plan_check(&snapshot, SCALE(5), "step replicas 4: *");
 	plan_expect(&snapshot, SCALE(3, .delete_claims = true),
-	            "refuse -: pod rescue still mounts claim data-consul-3 *");
+	            "refuse -: pod rescue still mounts PVC data-consul-3 *");
 }
 
 /* Too many pods to list them all. */
@@ -78,7 +79,7 @@ Test(plan_claims, a_claim_that_a_pod_may_mount_is_not_deleted)
 	snapshot.mounts_unknown = true;
 	plan_check(&snapshot, SCALE(5), "step replicas 4: *");
 	plan_expect(&snapshot, SCALE(3, .delete_claims = true),
-	            "refuse -: cannot tell whether a pod mounts claim data-consul-3: *; kubectl describe "
+	            "refuse -: cannot determine whether a pod mounts PVC data-consul-3: *; kubectl describe "
 	            "persistentvolumeclaim data-consul-3 -n *");
 }
 
@@ -93,8 +94,8 @@ Test(plan_claims, claims_that_kubernetes_will_delete_are_reported)
 	sample_add_claim(&snapshot, "data-consul-6", DAY);
 	snapshot.set.claims_go = true;
 	plan_check_notes(&snapshot, SCALE(3),
-	                 "*Kubernetes will delete claims data-consul-3 and data-consul-4 and the data: "
-	                 "persistentVolumeClaimRetentionPolicy has whenScaled: Delete\nclaim kept: data-consul-6; "
+	                 "*Kubernetes will delete PVCs data-consul-3 and data-consul-4, including the data, because "
+	                 "persistentVolumeClaimRetentionPolicy has whenScaled: Delete\nPVC kept: data-consul-6; "
 	                 "delete it with --delete-claims");
 	cluster_state_release(&snapshot);
 }
@@ -106,12 +107,12 @@ Test(plan_claims, a_claim_of_unknown_age_or_on_its_way_out_is_not_too_old)
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 0);
 	plan_check(&snapshot, SCALE(5, .delete_claims = true),
-	           "step delete-claim data-consul-3: delete claim data-consul-3 (? old); *");
+	           "step delete-claim data-consul-3: delete PVC data-consul-3 (? old); *");
 	plan_expect(&snapshot, SCALE(5), "step replicas 4: *");
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 9 * DAY)->deleting = true;
-	plan_check(&snapshot, SCALE(5, .delete_claims = true), "wait -: claim data-consul-3: being deleted");
-	plan_expect(&snapshot, SCALE(5), "wait -: claim data-consul-3: being deleted");
+	plan_check(&snapshot, SCALE(5, .delete_claims = true), "wait -: PVC data-consul-3: being deleted");
+	plan_expect(&snapshot, SCALE(5), "wait -: PVC data-consul-3: being deleted");
 }
 
 Test(plan_claims, only_the_claims_of_the_joining_server_are_deleted)
@@ -126,7 +127,7 @@ Test(plan_claims, only_the_claims_of_the_joining_server_are_deleted)
 	sample_add_claim(&snapshot, "other-consul-3", DAY);
 	plan_check(&snapshot, SCALE(5, .delete_claims = true), "step delete-claim audit-consul-3: *");
 	snapshot.claims[2].deleting = true;
-	plan_check(&snapshot, SCALE(5, .delete_claims = true), "wait -: claim audit-consul-3: being deleted");
+	plan_check(&snapshot, SCALE(5, .delete_claims = true), "wait -: PVC audit-consul-3: being deleted");
 	snapshot.claim_count = 2;
 	plan_check(&snapshot, SCALE(5, .delete_claims = true), "step replicas 4: *");
 	snapshot.claim_count = 4;
@@ -142,10 +143,10 @@ Test(plan_claims, claims_that_cannot_be_listed_cannot_be_deleted)
 	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "you may not");
 	plan_check(
 	    &snapshot, SCALE(5, .delete_claims = true),
-	    "refuse -: claims cannot be listed: you may not (a server that does not answer counts as dead) (may pass)");
-	plan_check(&snapshot, SCALE(3, .delete_claims = true), "refuse -: claims cannot be listed: you may not*");
+	    "refuse -: cannot list PVCs: you may not (a server that does not respond is treated as dead) (may pass)");
+	plan_check(&snapshot, SCALE(3, .delete_claims = true), "refuse -: cannot list PVCs: you may not*");
 	err_release(&snapshot.claims_err);
-	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "refuse -: claims cannot be listed: unknown reason*");
+	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "refuse -: cannot list PVCs: unknown reason*");
 }
 
 /* ------------------------------------------------------------------------------------------------------ at the end */
@@ -161,13 +162,13 @@ Test(plan_claims, claims_of_removed_servers_are_kept_or_deleted)
 	sample_add_claim(&snapshot, "data-consul-extra-3", 3600);
 	plan_check(&snapshot, SCALE(3), "done");
 	plan_check_notes(&snapshot, SCALE(3),
-	                 "claims kept: data-consul-4 and data-consul-3; delete them with --delete-claims");
+	                 "PVCs kept: data-consul-4 and data-consul-3; delete them with --delete-claims");
 	plan_check_notes(&snapshot, SCALE(3, .delete_claims = true), "");
 	plan_check(&snapshot, SCALE(3, .delete_claims = true),
-	           "step delete-claim data-consul-4: delete claim data-consul-4 (90d old); 3/3 -> 3/3");
+	           "step delete-claim data-consul-4: delete PVC data-consul-4 (90d old); 3/3 -> 3/3");
 	snapshot.claims[1].deleting = true;
-	plan_check(&snapshot, SCALE(3, .delete_claims = true), "wait -: claim data-consul-4: being deleted");
-	plan_check_notes(&snapshot, SCALE(3), "claim kept: data-consul-3; delete it with --delete-claims");
+	plan_check(&snapshot, SCALE(3, .delete_claims = true), "wait -: PVC data-consul-4: being deleted");
+	plan_check_notes(&snapshot, SCALE(3), "PVC kept: data-consul-3; delete it with --delete-claims");
 	cluster_state_release(&snapshot);
 }
 
@@ -179,15 +180,17 @@ Test(plan_claims, notes_on_what_is_not_known)
 
 	sample_init(&snapshot, 3);
 	snapshot.claims_known = snapshot.autopilot.known = false;
-	plan_check_notes(&snapshot, SCALE(5),
-	                 "old data is not detected, since claims cannot be listed: unknown reason\nmin_quorum is "
-	                 "changed only if autopilot's settings can be read at the end: unknown reason");
+	plan_check_notes(
+	    &snapshot, SCALE(5),
+	    "cannot check for old data, because PVCs cannot be listed: unknown reason\nmin_quorum will be updated only "
+	    "if the autopilot configuration can be read at the end of the run: unknown reason");
 	plan_check_notes(&snapshot, REAP, "");
 	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "you may not list them");
 	err_set(&snapshot.autopilot.err, ERR_FORBIDDEN, "you may not read them");
-	plan_check_notes(&snapshot, SCALE(5),
-	                 "old data is not detected, since claims cannot be listed: you may not list them\nmin_quorum "
-	                 "is changed only if autopilot's settings can be read at the end: you may not read them");
+	plan_check_notes(
+	    &snapshot, SCALE(5),
+	    "cannot check for old data, because PVCs cannot be listed: you may not list them\nmin_quorum will be "
+	    "updated only if the autopilot configuration can be read at the end of the run: you may not read them");
 	plan_expect(&snapshot, SCALE(3), "done");
 }
 
@@ -202,8 +205,8 @@ Test(plan_claims, notes_on_claims_that_are_neither_used_nor_kept)
 	sample_add_claim(&snapshot, "data-consul-2", 3600);
 	plan_check_notes(
 	    &snapshot, SCALE(4, .force = true),
-	    "4 servers tolerate no more failures than 3\nclaim kept: data-consul-1; delete it with --delete-claims");
-	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "wait -: claim data-consul-5: being deleted");
+	    "4 servers tolerate no more failures than 3\nPVC kept: data-consul-1; delete it with --delete-claims");
+	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "wait -: PVC data-consul-5: being deleted");
 }
 
 Test(plan_claims, notes_on_a_leader_that_will_stop)

@@ -141,23 +141,23 @@ Test(plan_settled, a_voter_that_is_not_stable_yet)
 	expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].view.self.last_log_index = 10;
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a raft voter, 990 log entries behind", JOINS_5TH,
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a Raft voter, 990 log entries behind", JOINS_5TH,
 	              "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 4);
 	sample_see(&snapshot, -1, "consul-3", MEMBER_FAILED);
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a raft voter, but gossip reports it as failed",
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a Raft voter, but gossip reports it as failed",
 	              JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	/* The leader sees it, another server does not yet; a stopping server does not count. */
 	sample_init(&snapshot, 4);
 	sample_see(&snapshot, 1, "consul-3", MEMBER_FAILED);
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a raft voter, but consul-1 sees it as failed",
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a Raft voter, but consul-1 sees it as failed",
 	              JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 1, "consul-2", MEMBER_FAILED);
-	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-2: a raft voter, but consul-1 sees it as failed", "done");
+	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-2: a Raft voter, but consul-1 sees it as failed", "done");
 	expect_end(&snapshot, SCALE(3), 3);
 }
 
@@ -252,7 +252,7 @@ Test(plan_settled, a_claim_that_is_being_deleted)
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 60)->deleting = true;
 	sample_add_claim(&snapshot, "data-consul-4", 60);
-	CHECK_FORWARD(&snapshot, goal, "waits for claim data-consul-3: being deleted",
+	CHECK_FORWARD(&snapshot, goal, "waits for PVC data-consul-3: being deleted",
 	              "step replicas 4: replicas 3 -> 4: consul-3 joins; 3/3 -> 4/4",
 	              "step delete-claim data-consul-4: *; 4/4 -> 4/4", JOINS_5TH, "done");
 	expect_end(&snapshot, goal, 5);
@@ -300,7 +300,7 @@ Test(plan_settled, servers_that_would_bootstrap_alone)
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
 	CHECK_FORWARD(&snapshot, SCALE(3),
-	              "step expect 3: bootstrap_expect 1 -> 3, so that no server bootstraps alone; 1/1 -> 1/1",
+	              "step expect 3: bootstrap_expect 1 -> 3, so that no server starts a separate cluster; 1/1 -> 1/1",
 	              "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
 	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
 	cr_expect_eq(snapshot.expect.expect, 3);

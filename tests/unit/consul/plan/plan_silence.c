@@ -6,7 +6,7 @@
 #include "util/str.h"
 
 #define HEALTH    "; details: kubectl consul health -n ns"
-#define ASK_FIRST "; the servers must answer first" HEALTH
+#define ASK_FIRST "; the servers must respond first" HEALTH
 
 /* The result is the same for both goals. Releases the snapshot. */
 static void expect_both(struct cluster_state *snapshot, const char *expected)
@@ -24,13 +24,15 @@ Test(plan_silence, servers_that_cannot_be_asked_are_dead)
 	sample_init(&snapshot, 5);
 	for (size_t i = 2; i < 5; i++)
 		sample_silence(&snapshot, i, ERR_TIMEOUT, "timed out");
-	expect_both(&snapshot, "refuse -: 2 of 5 voters are known to be alive, quorum 3; 3 running servers did not "
-	                       "answer: timed out (a server that does not answer counts as dead) (may pass)" ASK_FIRST);
+	expect_both(&snapshot,
+	            "refuse -: 2 of 5 voters are known to be alive, but the quorum is 3; 3 running servers did not "
+	            "respond: timed out (a server that does not respond is treated as dead) (may pass)" ASK_FIRST);
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_TIMEOUT, "timed out");
-	expect_both(&snapshot, "refuse -: no server answers: timed out (a server that does not answer counts as dead) "
-	                       "(may pass)" ASK_FIRST);
+	expect_both(&snapshot,
+	            "refuse -: no server responds: timed out (a server that does not respond is treated as dead) "
+	            "(may pass)" ASK_FIRST);
 }
 
 /* Waiting does not give the permission. */
@@ -41,24 +43,27 @@ Test(plan_silence, a_missing_permission_is_not_waited_for)
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_FORBIDDEN, "you may not");
-	plan_check(&snapshot, REAP,
-	           "refuse -: no server answers: you may not (a server that does not answer counts as dead)" ASK_FIRST);
-	plan_check(&snapshot, SCALE(5),
-	           "refuse -: no server answers: you may not (a server that does not answer counts as dead)" ASK_FIRST);
+	plan_check(
+	    &snapshot, REAP,
+	    "refuse -: no server responds: you may not (a server that does not respond is treated as dead)" ASK_FIRST);
+	plan_check(
+	    &snapshot, SCALE(5),
+	    "refuse -: no server responds: you may not (a server that does not respond is treated as dead)" ASK_FIRST);
 	/* One that is only late is enough to try again. The first reason is reported. */
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
-	plan_check(&snapshot, REAP, "refuse -: no server answers: you may not (*) (may pass)" ASK_FIRST);
+	plan_check(&snapshot, REAP, "refuse -: no server responds: you may not (*) (may pass)" ASK_FIRST);
 	/* One that does not run says nothing about permissions. */
 	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "you may not");
 	sample_stop(&snapshot, 0, "CrashLoopBackOff");
 	expect_both(
 	    &snapshot,
-	    "refuse -: no server answers: you may not (a server that does not answer counts as dead)" ASK_FIRST);
+	    "refuse -: no server responds: you may not (a server that does not respond is treated as dead)" ASK_FIRST);
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
-	expect_both(&snapshot,
-	            "refuse -: no server answers (a server that does not answer counts as dead) (may pass)" ASK_FIRST);
+	expect_both(
+	    &snapshot,
+	    "refuse -: no server responds (a server that does not respond is treated as dead) (may pass)" ASK_FIRST);
 }
 
 /* Its token is right: a server that has just started learns tokens from the next leader. */
@@ -82,16 +87,18 @@ Test(plan_silence, a_quorum_that_may_not_be_asked_is_not_lost)
 	for (size_t i = 1; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_FORBIDDEN, "you may not");
 	plan_check(&snapshot, REAP,
-	           "refuse -: 1 of 3 voters are known to be alive, quorum 2; 2 running servers did not answer: you may "
-	           "not (a server that does not answer counts as dead)" ASK_FIRST);
+	           "refuse -: 1 of 3 voters are known to be alive, but the quorum is 2; 2 running servers did not "
+	           "respond: you may "
+	           "not (a server that does not respond is treated as dead)" ASK_FIRST);
 	sample_silence(&snapshot, 2, ERR_UNREACHABLE, "connection refused");
-	expect_both(&snapshot, "refuse -: 1 of 3 voters are known to be alive, quorum 2; 2 running servers did not "
-	                       "answer: you may not (*) (may pass)" ASK_FIRST);
+	expect_both(&snapshot, "refuse -: 1 of 3 voters are known to be alive, but the quorum is 2; 2 running servers "
+	                       "did not respond: you may not (*) (may pass)" ASK_FIRST);
 	/* One is dead, one may not be asked. */
 	sample_init(&snapshot, 3);
 	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "you may not");
 	sample_lose_pod(&snapshot, 2);
-	expect_both(&snapshot, "refuse -: 1 of 3 voters *; 1 running server did not answer: you may not (*)" ASK_FIRST);
+	expect_both(&snapshot,
+	            "refuse -: 1 of 3 voters *; 1 running server did not respond: you may not (*)" ASK_FIRST);
 }
 
 Test(plan_silence, nothing_is_changed_while_the_voters_are_unknown)
@@ -101,8 +108,10 @@ Test(plan_silence, nothing_is_changed_while_the_voters_are_unknown)
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		agent_view_clear_peers(&snapshot.servers[i].view);
-	expect_both(&snapshot, "refuse -: no server reports the voters (a server that does not answer counts as dead) "
-	                       "(may pass)" ASK_FIRST);
+	expect_both(
+	    &snapshot,
+	    "refuse -: no server reports the list of voters (a server that does not respond is treated as dead) "
+	    "(may pass)" ASK_FIRST);
 }
 
 Test(plan_silence, nothing_is_changed_while_the_members_are_unknown)
@@ -114,16 +123,16 @@ Test(plan_silence, nothing_is_changed_while_the_members_are_unknown)
 		agent_view_clear_members(&snapshot.servers[i].view);
 		err_set(&snapshot.servers[i].view.members_err, ERR_FORBIDDEN, "it may not");
 	}
-	plan_check(&snapshot, PRUNE, "refuse -: no server reports its members* (*)*" ASK_FIRST);
-	expect_both(
-	    &snapshot,
-	    "refuse -: no server reports its members* (a server that does not answer counts as dead)*" ASK_FIRST);
+	plan_check(&snapshot, PRUNE, "refuse -: no server reports the member list* (*)*" ASK_FIRST);
+	expect_both(&snapshot, "refuse -: no server reports the member list* (a server that does not respond is "
+	                       "treated as dead)*" ASK_FIRST);
 }
 
 /* ------------------------------------------------------------------------ voters that are no pod's */
 
 #define NOBODYS                                                                                                        \
-	"refuse -: raft voter server-b (10.0.1.1:8300) is dead and has no pod (every step must leave a quorum) (may "  \
+	"refuse -: Raft voter server-b (10.0.1.1:8300) is dead and has no pod (every step must preserve the quorum) "  \
+	"(may "                                                                                                        \
 	"pass); if it will not return: kubectl consul reap "
 
 /* It weakens the quorum, and only the user knows whether it will return. */
@@ -170,7 +179,7 @@ Test(plan_silence, a_forgotten_voter_is_named_by_its_id_or_address)
 	sample_add_peer(&snapshot, "consul-1", "10.0.0.77", true);
 	plan_check(&snapshot, REAP, "done");
 	plan_expect(&snapshot, SCALE(3),
-	            "refuse -: raft voter consul-1 (10.0.0.77:8300) is dead and *consul reap 10.0.0.77:8300 -n ns");
+	            "refuse -: Raft voter consul-1 (10.0.0.77:8300) is dead and *consul reap 10.0.0.77:8300 -n ns");
 }
 
 /* Live voters outside the StatefulSet, and dead non-voters, do not matter. */
@@ -206,7 +215,7 @@ Test(plan_silence, strangers_count)
 	add_elsewhere(&snapshot, 1);
 	plan_check(&snapshot, SCALE(1, .force = true),
 	           "refuse -: this step would leave 1 of 2 voters alive, fewer than the quorum of 2: consul-1 leaves "
-	           "Consul (every step must leave a quorum) (may pass); dead voters must be removed first" HEALTH);
+	           "Consul (every step must preserve the quorum) (may pass); dead voters must be removed first" HEALTH);
 	plan_expect(&snapshot, SCALE(3),
 	            "refuse -: with consul-2 there would be 4 voters: only 2 are known to be alive, fewer than the "
 	            "quorum of 3 (*) (may pass); dead voters must be removed first" HEALTH);
@@ -223,13 +232,15 @@ Test(plan_silence, strangers_count)
 	sample_init(&snapshot, 3);
 	add_elsewhere(&snapshot, 1);
 	sample_lose_pod(&snapshot, 2);
-	expect_both(&snapshot, "refuse -: 2 of 4 voters are known to be alive, quorum 3; 1 voter has no pod of this "
-	                       "StatefulSet and counts as dead (every step must leave a quorum) (may pass); a quorum "
-	                       "of the voters must be alive first" HEALTH);
+	expect_both(&snapshot,
+	            "refuse -: 2 of 4 voters are known to be alive, but the quorum is 3; 1 voter has no pod of this "
+	            "StatefulSet and counts as dead (every step must preserve the quorum) (may pass); a quorum "
+	            "of the voters must be alive first" HEALTH);
 	sample_init(&snapshot, 3);
 	add_elsewhere(&snapshot, 4);
-	expect_both(&snapshot, "refuse -: 3 of 7 voters are known to be alive, quorum 4; 4 voters have no pod of this "
-	                       "StatefulSet and count as dead (*) (may pass); *");
+	expect_both(&snapshot,
+	            "refuse -: 3 of 7 voters are known to be alive, but the quorum is 4; 4 voters have no pod of this "
+	            "StatefulSet and count as dead (*) (may pass); *");
 }
 
 /* ---------------------------------------------------------------------------------------- rollout */
@@ -245,8 +256,9 @@ Test(plan_silence, a_ready_server_outside_raft_must_answer_before_it_is_replaced
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
 	plan_check(
 	    &snapshot, ROLLOUT,
-	    "refuse consul-1: consul-1 is ready but does not answer, and the other servers do not have it as a raft "
-	    "peer (a server that does not answer counts as dead) (may pass); the server must answer first" HEALTH);
+	    "refuse consul-1: consul-1 is ready but does not respond, and the other servers do not list it as a Raft "
+	    "peer (a server that does not respond is treated as dead) (may pass); the server must respond "
+	    "first" HEALTH);
 	/* One that hangs because of a bad template. */
 	snapshot.servers[1].pod.ready = false;
 	plan_expect(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it stops; 2/2 -> 2/2");
@@ -263,7 +275,7 @@ Test(plan_silence, while_one_server_names_a_leader_no_rollback_begins)
 	sample_no_leader(&snapshot);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	sample_stop(&snapshot, 2, "CrashLoopBackOff");
-	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it does not run; *");
+	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it is not running; *");
 	sample_set_leader(&snapshot, 0, "10.0.0.11:8300");
 	plan_expect(&snapshot, ROLLOUT, "refuse -: *(may pass)*");
 }
@@ -275,7 +287,7 @@ Test(plan_silence, a_leaving_server_knows_it_first)
 
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 1, "consul-1", MEMBER_LEAVING);
-	plan_check(&snapshot, SCALE(5), "wait consul-1: consul-1: a raft voter, but it reports itself as leaving");
+	plan_check(&snapshot, SCALE(5), "wait consul-1: consul-1: a Raft voter, but it reports itself as leaving");
 	sample_see(&snapshot, -1, "consul-1", MEMBER_LEAVING);
-	plan_expect(&snapshot, SCALE(5), "wait consul-1: consul-1: a raft voter, but gossip reports it as leaving");
+	plan_expect(&snapshot, SCALE(5), "wait consul-1: consul-1: a Raft voter, but gossip reports it as leaving");
 }

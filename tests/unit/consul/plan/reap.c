@@ -57,7 +57,7 @@ Test(plan_clean, left_but_a_raft_peer_still)
 
 	scaled_barely(&snapshot, MEMBER_LEFT, true);
 	plan_check(&snapshot, REAP,
-	           "step remove-peer id-3 via consul-0: remove peer 10.0.0.13:8300 (consul-3) from raft; 3/5 -> 3/4");
+	           "step remove-peer id-3 via consul-0: remove peer 10.0.0.13:8300 (consul-3) from Raft; 3/5 -> 3/4");
 	plan_expect(&snapshot, SCALE(5), "step remove-peer id-3 *");
 }
 
@@ -69,15 +69,15 @@ Test(plan_clean, consul_forgets_servers_that_have_left)
 	plan_check(&snapshot, REAP, "done");
 	plan_check(&snapshot, SCALE(3), "done");
 	plan_check_notes(&snapshot, REAP,
-	                 "consul-3 and consul-4 have left and are still listed: Consul forgets them after 72 hours, or "
-	                 "at once with --prune");
+	                 "consul-3 and consul-4 have left and are still listed: Consul removes them after 72 hours, or "
+	                 "immediately with --prune");
 	plan_check_notes(&snapshot, PRUNE, "");
 	plan_check(&snapshot, PRUNE,
 	           "step prune consul-3 via consul-0: prune consul-3 (10.0.0.13), which has left; 3/3 -> 3/3");
 	sample_forget_member(&snapshot, -1, "consul-4");
 	plan_check_notes(
 	    &snapshot, REAP,
-	    "consul-3 has left and is still listed: Consul forgets it after 72 hours, or at once with --prune");
+	    "consul-3 has left and is still listed: Consul removes it after 72 hours, or immediately with --prune");
 	cluster_state_release(&snapshot);
 }
 
@@ -304,9 +304,8 @@ Test(plan_clean, a_peer_of_a_server_that_is_gone_is_removed)
 Test(plan_clean, an_unknown_stale_peer_is_removed)
 {
 	struct cluster_state snapshot;
-	const char *expected =
-	    "step remove-peer 10.0.0.77:8300 via consul-0: remove peer 10.0.0.77:8300 ((unknown)) from "
-	    "raft; 3/4 -> 3/3";
+	const char *expected = "step remove-peer 10.0.0.77:8300 via consul-0: remove peer 10.0.0.77:8300 ((unknown)) "
+	                       "from Raft; 3/4 -> 3/3";
 
 	sample_init(&snapshot, 3);
 	sample_add_peer(&snapshot, NULL, "10.0.0.77", true);
@@ -325,7 +324,7 @@ Test(plan_clean, a_stale_peer_may_be_a_server_that_is_missing)
 {
 	struct cluster_state snapshot;
 	const char *expected = "refuse consul-1: peer 10.0.0.77:8300 (unknown) may belong to consul-1, which does not "
-	                       "answer or is not in raft (a server that could return is never removed) (may pass); if "
+	                       "respond or is not in Raft (a server that could return is never removed) (may pass); if "
 	                       "you are sure that no server uses it: kubectl consul reap 10.0.0.77:8300 -n ns";
 
 	sample_init(&snapshot, 3);
@@ -337,7 +336,7 @@ Test(plan_clean, a_stale_peer_may_be_a_server_that_is_missing)
 	sample_add_peer(&snapshot, NULL, "10.0.0.77", false);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
 	plan_check(&snapshot, REAP, expected);
-	plan_expect(&snapshot, SCALE(3), "refuse consul-1: consul-1 is a voter but does not answer*");
+	plan_expect(&snapshot, SCALE(3), "refuse consul-1: consul-1 is a voter but does not respond*");
 }
 
 /* After all servers have restarted, gossip does not know the name of the one that was scaled away. */
@@ -393,7 +392,7 @@ Test(plan_clean, a_server_of_another_name_is_a_leftover_for_the_run_that_scaled_
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "node-d", "10.0.1.1", MEMBER_FAILED, true);
 	sample_add_peer(&snapshot, "node-d", "10.0.1.1", true);
-	plan_check(&snapshot, SCALE(3), "refuse -: raft voter node-d (10.0.1.1:8300) is dead and *reap node-d -n ns");
+	plan_check(&snapshot, SCALE(3), "refuse -: Raft voter node-d (10.0.1.1:8300) is dead and *reap node-d -n ns");
 	plan_check(&snapshot, SCALE(3, .gone = &gone), "step force-leave node-d *; 3/4 -> 3/3");
 	sample_see(&snapshot, -1, "node-d", MEMBER_ALIVE);
 	plan_check(&snapshot, SCALE(3, .gone = &gone), "refuse -: node-d has no pod here, *(may pass)*");
@@ -435,7 +434,7 @@ Test(plan_clean, a_former_name_does_not_take_the_peer_of_a_server_with_it)
 	for (size_t i = 0; i < 3; i++)
 		replace_string(&snapshot.servers[i].view.members[3].id, xstrdup("id-1"));
 	plan_expect(&snapshot, REAP,
-	            "refuse consul-1: consul-3, which is gone, has the same node id as consul-1, which is alive: *");
+	            "refuse consul-1: the removed server consul-3 has the same node ID as consul-1, which is alive: *");
 }
 
 /* ------------------------------------------------------------------------------------- with names */
@@ -528,7 +527,8 @@ Test(plan_clean, a_peer_that_may_be_another_servers_is_not_removed)
 	struct cluster_state snapshot;
 
 	lose_two_with_their_names(&snapshot);
-	plan_expect_reap(&snapshot, "consul-3", "refuse consul-3: cannot tell which raft peer belongs to consul-3: *");
+	plan_expect_reap(&snapshot, "consul-3",
+	                 "refuse consul-3: cannot determine which Raft peer belongs to consul-3: *");
 	lose_two_with_their_names(&snapshot);
 	plan_expect_reap(&snapshot, "10.0.0.77:8300", "step remove-peer 10.0.0.77:8300 *");
 }
@@ -551,7 +551,7 @@ Test(plan_clean, a_live_server_is_not_reaped_even_if_named)
 
 	sample_init(&snapshot, 3);
 	plan_expect_reap(&snapshot, "consul-1",
-	                 "refuse consul-1: consul-1 is alive: reap only removes servers that are gone (a server that "
+	                 "refuse consul-1: consul-1 is alive: reap removes only dead servers (a server that "
 	                 "could return is never removed)");
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, -1, "consul-1", MEMBER_FAILED);

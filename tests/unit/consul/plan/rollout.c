@@ -205,7 +205,7 @@ Test(plan_rollout, one_that_does_not_leave_on_sigterm_is_told_to)
 	sample_see(&snapshot, -1, "consul-4", MEMBER_ALIVE);
 	sample_add_peer(&snapshot, "consul-4", "10.0.0.14", false);
 	plan_check(&snapshot, ROLLOUT,
-	           "step restart consul-4: replace consul-4: it stops (it does not vote); 4/4 -> 4/4");
+	           "step restart consul-4: replace consul-4: it stops (it is not a voter); 4/4 -> 4/4");
 	cluster_state_release(&snapshot);
 	init(&snapshot, 5);
 	snapshot.set.grace_seconds = 5;
@@ -224,7 +224,7 @@ Test(plan_rollout, one_that_cannot_leave_stops_where_the_quorum_survives_that)
 	init(&snapshot, 2);
 	plan_expect(&snapshot, &(const struct goal){ .kind = GOAL_ROLLOUT, .cannot_leave = "consul-1" },
 	            "refuse consul-1: consul-1 cannot leave, and stopping it would leave 1 of 2 voters, fewer than the "
-	            "quorum of 2 (every step must leave a quorum); *");
+	            "quorum of 2 (every step must preserve the quorum); *");
 }
 
 Test(plan_rollout, two_servers_by_leaving_first)
@@ -259,8 +259,9 @@ Test(plan_rollout, one_server_stops_for_a_moment)
 
 	init(&snapshot, 1);
 	plan_check_notes(&snapshot, ROLLOUT, "there is only one server: writes stop while it restarts");
-	plan_check(&snapshot, ROLLOUT,
-	           "step restart consul-0: replace consul-0: it restarts, and writes stop meanwhile; 1/1 -> 0/1");
+	plan_check(
+	    &snapshot, ROLLOUT,
+	    "step restart consul-0: replace consul-0: it restarts, and writes fail until it is back; 1/1 -> 0/1");
 	snapshot.servers[0].pod.deleting = true;
 	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: stopping (events)");
 	sample_lose_pod(&snapshot, 0);
@@ -295,7 +296,7 @@ Test(plan_rollout, the_next_only_when_the_last_is_a_stable_voter_for_all)
 	plan_check(&snapshot, ROLLOUT, "refuse consul-1: consul-1 and consul-0 do not have the same*(may pass)*");
 	sample_set_voter(&snapshot, -1, "consul-2", true);
 	snapshot.servers[2].view.self.last_log_index = 10;
-	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: a raft voter, 990 log entries behind");
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: a Raft voter, 990 log entries behind");
 	snapshot.servers[2].view.self.last_log_index = 1000;
 	snapshot.servers[2].pod.ready = false;
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: a voter, not ready yet (events)");
@@ -324,16 +325,16 @@ Test(plan_rollout, unhealthy_servers_stop_the_rollout)
 	sample_silence(&snapshot, 0, ERR_TIMEOUT, "timed out");
 	sample_lead(&snapshot, 1);
 	plan_check(&snapshot, ROLLOUT,
-	           "refuse consul-0: consul-0 is a voter but does not answer: timed out*(may pass)*");
+	           "refuse consul-0: consul-0 is a voter but does not respond: timed out*(may pass)*");
 	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	sample_add_peer(&snapshot, "consul-9", "10.0.0.19", true);
-	plan_check(&snapshot, ROLLOUT, "refuse -: raft voter consul-9 * is dead and has no pod*");
+	plan_check(&snapshot, ROLLOUT, "refuse -: Raft voter consul-9 * is dead and has no pod*");
 	cluster_state_release(&snapshot);
 	init(&snapshot, 5);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
 	sample_silence(&snapshot, 2, ERR_TIMEOUT, "timed out");
-	plan_expect(&snapshot, ROLLOUT, "refuse consul-2: consul-2 is a voter but does not answer*");
+	plan_expect(&snapshot, ROLLOUT, "refuse consul-2: consul-2 is a voter but does not respond*");
 }
 
 Test(plan_rollout, a_change_that_kubernetes_has_not_seen_yet_is_waited_for)
@@ -378,8 +379,9 @@ Test(plan_rollout, a_stuck_rolling_update_is_refused)
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
 	sample_stop(&snapshot, 1, "ImagePullBackOff");
 	plan_check(&snapshot, ROLLOUT,
-	           "refuse consul-1: a rolling update is stuck: Kubernetes waits until consul-1 is ready "
-	           "(OrderedReady), but it does not run (one change at a time) (may pass) (broken); recreate the pod "
+	           "refuse consul-1: a rolling update is stuck: Kubernetes is waiting for consul-1 to become ready "
+	           "(OrderedReady), but that server is not running (one change at a time) (may pass) (broken); "
+	           "recreate the pod "
 	           "with the new template: kubectl delete pod consul-1 -n ns");
 	replace_string(&snapshot.set.pod_management, xstrdup("Parallel"));
 	plan_expect(&snapshot, ROLLOUT, "wait consul-1: a rolling update is in progress*");
@@ -435,9 +437,10 @@ Test(plan_rollout, a_container_that_ends_again_and_again_stops_it)
 	container->last_reason = xstrdup("Error");
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: running, not responding yet (events)");
 	container->restarts = 2;
-	plan_check(&snapshot, ROLLOUT,
-	           "refuse consul-2: consul-2 is not healthy: its container has ended 2 times, the last time with exit "
-	           "code 1, Error (one change at a time) (may pass) (broken); *");
+	plan_check(
+	    &snapshot, ROLLOUT,
+	    "refuse consul-2: consul-2 is not healthy: its container has exited 2 times, most recently with exit "
+	    "code 1, Error (one change at a time) (may pass) (broken); *");
 	container->last_finished_at = SAMPLE_NOW - 3600;
 	plan_expect(&snapshot, ROLLOUT, "wait consul-2: *");
 }
@@ -452,9 +455,11 @@ Test(plan_rollout, an_old_server_that_does_not_run_is_replaced_first)
 		init(&snapshot, 3);
 		sample_renew(&snapshot, 0);
 		sample_never_ran(&snapshot, 1, reasons[i]);
-		plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it does not run; 2/3 -> 2/3");
+		plan_check(&snapshot, ROLLOUT,
+		           "step restart consul-1: replace consul-1: it is not running; 2/3 -> 2/3");
 		sample_leave(&snapshot, 1);
-		plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it does not run; 2/2 -> 2/2");
+		plan_check(&snapshot, ROLLOUT,
+		           "step restart consul-1: replace consul-1: it is not running; 2/2 -> 2/2");
 		/* One at a time all the same. */
 		snapshot.servers[0].pod.ready = false;
 		plan_expect(&snapshot, ROLLOUT, "wait consul-0: *");
@@ -466,7 +471,7 @@ Test(plan_rollout, an_old_server_that_does_not_run_is_replaced_first)
 	sample_never_ran(&snapshot, 2, "ErrImagePull");
 	sample_leave(&snapshot, 2);
 	plan_check_forward(&snapshot, ROLLOUT,
-	                   (const char *const[]){ "step restart consul-2: *it does not run*", "done", NULL });
+	                   (const char *const[]){ "step restart consul-2: *it is not running*", "done", NULL });
 	cluster_state_release(&snapshot);
 }
 
@@ -479,7 +484,7 @@ Test(plan_rollout, an_old_server_without_a_vote_is_replaced_before_those_that_vo
 	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it leaves and stops; 4/4 -> 4/4");
 	/* The dead server does not wait for others that are not healthy either. */
 	sample_stop(&snapshot, 3, "CrashLoopBackOff");
-	plan_expect(&snapshot, ROLLOUT, "step restart consul-3: replace consul-3: it does not run; 3/4 -> 3/4");
+	plan_expect(&snapshot, ROLLOUT, "step restart consul-3: replace consul-3: it is not running; 3/4 -> 3/4");
 }
 
 /* A template with which no server starts. */
@@ -490,12 +495,12 @@ Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 	init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
-	plan_check(&snapshot, ROLLOUT, "step restart consul-0: replace consul-0: it does not run; *");
+	plan_check(&snapshot, ROLLOUT, "step restart consul-0: replace consul-0: it is not running; *");
 	/* The first is there again, and alone. */
 	sample_renew(&snapshot, 0);
 	snapshot.servers[0].pod.containers[0].running = true;
 	snapshot.servers[0].pod.containers[0].restarts = 0;
-	plan_check(&snapshot, ROLLOUT, "refuse -: no server answers*");
+	plan_check(&snapshot, ROLLOUT, "refuse -: no server responds*");
 	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -517,11 +522,11 @@ Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 	           "step restart consul-0: *"); /* a crash loop that the kubelet has not named yet */
 	for (size_t i = 0; i < 3; i++)
 		snapshot.servers[i].pod.containers[0].restarts = 1;
-	plan_check(&snapshot, ROLLOUT, "refuse -: no server answers*");
+	plan_check(&snapshot, ROLLOUT, "refuse -: no server responds*");
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
 	for (size_t i = 0; i < 3; i++)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
-	plan_expect(&snapshot, ROLLOUT, "refuse -: no server answers*");
+	plan_expect(&snapshot, ROLLOUT, "refuse -: no server responds*");
 }
 
 /* consul-1 was replaced last, and has had no leader since. Only the vote of consul-0 can bring one. */
@@ -538,7 +543,7 @@ Test(plan_rollout, a_server_that_knows_no_token_does_not_hold_up_the_cure)
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
 	plan_check(&snapshot, ROLLOUT, "refuse -: 1 of 2 voters*");
 	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
-	plan_expect(&snapshot, ROLLOUT, "step restart consul-0: replace consul-0: it does not run; *");
+	plan_expect(&snapshot, ROLLOUT, "step restart consul-0: replace consul-0: it is not running; *");
 }
 
 /* With OrderedReady consul-1 has no pod before consul-0 is ready: to replace consul-2 would not help. */
@@ -551,7 +556,7 @@ Test(plan_rollout, without_a_leader_the_pods_in_the_way_come_first)
 	sample_stop(&snapshot, 0, "ContainerCreating");
 	sample_lose_pod(&snapshot, 1);
 	sample_stop(&snapshot, 2, "CrashLoopBackOff");
-	plan_expect(&snapshot, ROLLOUT, "refuse -: no server answers*");
+	plan_expect(&snapshot, ROLLOUT, "refuse -: no server responds*");
 }
 
 /* It has ended once and will restart in a moment, and the server that was replaced last is still starting. */
@@ -583,7 +588,7 @@ Test(plan_rollout, with_ordered_ready_the_lowest_blocked_pod_is_replaced_first)
 	sample_leave(&snapshot, 1);
 	sample_lose_pod(&snapshot, 2);
 	sample_leave(&snapshot, 2);
-	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it does not run; 1/1 -> 1/1");
+	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it is not running; 1/1 -> 1/1");
 	replace_string(&snapshot.set.pod_management, xstrdup("Parallel"));
 	plan_expect(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
 }
@@ -612,7 +617,7 @@ Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_ar
 	plan_check(&snapshot, ROLLOUT, "wait consul-3: consul-3: waiting for Kubernetes to stop it");
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	snapshot.servers[1].pod.ready = false;
-	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it does not run; *");
+	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it is not running; *");
 	plan_check(&snapshot, SCALE(3),
 	           "wait consul-1: consul-3: Kubernetes will stop it when consul-1 is ready (OrderedReady)");
 	snapshot.servers[4].pod.deleting = true;
@@ -643,7 +648,7 @@ Test(plan_rollout, scale_refuses_to_continue_an_interrupted_deploy)
 	sample_renew(&snapshot, 2);
 	plan_check(&snapshot, SCALE(5),
 	           "refuse consul-0: a deploy was interrupted: it has not replaced consul-0 yet (one change at a "
-	           "time); continue it first: kubectl consul deploy -n ns");
+	           "time); finish the deploy first: kubectl consul deploy -n ns");
 	plan_check(&snapshot, SCALE(1, .force = true), "refuse consul-0: a deploy was interrupted*");
 	/* Not a set that deploy made: with OnDelete its owner replaces pods at any time. */
 	replace_string(&snapshot.set.managed_by, NULL);

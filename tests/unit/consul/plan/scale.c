@@ -15,9 +15,12 @@ Test(plan_scale, even_and_small_sizes_need_force)
 		const char *expected;
 	} cases[] = {
 		{ 3, 1,
-		  "refuse -: a cluster of 1 server stops when one server fails (an odd number of servers, 3 or more); "
+		  "refuse -: a cluster of 1 server stops working when one server fails (an odd number of servers, 3 or "
+		  "more); "
 		  "choose 3, or add --force" },
-		{ 3, 2, "refuse -: a cluster of 2 servers stops when one server fails (*); choose 3, or add --force" },
+		{ 3, 2,
+		  "refuse -: a cluster of 2 servers stops working when one server fails (*); choose 3, or add "
+		  "--force" },
 		{ 3, 4,
 		  "refuse -: 4 servers tolerate no more failures than 3 (*); choose an odd number, or add --force" },
 		{ 5, 4, "refuse -: 4 servers tolerate no more failures than 3 (*)*" },
@@ -72,7 +75,7 @@ Test(plan_scale, a_server_that_would_bootstrap_alone_does_not_join)
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
 	plan_check(&snapshot, SCALE(3),
-	           "step expect 3: bootstrap_expect 1 -> 3, so that no server bootstraps alone; 1/1 -> 1/1");
+	           "step expect 3: bootstrap_expect 1 -> 3, so that no server starts a separate cluster; 1/1 -> 1/1");
 	sample_add_claim(&snapshot, "data-consul-1", 60);
 	plan_check(&snapshot, SCALE(3, .delete_claims = true), "step expect 3: *");
 	plan_check(&snapshot, SCALE(1), "done");
@@ -107,7 +110,7 @@ Test(plan_scale, the_next_only_when_the_last_is_a_stable_voter_for_all)
 	plan_expect(&snapshot, SCALE(5), "refuse consul-1: consul-1 and consul-0 do not have the same*(may pass)*");
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].view.self.last_log_index = 10;
-	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: a raft voter, 990 log entries behind");
+	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: a Raft voter, 990 log entries behind");
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].pod.ready = false;
 	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: a voter, not ready yet (events)");
@@ -173,9 +176,9 @@ Test(plan_scale, one_that_is_back_before_it_was_scaled_away_just_stops_where_tha
 		const char *expected;
 	} cases[] = {
 		{ 2, "step leave via consul-1: consul-1 leaves Consul; 1/1 -> 1/1" },
-		{ 3, "step replicas 2: replicas 3 -> 2: consul-2 stops (it does not vote); 2/2 -> 2/2" },
-		{ 4, "step replicas 3: *consul-3 stops (it does not vote); 3/3 -> 3/3" },
-		{ 5, "step replicas 4: replicas 5 -> 4: consul-4 stops (it does not vote); 4/4 -> 4/4" },
+		{ 3, "step replicas 2: replicas 3 -> 2: consul-2 stops (it is not a voter); 2/2 -> 2/2" },
+		{ 4, "step replicas 3: *consul-3 stops (it is not a voter); 3/3 -> 3/3" },
+		{ 5, "step replicas 4: replicas 5 -> 4: consul-4 stops (it is not a voter); 4/4 -> 4/4" },
 	};
 	struct cluster_state snapshot;
 
@@ -246,10 +249,11 @@ Test(plan_scale, two_become_one_by_a_graceful_leave_only)
 
 	sample_init(&snapshot, 2);
 	plan_check(&snapshot, SCALE(1, .force = true), "step leave via consul-1: consul-1 leaves Consul; 2/2 -> 1/1");
-	plan_check(&snapshot, SCALE(1, .force = true, .cannot_leave = "consul-1"),
-	           "refuse consul-1: consul-1 cannot leave, and stopping it would leave 1 of 2 voters, fewer than the "
-	           "quorum of 2 (every step must leave a quorum); the server must run and be able to leave; details: "
-	           "kubectl consul health -n ns");
+	plan_check(
+	    &snapshot, SCALE(1, .force = true, .cannot_leave = "consul-1"),
+	    "refuse consul-1: consul-1 cannot leave, and stopping it would leave 1 of 2 voters, fewer than the "
+	    "quorum of 2 (every step must preserve the quorum); the server must be running and able to leave; details: "
+	    "kubectl consul health -n ns");
 	snapshot.servers[1].pod.deleting = true;
 	plan_expect(&snapshot, SCALE(1, .force = true),
 	            "refuse consul-1: consul-1 cannot be told to leave, and stopping it would leave 1 of 2 voters, "
@@ -259,9 +263,9 @@ Test(plan_scale, two_become_one_by_a_graceful_leave_only)
 	plan_expect(&snapshot, SCALE(1, .force = true), "step replicas 1: replicas 2 -> 1: consul-1 stops; 1/1 -> 1/1");
 	sample_init(&snapshot, 2);
 	sample_lose_pod(&snapshot, 1);
-	plan_expect(
-	    &snapshot, SCALE(1, .force = true),
-	    "refuse -: 1 of 2 voters are known to be alive, quorum 2 (*) (may pass); a quorum of the voters must *");
+	plan_expect(&snapshot, SCALE(1, .force = true),
+	            "refuse -: 1 of 2 voters are known to be alive, but the quorum is 2 (*) (may pass); a quorum of "
+	            "the voters must *");
 }
 
 /* It left, its container restarted before its pod was stopped, and now it votes: it must leave again. */
@@ -337,7 +341,7 @@ Test(plan_scale, a_victim_that_does_not_answer_is_told_to_leave_first)
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-4", false);
 	sample_silence(&snapshot, 4, ERR_TIMEOUT, "timed out");
-	plan_expect(&snapshot, SCALE(3), "step replicas 4: *consul-4 stops (it does not vote); 4/4 -> 4/4");
+	plan_expect(&snapshot, SCALE(3), "step replicas 4: *consul-4 stops (it is not a voter); 4/4 -> 4/4");
 }
 
 /* Its pod is being replaced: its vote still counts, and goes with its replica. */

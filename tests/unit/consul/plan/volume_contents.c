@@ -36,7 +36,7 @@ Test(volume_contents, no_server_stops_for_a_claim_that_is_held)
 	plan_check(&state, &unchecked, "step *");
 	state.claims[2].mounted_by = xstrdup("backup-1");
 	plan_check(&state, &unchecked,
-	           "refuse -: pod backup-1 still mounts claim data-consul-2*kubectl delete pod backup-1*");
+	           "refuse -: pod backup-1 still mounts PVC data-consul-2*kubectl delete pod backup-1*");
 }
 
 Test(volume_contents, a_claim_with_an_old_gossip_key_is_refused_before_the_first_step)
@@ -50,8 +50,8 @@ Test(volume_contents, a_claim_with_an_old_gossip_key_is_refused_before_the_first
 Test(volume_contents, a_wrong_key_in_the_secret_stops_only_servers_without_data)
 {
 	start_blockers_add(&state.blockers, BLOCKER_EMPTY, "another key")->hint = xstrdup("rotate");
-	plan_check(&state, SCALE(5), "refuse -: not all of 5 servers would start: another key*");
-	plan_check(&state, &replace, "refuse -: consul-2 would not come back: another key*");
+	plan_check(&state, SCALE(5), "refuse -: not all 5 servers would start: another key*");
+	plan_check(&state, &replace, "refuse -: consul-2 would not start again: another key*");
 	sample_new_template(&state);
 	plan_check(&state, ROLLOUT, "step *");
 }

@@ -69,7 +69,7 @@ Test(volumes, a_claim_stays_while_the_others_could_not_do_without_it)
 
 	init(&snapshot, 3);
 	snapshot.claims_known = false;
-	expect_replacing(&snapshot, "refuse *claims cannot be listed*");
+	expect_replacing(&snapshot, "refuse *cannot list PVCs*");
 }
 
 Test(volumes, a_server_on_a_lost_node_may_still_run)
@@ -115,8 +115,10 @@ Test(volumes, only_claims_that_are_smaller_or_of_another_class_change)
 		{ { "10Gi", NULL }, "5Gi", "1 expanded, 0 replaced, template stays" },
 		{ { "20Gi", NULL }, "20Gi", "2 expanded, 0 replaced, template changes" },
 		{ { "20Gi", "fast" }, "10Gi", "0 expanded, 3 replaced, template changes" },
-		{ { "5Gi", NULL }, "10Gi", "claim data-consul-0 has 10Gi, and volumes do not shrink to 5Gi" },
-		{ { "10Gi", "fast" }, "20Gi", "claim data-consul-0 has 20Gi, and volumes do not shrink to 10Gi" },
+		{ { "5Gi", NULL }, "10Gi", "PVC data-consul-0 has a size of 10Gi, and volumes cannot shrink to 5Gi" },
+		{ { "10Gi", "fast" },
+		  "20Gi",
+		  "PVC data-consul-0 has a size of 20Gi, and volumes cannot shrink to 10Gi" },
 	};
 	const struct volume_spec template = { "10Gi", "slow" };
 

@@ -63,7 +63,7 @@ Test(act, claims_are_deleted)
 	struct script script = SCRIPT(SCENES(SCENE(three_and_a_claim, UNTIL_ORDER), SCENE(three, FOREVER)));
 
 	script_expect(&script, SCALE(3, .delete_claims = true), "done", 1, NULL);
-	CHECK_LOG(&script, "0 step 1: delete claim data-consul-3 (60m old)", "0 order delete data-consul-3",
+	CHECK_LOG(&script, "0 step 1: delete PVC data-consul-3 (60m old)", "0 order delete data-consul-3",
 	          "0 done 1 after 0: *");
 }
 
@@ -250,8 +250,8 @@ Test(act, a_missing_permission_ends_the_run)
 
 	script_expect(&script, SCALE(5), "forbidden: replicas 3 -> 4: consul-3 joins: no luck", 0, NULL);
 	buf_release(&script.log);
-	script_expect(&claim, SCALE(3, .delete_claims = true),
-	              "forbidden: delete claim data-consul-3 (60m old): no luck", 0, NULL);
+	script_expect(&claim, SCALE(3, .delete_claims = true), "forbidden: delete PVC data-consul-3 (60m old): no luck",
+	              0, NULL);
 	buf_release(&claim.log);
 	script_expect(&reap, REAP, "failed: force-leave consul-3 (10.0.0.13), which has failed: no luck", 0, NULL);
 	buf_release(&reap.log);

@@ -97,8 +97,8 @@ Test(act_time, a_claim_that_does_not_go_is_given_up)
 	    SCRIPT(SCENES(SCENE(three_and_a_claim, UNTIL_ORDER), SCENE(three_and_a_claim_that_goes, FOREVER)));
 
 	script_expect(&script, SCALE(3, .delete_claims = true),
-	              "timeout: gave up after 3m, waiting for claim data-consul-3: being deleted", 0,
-	              "delete claim data-consul-3 *");
+	              "timeout: gave up after 3m, waiting for PVC data-consul-3: being deleted", 0,
+	              "delete PVC data-consul-3 *");
 	cr_expect_eq(script.orders, 1);
 	buf_release(&script.log);
 }

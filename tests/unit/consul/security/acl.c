@@ -140,7 +140,7 @@ Test(acl, the_token_that_consul_chose_is_stored_if_the_secrets_token_cannot_be_c
 	start(&fixture, &(struct cluster_secrets){ .chooses = true, .fail_at = 2 });
 	expect_success(&fixture, false);
 	cr_expect_str_eq(fixture.access.found, CHOSEN);
-	cr_expect(strstr(buf_text(&fixture.told), "consul-acl-bootstrap gets another token: "));
+	cr_expect(strstr(buf_text(&fixture.told), "consul-acl-bootstrap will be updated with a different token: "));
 	stop(&fixture);
 }
 
@@ -211,12 +211,13 @@ Test(acl, a_reset_needs_a_lost_token_and_is_done_on_the_leader)
 
 	start(&fixture, &(struct cluster_secrets){ .bootstrapped = true });
 	strv_add(&fixture.secrets.managers, USERS);
-	expect_failure(&fixture, ERR_REFUSED, "ACLs are bootstrapped already");
-	expect_hint(&fixture, "(other tokens and policies stay): kubectl consul deploy --reset-acls -n consul");
+	expect_failure(&fixture, ERR_REFUSED, "ACLs are already bootstrapped");
+	expect_hint(&fixture, "(other tokens and policies are kept): kubectl consul deploy --reset-acls -n consul");
 	cr_expect_eq(apiserver_count(fixture.scene.api, NULL, "*/exec"), 0);
 	expect_success(&fixture, true);
-	cr_expect(str_starts_with(buf_text(&fixture.told),
-	                          "ACL bootstrapping reset on the leader consul-0: the management token was lost\n"));
+	cr_expect(
+	    str_starts_with(buf_text(&fixture.told),
+	                    "ACL bootstrap reset on the leader consul-0, because the management token was lost\n"));
 	stop(&fixture);
 }
 
@@ -279,7 +280,8 @@ Test(acl, a_secret_without_a_usable_token_gets_that_of_consul)
 		cluster_secrets_put(&fixture.secrets, "consul-acl-bootstrap", "token", tokens[i]);
 		cr_assert_eq(run_restore(&fixture), 0, "%s", fixture.scene.err.message);
 		expect_complete(&fixture);
-		cr_expect(!tokens[i] || strstr(buf_text(&fixture.told), "consul-acl-bootstrap gets another token: "));
+		cr_expect(!tokens[i] || strstr(buf_text(&fixture.told),
+		                               "consul-acl-bootstrap will be updated with a different token: "));
 		stop(&fixture);
 	}
 }
@@ -373,7 +375,7 @@ Test(acl, a_wrong_or_weak_token_of_the_user)
 
 	start(&fixture, &(struct cluster_secrets){ .bootstrapped = true });
 	fixture.access.given = USERS;
-	expect_failure(&fixture, ERR_FORBIDDEN, "Consul on consul-0 does not know the given ACL token");
+	expect_failure(&fixture, ERR_FORBIDDEN, "Consul on consul-0 does not know the ACL token that you passed");
 	strv_add(&fixture.secrets.tokens, USERS);
 	expect_failure(&fixture, ERR_FORBIDDEN, "Consul on consul-0 refuses to list ACL policies: Permission denied");
 	strv_add(&fixture.secrets.tokens, AGENT);
@@ -453,9 +455,9 @@ Test(acl, invalid_secrets)
 
 	start(&fixture, &(struct cluster_secrets){ 0 });
 	cluster_secrets_put(&fixture.secrets, "consul-acl", "probe", "Cookie: " PROBE);
-	expect_failure(&fixture, ERR_INVALID, "secret/consul-acl: its key \"probe\" has no token");
+	expect_failure(&fixture, ERR_INVALID, "secret/consul-acl: the key \"probe\" contains no token");
 	cluster_secrets_put(&fixture.secrets, "consul-acl", "agent.json", "{\"acl\":" AGENT);
-	expect_failure(&fixture, ERR_INVALID, "secret/consul-acl: its key \"agent.json\" is not JSON");
+	expect_failure(&fixture, ERR_INVALID, "secret/consul-acl: the key \"agent.json\" does not contain valid JSON");
 	cr_expect_null(strstr(fixture.scene.err.message, AGENT));
 	json_set(fixture.secrets.secrets, "consul-acl", NULL);
 	expect_failure(&fixture, ERR_NOT_FOUND, "secret/consul-acl: ");
@@ -499,9 +501,8 @@ Test(acl, an_earlier_cluster_gets_a_recovery_token_once)
 
 	start_earlier(&fixture, &(struct cluster_secrets){ 0 });
 	cr_assert_eq(run(&fixture, false), 0, "%s", fixture.scene.err.message);
-	cr_expect_str_eq(
-	    buf_text(&fixture.told),
-	    "recovery token created, in secret/consul-acl-bootstrap; each server knows it after its next start\n");
+	cr_expect_str_eq(buf_text(&fixture.told), "recovery token created and stored in secret/consul-acl-bootstrap; "
+	                                          "each server loads it at its next start\n");
 	first = expect_recovery(&fixture);
 	cr_expect_eq(strlen(first), strlen(RECOVERY));
 	access_release(&fixture.access);

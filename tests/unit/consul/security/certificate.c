@@ -293,8 +293,8 @@ Test(certificate, invalid_names_and_addresses_are_refused)
 	static const struct {
 		const char *name, *address, *message;
 	} cases[] = {
-		{ "a b", NULL, "a certificate cannot have the name \"a b\"" },
-		{ "\xc3\xa4", NULL, "a certificate cannot have the name" },
+		{ "a b", NULL, "\"a b\" is not a valid name for a certificate" },
+		{ "\xc3\xa4", NULL, "is not a valid name for a certificate" },
 		{ NULL, "300.1.1.1", "\"300.1.1.1\" is not an IP address" },
 	};
 
@@ -327,7 +327,7 @@ Test(certificate, an_expired_authority_or_a_wrong_key_issues_nothing)
 	cr_expect_eq(certificate_issue(&authority, &request, NOW + 3650 * DAY_S, &pair, &expired), -1);
 	cr_expect_str_eq(expired.message, "certificate authority: it has expired");
 	cr_expect_eq(certificate_issue(&mixed, &request, NOW, &pair, &foreign), -1);
-	cr_expect_str_eq(foreign.message, "certificate authority: the key does not fit the certificate");
+	cr_expect_str_eq(foreign.message, "certificate authority: the private key does not match the certificate");
 }
 
 /* ------------------------------------------------------------------------------- what memory still has */

@@ -97,17 +97,17 @@ Test(renew, another_authority_needs_three_restarts)
 	cr_expect_str_neq(fake.secrets.authority.certificate, fake_authority.certificate);
 	cr_expect_not_null(fake.secrets.authority.key);
 	cr_expect_eq(fake.writes, 5);
-	expect_lines(&fake, "secret/consul-ca has the next certificate authority\n"
-	                    "secret/consul-tls trusts the old authority and the new one (turn 1 of 3)\n"
+	expect_lines(&fake, "secret/consul-ca now contains the next CA\n"
+	                    "secret/consul-tls now trusts both the old CA and the new CA (step 1 of 3)\n"
 	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
 	                    "consul-2 presents the new certificate\n"
-	                    "secret/consul-tls has a certificate by the new authority (turn 2 of 3)\n"
+	                    "secret/consul-tls now has a certificate signed by the new CA (step 2 of 3)\n"
 	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
 	                    "consul-2 presents the new certificate\n"
-	                    "secret/consul-tls trusts only the new authority (turn 3 of 3)\n"
+	                    "secret/consul-tls now trusts only the new CA (step 3 of 3)\n"
 	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
 	                    "consul-2 presents the new certificate\n"
-	                    "secret/consul-ca has only the new authority");
+	                    "secret/consul-ca now contains only the new CA");
 	fake_stop(&fake);
 }
 
@@ -240,7 +240,7 @@ Test(renew, the_lease_is_renewed_while_waiting_for_a_server)
 	fake_start(&fake, 365);
 	fake.stuck = 1;
 	expect_refused(&fake, &plain, ERR_TIMEOUT,
-	               "consul-0 does not present the certificate of secret/consul-tls yet");
+	               "consul-0 does not present the certificate from secret/consul-tls yet");
 	cr_expect_eq(fake.gap_ms, 3000);
 	fake_stop(&fake);
 }
@@ -256,7 +256,7 @@ Test(renew, a_server_that_does_not_use_it_stops_all)
 	before = xstrdup(fake.secrets.certificate);
 	fake.stuck = 2;
 	expect_refused(&fake, &plain, ERR_TIMEOUT,
-	               "consul-1 does not present the certificate of secret/consul-tls yet");
+	               "consul-1 does not present the certificate from secret/consul-tls yet");
 	cr_expect_str_eq(fake.loaded[2].certificate, before, "consul-2 was told although consul-1 is late");
 	cr_expect_eq(fake.now_ms, 300000);
 	fake_stop(&fake);
@@ -269,7 +269,7 @@ Test(renew, a_failed_reload_is_retried)
 	fake_start(&fake, 365);
 	fake.reload_error = ERR_FAILED;
 	expect_refused(&fake, &plain, ERR_TIMEOUT,
-	               "consul-0 does not present the certificate of secret/consul-tls: no reload");
+	               "consul-0 does not present the certificate from secret/consul-tls: no reload");
 	fake.reload_error = ERR_NONE;
 	expect_fine(&fake, &plain);
 	expect_settled(&fake);
@@ -294,7 +294,7 @@ Test(renew, without_https_or_after_a_conflict_nothing_is_done)
 
 	fake_start(&fake, 365);
 	fake.no_https = true;
-	expect_refused(&fake, &plain, ERR_REFUSED, "consul-0 has no HTTPS port: TLS is off");
+	expect_refused(&fake, &plain, ERR_REFUSED, "consul-0 has no HTTPS port: TLS is disabled");
 	fake.no_https = false;
 	fake.conflict = true;
 	expect_refused(&fake, &plain, ERR_CONFLICT, "it changed");
@@ -314,10 +314,10 @@ Test(renew, a_key_that_the_user_keeps_is_required)
 	wrong.authority = &fake_other;
 	fake_start(&fake, 365);
 	free_secret(TAKE(fake.secrets.authority.key));
-	expect_refused(&fake, &plain, ERR_REFUSED, "the key of the authority in use (CN=consul.demo CA)");
-	expect_refused(&fake, &another, ERR_REFUSED, "the key of the authority in use (CN=consul.demo CA)");
+	expect_refused(&fake, &plain, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
+	expect_refused(&fake, &another, ERR_REFUSED, "the private key of the current CA (CN=consul.demo CA)");
 	expect_refused(&fake, &wrong, ERR_REFUSED,
-	               "the given authority (CN=other CA) is not the one in use (CN=consul.demo CA)");
+	               "the CA that you passed (CN=other CA) is not the current CA (CN=consul.demo CA)");
 	cr_expect_eq(fake.writes, 0);
 	expect_fine(&fake, &given);
 	expect_settled(&fake);
@@ -358,8 +358,8 @@ Test(renew, a_change_to_the_users_authority_does_not_store_its_key)
 	fake.kill_at = FAKE_NEVER;
 	cr_expect_not_null(fake.secrets.next.certificate);
 	cr_expect_null(fake.secrets.next.key);
-	expect_refused(&fake, &plain, ERR_REFUSED, "the key of the next authority (CN=other CA)");
-	expect_refused(&fake, &third, ERR_REFUSED, "a change to another authority (CN=other CA, fingerprint ");
+	expect_refused(&fake, &plain, ERR_REFUSED, "the private key of the next CA (CN=other CA)");
+	expect_refused(&fake, &third, ERR_REFUSED, "a change to another CA (CN=other CA, fingerprint ");
 	expect_fine(&fake, &theirs);
 	expect_settled(&fake);
 	cr_expect_str_eq(fake.secrets.authority.certificate, fake_other.certificate);
@@ -399,11 +399,11 @@ Test(renew, inconsistent_secrets_are_not_changed)
 	fake_start(&fake, 365);
 	replace_string(&fake.secrets.bundle, xstrdup(fake_other.certificate));
 	expect_refused(&fake, &plain, ERR_REFUSED,
-	               "ca.crt of secret/consul-tls does not contain the authority of secret/consul-ca");
+	               "ca.crt in secret/consul-tls does not contain the CA from secret/consul-ca");
 	replace_string(&fake.secrets.bundle, xstrdup(fake_authority.certificate));
 	replace_string(&fake.secrets.certificate, fake_issue(&fake_other, 365));
 	expect_refused(&fake, &plain, ERR_REFUSED,
-	               "the authority of secret/consul-ca did not sign tls.crt of secret/consul-tls");
+	               "the CA in secret/consul-ca did not sign tls.crt in secret/consul-tls");
 	replace_string(&fake.secrets.certificate, xstrdup("no"));
 	expect_refused(&fake, &plain, ERR_INVALID, "secret/consul-tls: tls.crt: no PEM certificate found");
 	cr_expect_eq(fake.writes, 0);
@@ -466,7 +466,7 @@ Test(renew, a_pause_comes_when_all_trust_both_and_use_the_old_authority)
 	expect_fine(&fake, &pausing);
 	expect_fine(&fake, &pausing);
 	expect_refused(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &none },
-	               ERR_REFUSED, "under way");
+	               ERR_REFUSED, "in progress");
 	cr_expect_eq(fake.writes, 2);
 	for (size_t i = 0; i < FAKE_SERVERS; i++) {
 		bool trusts_next = false;

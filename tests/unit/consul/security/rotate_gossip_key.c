@@ -105,7 +105,9 @@ static void expect_failure(struct fixture *fixture, enum err_kind kind, const ch
 #define TOLD_USED   "the new key is used by all 3 agents\n"
 #define TOLD_KEPT   "secret/consul-gossip has the new key for servers that start without data\n"
 #define TOLD_REMOVE "an old key is removed from all 3 agents\n"
-#define TOLD_LATER  "this finished an earlier change, and made no new key: run it again for another key\n"
+#define TOLD_LATER                                                                                                     \
+	"this run finished an earlier rotation, and did not generate a new key: run the command again to get a new "   \
+	"key\n"
 
 Test(keyring, all_steps)
 {
@@ -241,7 +243,7 @@ Test(keyring, a_member_that_does_not_answer_stops_it)
 
 	start(&fixture, &(struct cluster_secrets){ .nodes = 2 }, NULL);
 	cluster_secrets_add_key(&fixture.secrets, OLD, 2, 2);
-	expect_failure(&fixture, ERR_REFUSED, "only 2 of 3 agents in the WAN gossip answer consul-0");
+	expect_failure(&fixture, ERR_REFUSED, "only 2 of 3 agents in the WAN gossip pool respond to consul-0");
 	cr_expect_eq(fixture.secrets.writes, 0);
 	stop(&fixture);
 }
@@ -265,10 +267,11 @@ Test(keyring, all_members_are_necessary)
 	static const struct cluster_server apart[] = { { 0 }, { .sees = "-a-" }, { 0 } };
 	static const struct cluster_server plain[] = { { .unencrypted = true }, { 0 }, { 0 } };
 
-	expect_check(without_pod, "consul-0 does not see consul-2 alive");
-	expect_check(failed, "consul-2 is failed in the gossip of consul-0: it would return with only the old key");
-	expect_check(silent, "consul-1 does not list its members");
-	expect_check(apart, "consul-1 does not see consul-0 alive");
+	expect_check(without_pod, "consul-0 does not see consul-2 as alive");
+	expect_check(failed,
+	             "consul-2 is failed in the member list of consul-0: it would return with only the old key");
+	expect_check(silent, "cannot read the member list of consul-1");
+	expect_check(apart, "consul-1 does not see consul-0 as alive");
 	expect_check(plain, "consul-0 does not encrypt gossip");
 }
 
@@ -335,8 +338,8 @@ Test(keyring, old_volumes_with_the_old_key_are_named)
 	start(&fixture, &(struct cluster_secrets){ 0 }, &(struct cluster_options){ .count = 3, .leftover_claims = 2 });
 	cluster_secrets_add_key(&fixture.secrets, OLD, 3, 3);
 	expect_success(&fixture, NULL);
-	cr_expect(strstr(buf_text(&fixture.told), "the data in data-consul-3 and data-consul-4 has the old key"), "%s",
-	          buf_text(&fixture.told));
+	cr_expect(strstr(buf_text(&fixture.told), "the data in data-consul-3 and data-consul-4 still has the old key"),
+	          "%s", buf_text(&fixture.told));
 	cr_expect(strstr(buf_text(&fixture.told), "`kubectl consul scale 3 --delete-claims -n consul`"), "%s",
 	          buf_text(&fixture.told));
 	stop(&fixture);
@@ -356,7 +359,7 @@ Test(keyring, a_failed_client_stops_it_too)
 	cr_expect_eq(keyring_alive(&snapshot), 4);
 	sample_see(&snapshot, -1, "web-7", MEMBER_FAILED);
 	cr_expect_eq(keyring_check(&snapshot, &err), -1);
-	cr_expect(str_starts_with(err.message, "web-7 is failed in the gossip of consul-0"), "%s", err.message);
+	cr_expect(str_starts_with(err.message, "web-7 is failed in the member list of consul-0"), "%s", err.message);
 	err_release(&err);
 	sample_see(&snapshot, -1, "web-7", MEMBER_LEFT);
 	cr_expect_eq(keyring_check(&snapshot, &err), 0, "%s", err.message);
