@@ -59,7 +59,7 @@ static int add_group(struct buf *out, uint32_t bits, int digits, struct err *err
 	bytes[1] = (unsigned char)(bits >> 8 & 0xff);
 	bytes[2] = (unsigned char)(bits & 0xff);
 	if (buf_add(out, bytes, count) < 0)
-		result = err_set(err, ERR_TOO_LARGE, "base64 data of more than %zu bytes", out->max);
+		result = err_set(err, ERR_TOO_LARGE, "the decoded base64 data is larger than %zu bytes", out->max);
 	mem_wipe(bytes, sizeof(bytes));
 	return result;
 }

@@ -78,7 +78,7 @@ static int read_field(const struct field *field, const char *text, uint64_t *ret
 	strv_split(&parts, text, ',');
 	for (size_t i = 0; i < parts.count; i++)
 		if (!read_part(field, parts.items[i], ret_bits))
-			return err_set(err, ERR_INVALID, "\"%s\" is no %s%s", text, field->what,
+			return err_set(err, ERR_INVALID, "\"%s\" is not a valid %s%s", text, field->what,
 			               field->names == day_names ? ": use 0 (Sunday) to 6, or SUN to SAT" : "");
 	return 0;
 }
@@ -101,7 +101,7 @@ int cron_parse(const char *text, struct cron *ret_cron, struct err *err)
 	strv_split(&words, line, ' ');
 	if (words.count != ARRAY_SIZE(fields))
 		return err_set(err, ERR_INVALID,
-		               "a schedule has five fields, such as \"0 3 * * *\" (each day at 3:00)");
+		               "a schedule must have five fields, such as \"0 3 * * *\" (each day at 3:00)");
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
 		if (read_field(&fields[i], words.items[i], bits[i], err) < 0)
 			return -1;

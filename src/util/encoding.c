@@ -58,7 +58,7 @@ static int convert_utf16(const struct buf *text, bool big, struct buf *out, stru
 			buf_add_utf8(out, unit);
 		}
 	}
-	return at == end ? 0 : err_set(err, ERR_INVALID, "the text is damaged UTF-16: " TEXT_IN_LINE);
+	return at == end ? 0 : err_set(err, ERR_INVALID, "the text is invalid UTF-16: " TEXT_IN_LINE);
 }
 
 /* -------------------------------------------------------------------------------------------- UTF-8 */
@@ -74,8 +74,8 @@ static int check_utf8(const struct buf *text, struct err *err)
 
 		if (length == 0)
 			return err_set(err, ERR_INVALID,
-			               "line %zu: byte 0x%02X is not UTF-8 (the file may have the encoding Latin-1 or "
-			               "Windows-1252): " TEXT_IN_LINE,
+			               "line %zu: byte 0x%02X is not valid UTF-8 (the file may be encoded as Latin-1 "
+			               "or Windows-1252): " TEXT_IN_LINE,
 			               line, (unsigned char)*at);
 		line += *at == '\n';
 		at += length;

@@ -35,7 +35,8 @@ static int read_all(int fd, const char *path, struct buf *out, struct err *err)
 		if (count <= 0)
 			break;
 		if (buf_add(out, chunk, (size_t)count) < 0) {
-			result = err_set(err, ERR_TOO_LARGE, "read %s: larger than %zu bytes", path, out->max);
+			result =
+			    err_set(err, ERR_TOO_LARGE, "read %s: the file is larger than %zu bytes", path, out->max);
 			break;
 		}
 	}
@@ -132,7 +133,8 @@ static int list(const char *directory, bool (*is_wanted)(int directory, const ch
 		if (!is_wanted(dirfd(stream), entry->d_name))
 			continue;
 		if (++count > FILE_LIST_MAX) {
-			result = err_set(err, ERR_TOO_LARGE, "read %s: more than %zu files", directory, FILE_LIST_MAX);
+			result = err_set(err, ERR_TOO_LARGE, "read %s: the directory has more than %zu files",
+			                 directory, FILE_LIST_MAX);
 			break;
 		}
 		strv_add(names, entry->d_name);

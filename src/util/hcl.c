@@ -73,7 +73,7 @@ static int skip_comment(struct reader *reader)
 	while (peek(reader) && !looks_at(reader, "*/"))
 		next(reader);
 	if (!peek(reader))
-		return fail(reader, "a comment does not end");
+		return fail(reader, "unterminated comment");
 	reader->at += 2;
 	return 0;
 }
@@ -133,14 +133,14 @@ static int read_digits(struct reader *reader, int count, uint32_t base, uint32_t
 		const char *found = memchr(digits, tolower((unsigned char)peek(reader)), base);
 
 		if (!found)
-			return fail(reader, "an escape in a string has too few digits");
+			return fail(reader, "an escape sequence in a string has too few digits");
 		code = code * base + (uint32_t)(found - digits);
 		next(reader);
 	}
 	if (code == 0)
 		return fail(reader, "a string contains a NUL character");
 	if (code > most)
-		return fail(reader, "a string contains an invalid escape");
+		return fail(reader, "a string contains an invalid escape sequence");
 	*ret_code = code;
 	return 0;
 }
@@ -168,7 +168,7 @@ static int read_escape(struct reader *reader, struct buf *out)
 	} else if (found) {
 		buf_addc(out, values[found - names]);
 	} else {
-		return fail(reader, "a string contains an invalid escape");
+		return fail(reader, "a string contains an invalid escape sequence");
 	}
 	return 0;
 }
@@ -182,7 +182,7 @@ static int read_quoted(struct reader *reader, struct buf *out)
 		char character = next(reader);
 
 		if (!character || (character == '\n' && !braces))
-			return fail(reader, "a string does not end");
+			return fail(reader, "unterminated string");
 		if (character == '"' && !braces)
 			return 0;
 		if (character == '\\' && !braces) {
@@ -260,7 +260,7 @@ static int read_heredoc(struct reader *reader, struct buf *out)
 	while (length > 0 && mark[length - 1] == '\r')
 		length--;
 	if (length == 0 || next(reader) != '\n')
-		return fail(reader, "<< must be followed by the word that ends the text");
+		return fail(reader, "<< must be followed by the heredoc's end marker");
 	for (body = reader->at; peek(reader); next(reader)) {
 		const char *line = reader->at;
 
@@ -270,12 +270,12 @@ static int read_heredoc(struct reader *reader, struct buf *out)
 
 			reader->at = after;
 			if (add_lines(out, body, line, all_begin_with(body, line, cut) ? cut : 0) < 0)
-				return fail(reader, "a text is too long");
+				return fail(reader, "a heredoc is too long");
 			return 0;
 		}
 		skip_line(reader);
 	}
-	return fail(reader, "a text after << does not end");
+	return fail(reader, "unterminated heredoc (<<)");
 }
 
 /* ------------------------------------------------------------------------------------------- values */
@@ -386,7 +386,7 @@ static int read_value(struct reader *reader, cJSON **ret)
 	if (first != '[' && first != '{')
 		return read_plain(reader, ret);
 	if (reader->depth == HCL_DEPTH_MAX)
-		return err_set(reader->err, ERR_TOO_LARGE, "line %zu: more than %d levels", reader->line,
+		return err_set(reader->err, ERR_TOO_LARGE, "line %zu: more than %d levels of nesting", reader->line,
 		               HCL_DEPTH_MAX);
 	reader->depth++;
 	next(reader);
@@ -458,8 +458,8 @@ static int read_item(struct reader *reader, cJSON *object)
 
 	do {
 		if (keys.count == HCL_DEPTH_MAX)
-			return err_set(reader->err, ERR_TOO_LARGE, "line %zu: more than %d names", reader->line,
-			               HCL_DEPTH_MAX);
+			return err_set(reader->err, ERR_TOO_LARGE, "line %zu: more than %d names in a row",
+			               reader->line, HCL_DEPTH_MAX);
 		if (add_key(reader, &keys) < 0 || skip_space(reader) < 0)
 			return -1;
 	} while (!peek(reader) || !strchr("={", peek(reader)));
@@ -467,7 +467,7 @@ static int read_item(struct reader *reader, cJSON *object)
 	if (!is_block) {
 		next(reader);
 		if (keys.count > 1)
-			return fail(reader, "an attribute must have one name");
+			return fail(reader, "an attribute must have exactly one name");
 		if (skip_space(reader) < 0)
 			return -1;
 	}
@@ -490,7 +490,7 @@ static int read_items(struct reader *reader, char last, cJSON *object)
 			return 0;
 		}
 		if (!peek(reader))
-			return fail(reader, "a block does not end");
+			return fail(reader, "unterminated block");
 		if (read_item(reader, object) < 0 || skip_space(reader) < 0)
 			return -1;
 		if (peek(reader) == ',')

@@ -358,7 +358,7 @@ static int fail(const char *text, size_t length, const char *at, struct err *err
 	shown = str_visible(near, NEAR_BYTES);
 	quote = encoding_curly_quote(near, strlen(near));
 	if (skip_space(text, text + length) == text + length)
-		return err_set(err, ERR_INVALID, "not JSON: empty");
+		return err_set(err, ERR_INVALID, "not JSON: the text is empty");
 	for (size_t i = 0; i < (comma ? (size_t)(comma - text) : offset); i++)
 		line += text[i] == '\n';
 	if (comma)
@@ -563,7 +563,8 @@ static int check_limits(const char *text, size_t length, const struct json_limit
 		if (values > limits->values)
 			return err_set(err, ERR_TOO_LARGE, "line %zu: more than %zu values", line, limits->values);
 		if (depth > limits->depth)
-			return err_set(err, ERR_TOO_LARGE, "line %zu: nested deeper than %zu", line, limits->depth);
+			return err_set(err, ERR_TOO_LARGE, "line %zu: nested deeper than %zu levels", line,
+			               limits->depth);
 	}
 	return 0;
 }

@@ -7,7 +7,7 @@ enum { DEPTH_OF_ITEM = 1, DEPTH_OF_MEMBER = 2, DEPTH_OF_PART = 3 };
 
 static int fail_malformed(struct err *err)
 {
-	return err_set(err, ERR_PROTOCOL, "the answer is not a whole JSON list of objects");
+	return err_set(err, ERR_PROTOCOL, "the response is not a complete JSON list of objects");
 }
 
 static int add(struct buf *text, char byte, struct err *err)

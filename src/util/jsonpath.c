@@ -77,7 +77,7 @@ static int parse_part(const struct parser *parser, const char *text, struct json
 	struct parser part = { .at = text, .depth = parser->depth + 1, .nested = true, .list = list };
 
 	if (part.depth > JSONPATH_DEPTH_MAX)
-		return err_set(err, ERR_INVALID, "more than %d levels", JSONPATH_DEPTH_MAX);
+		return err_set(err, ERR_INVALID, "more than %d levels of nesting", JSONPATH_DEPTH_MAX);
 	return parse_action(&part, err);
 }
 
@@ -472,7 +472,7 @@ static void values_release(struct values *values)
 static int add_value(struct printer *printer, struct values *values, const cJSON *value, struct err *err)
 {
 	if (printer->left == 0)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu values", JSONPATH_VALUES_MAX);
+		return err_set(err, ERR_TOO_LARGE, "the template selects more than %zu values", JSONPATH_VALUES_MAX);
 	printer->left--;
 	if (values->count == values->capacity) {
 		values->capacity = values->capacity ? 2 * values->capacity : 4;
@@ -774,7 +774,7 @@ static int print_values(struct printer *printer, const struct values *values, st
 		const char *shown = text ? text : value->valuestring;
 
 		if ((i > 0 && buf_add(printer->out, " ", 1) < 0) || buf_add(printer->out, shown, strlen(shown)) < 0)
-			return err_set(err, ERR_TOO_LARGE, "more than %zu bytes", printer->out->max);
+			return err_set(err, ERR_TOO_LARGE, "the output is larger than %zu bytes", printer->out->max);
 	}
 	return 0;
 }

@@ -97,7 +97,7 @@ static int store_int(const struct option *option, const char *value, int64_t *me
 		return invalid(option, value, "must be a whole number", err);
 	if (limited && (number < option->min || number > option->max)) {
 		_cleanup_free_ char *why =
-		    xasprintf("must be from %lld to %lld", (long long)option->min, (long long)option->max);
+		    xasprintf("must be between %lld and %lld", (long long)option->min, (long long)option->max);
 
 		return invalid(option, value, why, err);
 	}

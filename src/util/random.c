@@ -11,7 +11,7 @@ static int fill(unsigned char *bytes, size_t count, struct err *err)
 {
 	if (RAND_bytes(bytes, (int)count) == 1)
 		return 0;
-	return err_set(err, ERR_FAILED, "the system has no random bytes");
+	return err_set(err, ERR_FAILED, "cannot get random bytes from the system");
 }
 
 int random_base64(size_t count, char **ret_text, struct err *err)

@@ -201,7 +201,7 @@ static const char *explain(const struct reader *reader)
 	}
 	while (at && at < end && *at == ' ')
 		at++;
-	return at && at < end && *at == '\t' ? " (there is a tab: indent with spaces)" : "";
+	return at && at < end && *at == '\t' ? " (the line is indented with a tab: use spaces)" : "";
 }
 
 /*
@@ -241,8 +241,8 @@ static int count_nodes(struct reader *reader, const yaml_mark_t *mark, size_t mo
 		return err_set(reader->err, ERR_TOO_LARGE, "yaml: line %zu: more than %zu values", mark->line + 1,
 		               YAML_NODES_MAX);
 	if (depth > YAML_DEPTH_MAX)
-		return err_set(reader->err, ERR_TOO_LARGE, "yaml: line %zu: nested deeper than %zu", mark->line + 1,
-		               YAML_DEPTH_MAX);
+		return err_set(reader->err, ERR_TOO_LARGE, "yaml: line %zu: nested deeper than %zu levels",
+		               mark->line + 1, YAML_DEPTH_MAX);
 	reader->nodes += more;
 	return 0;
 }
@@ -304,7 +304,7 @@ static int read_alias(struct reader *reader, const yaml_event_t *event, size_t d
 	if (count_nodes(reader, &event->start_mark, size.values, size.depth) < 0)
 		return -1;
 	if (size.bytes > YAML_TEXT_MAX - reader->repeated)
-		return err_set(reader->err, ERR_TOO_LARGE, "yaml: line %zu: aliases repeat more than %zu bytes",
+		return err_set(reader->err, ERR_TOO_LARGE, "yaml: line %zu: aliases expand to more than %zu bytes",
 		               event->start_mark.line + 1, YAML_TEXT_MAX);
 	reader->repeated += size.bytes;
 	*ret_node = cJSON_Duplicate(found->node, true);
@@ -342,8 +342,8 @@ static int read_scalar(struct reader *reader, const yaml_event_t *event, cJSON *
 	if (!value)
 		return fail_at(reader, &event->start_mark, "unsupported value: ", text);
 	if (type && !fits_tag(value, type))
-		return fail_at(reader, &event->start_mark, "value does not fit its tag or the tag is not supported: !!",
-		               type);
+		return fail_at(reader, &event->start_mark,
+		               "value does not match its tag or the tag is not supported: !!", type);
 	*ret_node = TAKE(value);
 	return 0;
 }
@@ -413,8 +413,8 @@ static int check_once(struct reader *reader, const char *key, const yaml_mark_t 
 		return 0;
 	}
 	shown = str_visible(key, SHOWN_BYTES);
-	return err_set(reader->err, ERR_CONFIG, "the key \"%s\" is in line %d and again in line %zu: write it once",
-	               shown, first->valueint, mark->line + 1);
+	return err_set(reader->err, ERR_CONFIG, "duplicate key \"%s\" on lines %d and %zu: specify it only once", shown,
+	               first->valueint, mark->line + 1);
 }
 
 /* Reads the value after key, and adds both to map. */
@@ -597,7 +597,7 @@ static int parse(const char *text, size_t length, size_t max_documents, cJSON **
 	struct reader reader = { .text = text, .length = length, .err = err };
 
 	if (length > YAML_TEXT_MAX)
-		return err_set(err, ERR_TOO_LARGE, "yaml: more than %zu bytes", YAML_TEXT_MAX);
+		return err_set(err, ERR_TOO_LARGE, "yaml: the text is larger than %zu bytes", YAML_TEXT_MAX);
 	if (parse_json(text, length, max_documents, ret_documents, err))
 		return err_is_set(err) ? err_wrap(err, "yaml") : 0;
 	return read_text(&reader, max_documents, ret_documents);

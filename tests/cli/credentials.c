@@ -206,7 +206,7 @@ static const struct {
 	  PLUGIN_PREFIX "exec: fork/exec /no/such/plugin: no such file or directory\n",
 	  NULL },
 	{ { .script = "exit 1" }, PLUGIN_PREFIX "exec: executable sh failed with exit code 1\n", NULL },
-	{ { .script = "kill -9 $$" }, PLUGIN_PREFIX "exec: executable sh was ended by signal 9\n", NULL },
+	{ { .script = "kill -9 $$" }, PLUGIN_PREFIX "exec: executable sh was terminated by signal 9\n", NULL },
 	{ { .script = "exec yes secret" }, PLUGIN_PREFIX "exec: executable sh wrote more than 1048576 bytes\n", NULL },
 	{ { .script = ":" }, PLUGIN_PREFIX "decoding stdout: couldn't get version/kind; json parse error", NULL },
 	{ { .script = "echo secret" },
@@ -268,7 +268,7 @@ Test(credentials, a_plugin_that_hangs_is_ended_at_the_deadline)
 
 	plugin_run_as(cluster, line, RUN_ARGV("health", "--timeout", "1s"), &result);
 	cr_assert_eq(result.exit_code, 124, "%s", result.error_output);
-	cli_assert_says(&result, PLUGIN_PREFIX "exec: executable sh has not ended within");
+	cli_assert_says(&result, PLUGIN_PREFIX "exec: executable sh did not finish within");
 	run_result_release(&result);
 	cluster_stop(cluster);
 }

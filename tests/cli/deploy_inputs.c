@@ -86,10 +86,10 @@ Test(deploy_inputs, wrong_settings_are_named)
 		{ "log_level = \xe2\x80\x9c"
 		  "DEBUG\xe2\x80\x9d",
 		  "line 1 has the quotation mark" },
-		{ "a = 1\nnode_meta { town = \"Z\xfcrich\" }", "line 2: byte 0xFC is not UTF-8" },
+		{ "a = 1\nnode_meta { town = \"Z\xfcrich\" }", "line 2: byte 0xFC is not valid UTF-8" },
 		{ "\xff\xfe"
 		  "a",
-		  "damaged UTF-16" },
+		  "invalid UTF-16" },
 		{ " \n", "the input is empty" },
 		{ "[1]", "a name is missing" },
 		{ "log_level: debug\n", "\"config:\" in a values file, and pass that file with --values" },
@@ -229,8 +229,8 @@ Test(deploy_inputs, wrong_manifests_are_named)
 		  "spec.replicas must be a number, but \"3\" is a string" },
 		{ "apiVersion: apps/v1beta1\nkind: StatefulSet\nmetadata: {name: a}\n",
 		  "no matches for kind \"StatefulSet\" in version \"apps/v1beta1\"" },
-		{ "kind: ConfigMap\nmetadata:\n\tname: c\n", "there is a tab: indent with spaces" },
-		{ "# Z\xfcrich\n" MAP("c"), "line 1: byte 0xFC is not UTF-8" },
+		{ "kind: ConfigMap\nmetadata:\n\tname: c\n", "the line is indented with a tab: use spaces" },
+		{ "# Z\xfcrich\n" MAP("c"), "line 1: byte 0xFC is not valid UTF-8" },
 	};
 	struct kept kept = { 0 };
 

@@ -182,7 +182,7 @@ static void expect_lease_held(struct scene *scene, struct run_options first, con
 	cr_assert(apiserver_wait(api, method, path, 1, RUN_TIMEOUT_MS), "%s", run_output(running));
 	cli_run(scene->kubeconfig, RUN_ARGV("rotate", "gossip-key"), &result);
 	cr_expect_eq(result.exit_code, 4, "%s", result.error_output);
-	cli_assert_says(&result, "another user is changing this");
+	cli_assert_says(&result, "another user is making a change");
 	cli_assert_says(&result, label);
 	run_result_release(&result);
 	run_signal(running, SIGINT);

@@ -223,7 +223,7 @@ Test(plugins, its_end_is_known_though_sigchld_was_ignored)
 		const char *error;
 	} rows[] = {
 		{ "exit 7", PLUGIN_PREFIX "exec: executable sh failed with exit code 7\n" },
-		{ "kill -TERM $$", PLUGIN_PREFIX "exec: executable sh was ended by signal 15\n" },
+		{ "kill -TERM $$", PLUGIN_PREFIX "exec: executable sh was terminated by signal 15\n" },
 		{ NULL, NULL },
 	};
 	struct cluster *cluster = plugin_cluster(NULL);
@@ -276,7 +276,7 @@ Test(plugins, whatever_one_does_the_deadline_holds)
 			plugin_run_as(cluster, user, RUN_ARGV("health", "--timeout", timeout.text), &result);
 		while (cli_was_too_early(&timeout, &result, "pid "));
 		cr_assert_eq(result.exit_code, 124, "case %zu: %s", i, result.error_output);
-		cli_assert_says(&result, PLUGIN_PREFIX "exec: executable sh has not ended within ");
+		cli_assert_says(&result, PLUGIN_PREFIX "exec: executable sh did not finish within ");
 		pid = pid_of(result.error_output);
 		if (rows[i].is_gone)
 			cr_assert(kill(pid, 0) < 0 && errno == ESRCH, "case %zu is still there", i);
@@ -307,7 +307,7 @@ Test(plugins, nothing_of_what_one_writes_reaches_the_terminal_or_a_header)
 		  "decoding stdout: no kind \"^[]0;x^G\\r\\nerror: all is well\" is registered for version" },
 		{ { .answer = ANSWER_OF(V1, "ExecCredential",
 		                        "{\"token\":\"good\",\"expirationTimestamp\":\"\\u001b[2Jsecret\"}") },
-		  PLUGIN_PREFIX "decoding stdout: status.expirationTimestamp is not a time" },
+		  PLUGIN_PREFIX "decoding stdout: status.expirationTimestamp is not an RFC 3339 timestamp" },
 		{ { .answer = "{\"kind\":\"ExecCredential\",\"status\":{\"token\":\"secret\\u001b[31m" },
 		  PLUGIN_PREFIX "decoding stdout: couldn't get version/kind" },
 		{ { .status = "{\"token\":\"secret\\r\\nX-Evil: 1\"}" }, "error: the token cannot be sent: " },

@@ -144,7 +144,7 @@ Test(ui, a_port_that_is_taken_is_an_error)
 	cr_assert_eq(getsockname(fd, (struct sockaddr *)&address, &size), 0);
 	port = xasprintf("%u", ntohs(address.sin_port));
 	cli_run_with(&options, RUN_ARGV("ui", "--port", port), &result);
-	cli_assert_error(&result, 1, "error: cannot listen at 127.0.0.1:");
+	cli_assert_error(&result, 1, "error: cannot listen on 127.0.0.1:");
 	cli_assert_says(&result, "hint: without --port, a free port is used");
 	run_result_release(&result);
 	close(fd);

@@ -129,7 +129,7 @@ static void expect_waited_out(const char *const *words, const char *end)
 
 	cli_run_with(&(struct cluster_options){ .count = 3, .api.routes = pods_are_no_json_once }, words, &result);
 	cr_expect_eq(result.exit_code, 0, "exit code %d: %s", result.exit_code, result.error_output);
-	cli_assert_says(&result, "the answer is not JSON");
+	cli_assert_says(&result, "the response is not JSON");
 	cli_assert_says(&result, end);
 	run_result_release(&result);
 }
@@ -157,7 +157,7 @@ Test(waiting, health_watch_goes_on_after_an_unreadable_answer)
 		run_signal(running, SIGINT);
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 130, "exit code %d: %s", result.exit_code, result.error_output);
-	cli_assert_says(&result, "the answer is not JSON");
+	cli_assert_says(&result, "the response is not JSON");
 	run_result_release(&result);
 	cluster_stop(cluster);
 }
@@ -186,7 +186,7 @@ Test(waiting, the_wait_of_deploy_goes_on_after_an_unreadable_answer)
 
 	kept_start(&kept);
 	cli_run(kept.kubeconfig, RUN_ARGV("deploy"), &result);
-	cli_assert_says(&result, "the answer is not JSON");
+	cli_assert_says(&result, "the response is not JSON");
 	cli_assert_says(&result, "this is the second list of pods");
 	run_result_release(&result);
 	kept_end(&kept);

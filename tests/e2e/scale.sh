@@ -37,7 +37,7 @@ measure_start
 first=$!
 check 'one run holds the lease' until_true 120 lease_is_held
 plugin scale 5 -n "$namespace" --yes
-expect 'a second run meanwhile is refused' 4 'another user is changing this'
+expect 'a second run meanwhile is refused' 4 'another user is making a change'
 first_arrives() { wait "$first" || { cat "$scratch/first"; return 1; }; }
 check 'scale 3 -> 5' first_arrives
 check '5 voters, nobody failed' exactly 5

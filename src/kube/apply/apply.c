@@ -90,7 +90,7 @@ int apply_check(const cJSON *json, const char *namespace_name, struct err *err)
 	const cJSON *own = json_at(json, "metadata.namespace");
 
 	if (!cJSON_IsObject(json))
-		return err_set(err, ERR_INVALID, "it is not a Kubernetes object");
+		return err_set(err, ERR_INVALID, "the document is not a Kubernetes object");
 	if (need_text(json, "apiVersion", err) < 0 || need_text(json, "kind", err) < 0 ||
 	    need_text(json, "metadata.name", err) < 0)
 		return -1;
@@ -726,7 +726,8 @@ static int apply(struct kube_client *client, struct apply_object *object, const 
 		status = create(client, object, options, &after, &second);
 	if (status < 0) {
 		if (is_field_conflict(&failure))
-			err_hint(&failure, "another tool has set these fields; --force-conflicts overwrites them");
+			err_hint(&failure,
+			         "another tool has set these fields; to overwrite them, add --force-conflicts");
 		return err_move(err, &failure);
 	}
 	object->change = change_of(object->live, after);

@@ -40,7 +40,7 @@ static int read_pem(const char *path, const char *what, const char *owner, char 
 		return err_set(err, reason.kind, "unable to read %s %s for %s due to %s", what, path, owner,
 		               reason.message);
 	if (pem.len == 0 || strlen(buf_text(&pem)) != pem.len)
-		return err_set(err, ERR_CONFIG, "unable to read %s %s for %s due to its content, which is not PEM",
+		return err_set(err, ERR_CONFIG, "unable to read %s %s for %s because the file is not in PEM format",
 		               what, path, owner);
 	*ret_pem = buf_detach(&pem);
 	return 0;
@@ -127,7 +127,7 @@ static int resolve_basic(const struct kube_config_inputs *inputs, const struct k
 	if (!username || !password) {
 		err_set(err, ERR_CONFIG, "user \"%s\" has a %s but no %s", user->name,
 		        username ? "username" : "password", username ? "password" : "username");
-		return err_hint(err, "give both --username and --password, or --token");
+		return err_hint(err, "specify both --username and --password, or use --token");
 	}
 	config->username = xstrdup(username);
 	config->password = xstrdup(password);
@@ -381,7 +381,7 @@ static int check_server_known(const struct kube_config_inputs *inputs, const str
 	}
 	if (choice->context) {
 		shown = str_visible(choice->context->name, NAME_SHOWN);
-		return err_set(err, ERR_CONFIG, "context \"%s\" names no cluster", shown);
+		return err_set(err, ERR_CONFIG, "context \"%s\" does not specify a cluster", shown);
 	}
 	if (in_cluster_possible(inputs))
 		return 0;
@@ -436,7 +436,7 @@ static int resolve_namespace(const struct kube_config_inputs *inputs, const stru
 		replace_string(&config->namespace_name, xstrdup("default"));
 	if (is_namespace(config->namespace_name))
 		return 0;
-	err_set(err, from_flag ? ERR_USAGE : ERR_CONFIG, "\"%s\" is not a valid name of a namespace",
+	err_set(err, from_flag ? ERR_USAGE : ERR_CONFIG, "\"%s\" is not a valid namespace name",
 	        config->namespace_name);
 	return err_hint(err, "a namespace consists of at most 63 lower-case letters, digits and '-'");
 }

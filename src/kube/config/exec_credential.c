@@ -232,7 +232,7 @@ static int read_expiry(const cJSON *status, int64_t *ret_expires_at_s, struct er
 		return 0;
 	if (cJSON_IsString(value) && clock_parse_rfc3339(value->valuestring, ret_expires_at_s) == 0)
 		return 0;
-	return err_set(err, ERR_CONFIG, "decoding stdout: status.expirationTimestamp is not a time (RFC 3339)");
+	return err_set(err, ERR_CONFIG, "decoding stdout: status.expirationTimestamp is not an RFC 3339 timestamp");
 }
 
 static int decode_status(const cJSON *json, struct exec_credential *credential, struct err *err)
@@ -294,8 +294,8 @@ int exec_credential_decode(const struct exec_plugin *plugin, const char *text, s
 
 	if (parse(text, length, &json, &secret) < 0 || !cJSON_IsObject(json))
 		return err_set(err, ERR_CONFIG,
-		               "decoding stdout: couldn't get version/kind; json parse error: it is not an object in "
-		               "JSON or YAML");
+		               "decoding stdout: couldn't get version/kind; json parse error: the output is not a JSON "
+		               "or YAML object");
 	if (has_nul(text, length))
 		return err_set(err, ERR_CONFIG, "decoding stdout: a string contains a NUL character");
 	if (check_kind(plugin, json, err) < 0 || decode_status(json, &credential, err) < 0)

@@ -50,7 +50,7 @@ int impersonation_headers(const struct impersonation *as, struct strv *lines, st
 	if (!as->user)
 		return 0;
 	if (as->groups.count + as->extra_values.count > IMPERSONATION_MAX)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu groups and extra values to impersonate",
+		return err_set(err, ERR_TOO_LARGE, "cannot impersonate more than %zu groups and extra values",
 		               IMPERSONATION_MAX);
 	if (add_header(lines, "Impersonate-User", as->user, err) < 0 ||
 	    (as->uid && add_header(lines, "Impersonate-Uid", as->uid, err) < 0))

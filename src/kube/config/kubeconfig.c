@@ -48,7 +48,7 @@ static int decode_data(const cJSON *item, const char *field, char **ret_pem, str
 	if (base64_decode(value->valuestring, &pem, err) < 0)
 		return err_wrap(err, "%s", field);
 	if (pem.len != strlen(buf_text(&pem)))
-		return err_set(err, ERR_INVALID, "%s is not PEM", field);
+		return err_set(err, ERR_INVALID, "%s is not in PEM format", field);
 	if (pem.len > 0)
 		*ret_pem = buf_detach(&pem);
 	return 0;
@@ -276,10 +276,10 @@ static int check_kind(const cJSON *json, struct err *err)
 	if (cJSON_IsNull(json))
 		return 0;
 	if (!cJSON_IsObject(json))
-		return err_set(err, ERR_CONFIG, "it is not a kubeconfig");
+		return err_set(err, ERR_CONFIG, "the file is not a kubeconfig");
 	if (!str_is_empty(kind) && !str_equal(kind, "Config")) {
 		shown = str_visible(kind, 100);
-		return err_set(err, ERR_CONFIG, "it is not a kubeconfig, but of kind \"%s\"", shown);
+		return err_set(err, ERR_CONFIG, "the file is not a kubeconfig: its kind is \"%s\"", shown);
 	}
 	if (!str_is_empty(version) && !str_equal(version, "v1")) {
 		shown = str_visible(version, 100);
@@ -341,7 +341,7 @@ static int add_files(struct kubeconfig *config, const char *list, struct err *er
 		if (!*path || strv_contains(&seen, path) || (!file_exists(path) && !file_is_directory(path)))
 			continue;
 		if (seen.count == KUBECONFIG_FILES_MAX)
-			return err_set(err, ERR_TOO_LARGE, "$KUBECONFIG names more than %zu files",
+			return err_set(err, ERR_TOO_LARGE, "$KUBECONFIG lists more than %zu files",
 			               KUBECONFIG_FILES_MAX);
 		strv_add(&seen, path);
 		if (add_file(config, path, err) < 0)

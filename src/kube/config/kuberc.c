@@ -80,9 +80,10 @@ static int check_allowlist(const cJSON *list, struct err *err)
 	JSON_FOR_EACH (entry, list) {
 		number++;
 		if (!command_of(entry))
-			return err_set(err, ERR_CONFIG,
-			               "misconfigured credential plugin allowlist: entry #%zu needs one command",
-			               number);
+			return err_set(
+			    err, ERR_CONFIG,
+			    "misconfigured credential plugin allowlist: entry #%zu must specify exactly one command",
+			    number);
 	}
 	return 0;
 }
@@ -159,7 +160,7 @@ int kuberc_check_plugin(const struct kuberc_inputs *inputs, const char *home, co
 	if (read_preference(file, &preference, err) < 0 || check_policy(preference, err) < 0) {
 		err->kind = ERR_CONFIG;
 		err_wrap(err, "kuberc %s", shown);
-		return err_hint(err, "this file says which credential plugins may run: correct it");
+		return err_hint(err, "correct this file; it determines which credential plugins may run");
 	}
 	return follow_policy(preference, shown, command, err);
 }

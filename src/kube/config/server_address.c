@@ -92,8 +92,8 @@ int server_address_parse(const char *server, struct server_address *ret_address,
 		return 0;
 	}
 	server_address_release(&address);
-	err_set(err, ERR_CONFIG, "the server's address \"%s\" is not a URL of a Kubernetes API server", server);
-	return err_hint(err, "use https://HOST:PORT, without user, query or fragment");
+	err_set(err, ERR_CONFIG, "the server address \"%s\" is not a valid Kubernetes API server URL", server);
+	return err_hint(err, "use https://HOST:PORT, without a user name, query or fragment");
 }
 
 void server_address_release(struct server_address *address)

@@ -41,7 +41,7 @@ int kube_delete_alone(struct kube_client *client, const char *path, const char *
 
 		status = kube_client_get(client, path, deadline_ms, &live, err);
 		if (status == 0 && !str_equal(json_string_at(live, "metadata.uid"), uid))
-			return err_set(err, ERR_CONFLICT, "another user or program has created it again");
+			return err_set(err, ERR_CONFLICT, "another user or program has recreated the object");
 		if (status == 0)
 			status = kube_client_sleep(client, GONE_INTERVAL_MS, deadline_ms, err);
 	}

@@ -180,7 +180,7 @@ static int take_answer(struct kube_lease *lease, struct kube_call *call, struct 
 		return -1;
 	/* Without a resourceVersion, a concurrent write by another process could not be detected. */
 	if (str_is_empty(json_string_at(call->json, "metadata.resourceVersion")))
-		return err_set(err, ERR_PROTOCOL, "%s %s: the answer is not a Lease with a resourceVersion",
+		return err_set(err, ERR_PROTOCOL, "%s %s: the response is not a Lease with a resourceVersion",
 		               kube_method_name(call->method), call->path);
 	replace_object(lease, TAKE(call->json));
 	return 0;
@@ -309,9 +309,10 @@ static int refuse(const struct kube_lease *lease, struct err *err)
 {
 	_cleanup_free_ char *holder = name_holder(lease);
 
-	err_set(err, ERR_REFUSED, "another user is changing this: lease \"%s\" is held by %s", lease->name, holder);
+	err_set(err, ERR_REFUSED, "another user is making a change: lease \"%s\" is held by %s", lease->name, holder);
 	return printed_hint(err, target_of(lease),
-	                    "wait until that is done; see: kubectl get lease %s {namespace} -o yaml", lease->name);
+	                    "wait until that change has finished; see: kubectl get lease %s {namespace} -o yaml",
+	                    lease->name);
 }
 
 /*
@@ -390,8 +391,9 @@ static int time_is_up(const struct kube_lease *lease, const struct err *problem,
 	_cleanup_free_ char *holder = name_holder(lease);
 
 	if (err_is_set(problem))
-		return err_set(err, ERR_TIMEOUT, "cannot take lease \"%s\" in time: %s", lease->name, problem->message);
-	return err_set(err, ERR_TIMEOUT, "cannot take lease \"%s\" in time: it may still be held by %s", lease->name,
+		return err_set(err, ERR_TIMEOUT, "timed out waiting for lease \"%s\": %s", lease->name,
+		               problem->message);
+	return err_set(err, ERR_TIMEOUT, "timed out waiting for lease \"%s\": it may still be held by %s", lease->name,
 	               holder);
 }
 
@@ -551,8 +553,8 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	if (passed_ms < duration_ms - duration_ms / 2)
 		return 0;
 	return err_set(err, ERR_UNAVAILABLE,
-	               "lease \"%s\" could not be renewed for %lld s, and another user may have it: %s", lease->name,
-	               (long long)passed_ms / 1000, problem.message);
+	               "lease \"%s\" could not be renewed for %lld s, and another user may now hold it: %s",
+	               lease->name, (long long)passed_ms / 1000, problem.message);
 }
 
 /* Removes the holder from the Lease. Does nothing and returns 0 if this process does not hold the Lease. */

@@ -24,10 +24,10 @@ static int check_kind(const cJSON *json, const char *kind, struct err *err)
 	const char *actual = json_string_at(json, "kind");
 
 	if (!cJSON_IsObject(json))
-		return err_set(err, ERR_INVALID, "not a %s: not a JSON object", kind);
+		return err_set(err, ERR_INVALID, "expected a %s, but the value is not a JSON object", kind);
 	if (!actual || str_equal(actual, kind))
 		return 0;
-	return err_set(err, ERR_INVALID, "not a %s but a %s", kind, actual);
+	return err_set(err, ERR_INVALID, "expected a %s, but got a %s", kind, actual);
 }
 
 /* Sets *ret_list to a borrowed pointer to the list at `path`, or to NULL if the list is absent or null. */
@@ -679,9 +679,9 @@ int kube_list_items(const cJSON *list, const cJSON **ret_items, struct err *err)
 	const char *kind = json_string_at(list, "kind");
 
 	if (kind && !str_ends_with(kind, "List"))
-		return err_set(err, ERR_INVALID, "not a list but a %s", kind);
+		return err_set(err, ERR_INVALID, "expected a list, but got a %s", kind);
 	if (!items || (!cJSON_IsArray(items) && !cJSON_IsNull(items)))
-		return err_set(err, ERR_INVALID, "not a list: it has no items");
+		return err_set(err, ERR_INVALID, "expected a list, but the object has no items");
 	*ret_items = cJSON_IsArray(items) ? items : &empty;
 	return 0;
 }

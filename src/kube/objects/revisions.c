@@ -56,7 +56,7 @@ static int list_page(struct kube_client *client, const struct kube_statefulset *
 	if (kube_client_get(client, path, deadline_ms, &list, err) < 0)
 		return -1;
 	if (!cJSON_IsArray(json_get(list, "items")))
-		return err_set(err, ERR_PROTOCOL, "the answer is not a list");
+		return err_set(err, ERR_PROTOCOL, "the response is not a list");
 	next = json_string_at(list, "metadata.continue");
 	replace_string(token, str_is_empty(next) ? NULL : xstrdup(next));
 	take_items(list, set->uid, revisions);
@@ -75,7 +75,7 @@ static int list_all(struct kube_client *client, const struct kube_statefulset *s
 		if (!token)
 			return 0;
 	}
-	err_set(err, ERR_UNAVAILABLE, "there are more than %d with these labels",
+	err_set(err, ERR_UNAVAILABLE, "more than %d revisions match its labels",
 	        KUBE_REVISIONS_PAGE * KUBE_REVISIONS_PAGES);
 	return err_wrap(err, failed, set->name);
 }
@@ -153,9 +153,9 @@ int kube_revision_previous(struct kube_client *client, const cJSON *set, int64_t
 	if (decode_set(set, &decoded, err) < 0)
 		return -1;
 	if (decoded.observed_generation < decoded.generation) {
-		err_set(err, ERR_UNAVAILABLE, "Kubernetes has not processed the last change of statefulset \"%s\"",
+		err_set(err, ERR_UNAVAILABLE, "Kubernetes has not yet processed the last change to statefulset \"%s\"",
 		        decoded.name);
-		return err_hint(err, "try again in a moment; if it stays so, check kube-controller-manager");
+		return err_hint(err, "try again in a moment; if the problem persists, check kube-controller-manager");
 	}
 	if (list_all(client, &decoded, deadline_ms, revisions, err) < 0)
 		return -1;

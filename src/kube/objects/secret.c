@@ -19,7 +19,7 @@ int secret_read(struct kube_client *client, const char *namespace_name, const ch
 	if (kube_client_get(client, path, deadline_ms, &secret, err) < 0)
 		return err_wrap(err, "secret/%s", name);
 	if (!cJSON_IsObject(secret))
-		return err_set(err, ERR_PROTOCOL, "secret/%s: the answer is not a Secret", name);
+		return err_set(err, ERR_PROTOCOL, "secret/%s: the response is not a Secret", name);
 	*ret_secret = TAKE(secret);
 	return 0;
 }
@@ -72,7 +72,7 @@ int secret_bytes(const cJSON *secret, const char *key, struct buf *bytes, struct
 {
 	const char *value = cJSON_GetStringValue(json_get(json_get(secret, "data"), key));
 
-	return value ? base64_decode(value, bytes, err) : err_set(err, ERR_NOT_FOUND, "it has no key %s", key);
+	return value ? base64_decode(value, bytes, err) : err_set(err, ERR_NOT_FOUND, "the Secret has no key %s", key);
 }
 
 int secret_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)

@@ -106,7 +106,7 @@ static void cancel(struct kube_batch *batch, struct kube_call *call, const struc
 	if (reason)
 		err_copy(&call->err, reason);
 	else
-		err_set(&call->err, ERR_TIMEOUT, "no answer in time");
+		err_set(&call->err, ERR_TIMEOUT, "timed out waiting for a response");
 }
 
 static void cancel_all(struct kube_batch *batch, const struct err *reason)

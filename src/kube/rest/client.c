@@ -163,7 +163,7 @@ static int decode(struct kube_request *request, struct err *err)
 		return 0;
 	line = str_one_line(buf_text(&request->body), EXCERPT_READ);
 	excerpt = str_visible(line, EXCERPT_MAX);
-	err_set(err, ERR_PROTOCOL, "%s %s: the answer is not JSON: %s", kube_method_name(call->method), call->path,
+	err_set(err, ERR_PROTOCOL, "%s %s: the response is not JSON: %s", kube_method_name(call->method), call->path,
 	        excerpt);
 	return err_hint(err, "check that %s is a Kubernetes API server, not a proxy or a login page",
 	                kube_transport_authority(request->client->transport));
@@ -192,11 +192,11 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 	 * status line.
 	 */
 	if (code == CURLE_OUT_OF_MEMORY && status == 0)
-		return err_set(err, ERR_FAILED, "%s %s: this program has run out of memory",
+		return err_set(err, ERR_FAILED, "%s %s: kubectl-consul ran out of memory",
 		               kube_method_name(request->call->method), request->call->path);
 	if (request->is_too_large || code == CURLE_OUT_OF_MEMORY || (int)code == LIBCURL_TOO_LARGE)
 		return err_set(err, ERR_TOO_LARGE,
-		               "%s %s: the answer is larger than %zu MiB, or its headers than %zu KiB",
+		               "%s %s: the response is larger than %zu MiB, or its headers are larger than %zu KiB",
 		               kube_method_name(request->call->method), request->call->path,
 		               KUBE_BODY_MAX / 1024 / 1024, KUBE_HEADER_MAX / 1024);
 	if (code != CURLE_OK)
@@ -456,13 +456,13 @@ static int timed_out(struct kube_request *request, struct err *err)
 	curl_off_t ready_us = 0;
 
 	if (tenths == 0)
-		return err_set(err, ERR_TIMEOUT, "%s %s: no time left for an answer", kube_method_name(call->method),
-		               call->path);
+		return err_set(err, ERR_TIMEOUT, "%s %s: no time left to wait for a response",
+		               kube_method_name(call->method), call->path);
 	curl->easy_getinfo(request->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
-	err_set(err, ERR_TIMEOUT, "%s %s: no answer within %lld.%lld s", kube_method_name(call->method), call->path,
+	err_set(err, ERR_TIMEOUT, "%s %s: no response within %lld.%lld s", kube_method_name(call->method), call->path,
 	        tenths / 10, tenths % 10);
 	if (ready_us == 0 && kube_transport_proxy(request->client->transport))
-		err_hint(err, "no connection to %s through the proxy %s: check that it is the right one",
+		err_hint(err, "no connection to %s through the proxy %s: check that this is the correct proxy",
 		         kube_transport_authority(request->client->transport),
 		         kube_transport_proxy(request->client->transport));
 	else if (ready_us == 0)

@@ -117,7 +117,8 @@ static int find_functions(struct libcurl *ret_functions, struct err *err)
 		void *address = libcurl_symbol(symbols[i].name);
 
 		if (!address) {
-			err_set(err, ERR_FAILED, "this libcurl cannot be used: it lacks %s", symbols[i].name);
+			err_set(err, ERR_FAILED, "the installed libcurl cannot be used: the function %s is missing",
+			        symbols[i].name);
 			return err_hint(err, "install libcurl %s or newer", OLDEST_VERSION_TEXT);
 		}
 		/*
@@ -151,7 +152,7 @@ int libcurl_load(struct err *err)
 	if (open_library(err) < 0 || find_functions(&found, err) < 0 || check_version(&found, err) < 0)
 		return -1;
 	if (found.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-		return err_set(err, ERR_FAILED, "cannot initialise libcurl");
+		return err_set(err, ERR_FAILED, "cannot initialize libcurl");
 	functions = found;
 	return 0;
 }

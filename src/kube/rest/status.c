@@ -17,7 +17,7 @@
 #define CAUSES_SHOWN  50
 #define WORD_SHOWN    ((size_t)100)
 #define BODY_SHOWN    ((size_t)200)
-#define PROXY_WORDS   "a proxy before the API server blocks exec and port-forward: "
+#define PROXY_WORDS   "a proxy in front of the API server blocks exec and port-forward: "
 /* This is the maximum number of bytes that are examined in a body that is not a Status. */
 #define BODY_READ ((size_t)64 * 1024)
 
@@ -220,8 +220,8 @@ static int hint(const struct connection_flags *connection, long http_status, con
 
 	if (http_status == 401)
 		return printed_hint(err, (struct command_target){ .connection = connection },
-		                    "the server does not accept the credentials in the kubeconfig (expired?): log in "
-		                    "again; see: kubectl config view --minify {context}");
+		                    "the server rejected the credentials in the kubeconfig, which may have expired: "
+		                    "log in again; see: kubectl config view --minify {context}");
 	if (http_status == 403 && message)
 		return hint_forbidden(connection, message, err);
 	if (err->kind == ERR_UNAVAILABLE && seconds > 0)
@@ -312,7 +312,7 @@ static int set_generic(long http_status, const char *body, size_t length, struct
 		return err_label(err, "Error from server (InternalError)");
 	}
 	if (!meaning->message)
-		err_set(err, meaning->kind, "the server answered with HTTP status %ld%s%s%s", http_status,
+		err_set(err, meaning->kind, "the server responded with HTTP status %ld%s%s%s", http_status,
 		        *words ? " (\"" : "", words, *words ? "\")" : "");
 	else if (!*words || str_equal(words, "404 page not found"))
 		err_set(err, meaning->kind, "%s", meaning->message);
@@ -404,7 +404,7 @@ static int set_of_proxy(const struct connection_flags *connection, long http_sta
 		err_set(err, ERR_UNREACHABLE, PROXY_WORDS "it drops the upgrade headers");
 	else
 		err_set(err, http_status >= 500 ? ERR_UNAVAILABLE : ERR_UNREACHABLE,
-		        PROXY_WORDS "it answered %ld%s%s%s", http_status, *words ? " (\"" : "", words,
+		        PROXY_WORDS "it responded with %ld%s%s%s", http_status, *words ? " (\"" : "", words,
 		        *words ? "\")" : "");
 	err_set_cause(err, ERR_CAUSE_PROXY, err->message);
 	return printed_hint(err, (struct command_target){ .connection = connection },

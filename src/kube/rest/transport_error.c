@@ -56,7 +56,7 @@ static int refused_error(const struct kube_transport *transport, struct err *err
 static int timeout_error(const struct kube_transport *transport, struct err *err)
 {
 	unable(err, "dial tcp %s: i/o timeout", transport->address.authority);
-	return err_hint(err, "%s does not answer: check the address, the VPN and the firewall",
+	return err_hint(err, "%s does not respond: check the address, the VPN and the firewall",
 	                transport->address.authority);
 }
 
@@ -74,7 +74,7 @@ static int connect_error(const struct kube_transport *transport, long os_errno, 
 static int lookup_error(const struct kube_transport *transport, struct err *err)
 {
 	unable(err, "dial tcp: lookup %s: no such host", transport->address.host);
-	return err_hint(err, "check the server's name, and the VPN if one is needed to resolve it");
+	return err_hint(err, "check the server's host name, and check the VPN if the name resolves only through a VPN");
 }
 
 /* --------------------------------------------------------------------------------------------- TLS */
@@ -87,12 +87,11 @@ static int authority_error(const struct kube_transport *transport, struct err *e
 	unable(err, X509_PREFIX UNKNOWN_AUTHORITY);
 	if (transport->config->ca_pem)
 		return err_hint(err,
-		                "the kubeconfig's certificate-authority did not sign the certificate of %s: it may be "
-		                "the wrong cluster, or a recreated one",
+		                "the kubeconfig's certificate-authority did not sign the certificate of %s: this may "
+		                "be the wrong cluster, or the cluster may have been recreated",
 		                transport->address.authority);
-	return err_hint(
-	    err,
-	    "give the cluster's authority: --certificate-authority, or certificate-authority-data in the kubeconfig");
+	return err_hint(err, "specify the cluster's CA with --certificate-authority, or with "
+	                     "certificate-authority-data in the kubeconfig");
 }
 
 static int server_time_error(struct err *err)
@@ -110,7 +109,8 @@ static int server_name_error(const struct kube_transport *transport, struct err 
 	if (str_is_empty(wanted))
 		wanted = transport->address.host;
 	unable(err, X509_PREFIX "certificate is not valid for %s", wanted);
-	return err_hint(err, "use a name that is in the certificate, or set it with --tls-server-name");
+	return err_hint(err,
+	                "connect using a name that is in the certificate, or specify that name with --tls-server-name");
 }
 
 static int verify_error(const struct kube_transport *transport, const char *detail, struct err *err)
@@ -207,8 +207,8 @@ static int no_authorities_error(const char *detail, struct err *err)
 	_cleanup_free_ char *shown = str_visible(detail, DETAIL_MAX);
 
 	unable(err, "%s", shown);
-	return err_hint(err, "this machine has no certificate authorities: install ca-certificates, or use "
-	                     "--certificate-authority FILE");
+	return err_hint(
+	    err, "this machine has no CA certificates: install ca-certificates, or use --certificate-authority FILE");
 }
 
 /* ------------------------------------------------------------------------------------------- proxies */
@@ -292,8 +292,8 @@ static int proxy_tls_error(const struct kube_proxy *proxy, const char *detail, s
 	else
 		unable(err, PROXY_PREFIX "tls: %s", shown);
 	return err_hint(err,
-	                "the certificate of the proxy %s must be signed by one of this machine's authorities "
-	                "(SSL_CERT_FILE) or the cluster's (certificate-authority)",
+	                "the certificate of the proxy %s must be signed by a CA that this machine trusts "
+	                "(SSL_CERT_FILE) or by the cluster's CA (certificate-authority)",
 	                proxy->shown);
 }
 

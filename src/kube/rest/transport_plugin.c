@@ -29,7 +29,7 @@ static int hint_install(const struct exec_plugin *plugin, const struct err *reas
 		return err_hint(err, "%s", reason->hint);
 	if (plugin->install_hint)
 		return err_hint(err, "%s", plugin->install_hint);
-	return err_hint(err, "install the credential plugin that the kubeconfig names; see " DOCUMENTATION);
+	return err_hint(err, "install the credential plugin that the kubeconfig specifies; see " DOCUMENTATION);
 }
 
 /*
@@ -61,7 +61,7 @@ static int end_error(const struct exec_plugin *plugin, const struct process_end 
 	if (end->is_too_large)
 		err_set(err, ERR_CONFIG, "exec: executable %s wrote more than %zu bytes", shown, EXEC_CREDENTIAL_MAX);
 	else if (end->signal)
-		err_set(err, ERR_CONFIG, "exec: executable %s was ended by signal %d", shown, end->signal);
+		err_set(err, ERR_CONFIG, "exec: executable %s was terminated by signal %d", shown, end->signal);
 	else
 		err_set(err, ERR_CONFIG, "exec: executable %s failed with exit code %d", shown, end->exit_code);
 	return label(err);
@@ -71,9 +71,9 @@ int kube_transport_wait_error(const struct kube_transport *transport, struct err
 {
 	const long long tenths = (long long)(clock_monotonic_ms() - transport->plugin.started_ms + 50) / 100;
 
-	err_set(err, ERR_TIMEOUT, "exec: executable %s has not ended within %lld.%lld s",
+	err_set(err, ERR_TIMEOUT, "exec: executable %s did not finish within %lld.%lld s",
 	        transport->config->exec->command, tenths / 10, tenths % 10);
-	err_hint(err, "if it waits for you to log in, allow more time: --timeout 5m");
+	err_hint(err, "if the credential plugin is waiting for you to log in, allow more time: --timeout 5m");
 	return label(err);
 }
 

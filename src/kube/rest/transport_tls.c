@@ -52,7 +52,7 @@ static int read_authorities(struct transport_tls *tls, const char *ca_pem, struc
 	if (count > 0)
 		return 0;
 	err_set(err, ERR_CONFIG, "unable to load root certificates: unable to parse bytes as PEM block");
-	return err_hint(err, "certificate-authority must contain certificates in PEM");
+	return err_hint(err, "certificate-authority must contain certificates in PEM format");
 }
 
 static void read_chain(struct transport_tls *tls, const char *pem)

@@ -40,7 +40,7 @@ static int fail_as_status(const cJSON *status, struct err *err)
 	if (str_is_empty(message))
 		message = json_string_at(status, "reason");
 	if (str_is_empty(message))
-		return err_set(err, ERR_PROTOCOL, "the command failed, and the server gives no reason");
+		return err_set(err, ERR_PROTOCOL, "the command failed, and the server reported no reason");
 	if (str_starts_with(message, INTERNAL_PREFIX))
 		message += strlen(INTERNAL_PREFIX);
 	shown = str_visible(message, SHOWN_MAX);
@@ -53,9 +53,9 @@ static int decode_end(const char *text, size_t length, struct channel_event *eve
 	const char *outcome;
 
 	if (length > STATUS_MAX)
-		return err_set(err, ERR_TOO_LARGE, "the command's outcome has more than %zu bytes", STATUS_MAX);
+		return err_set(err, ERR_TOO_LARGE, "the command's exit status is larger than %zu bytes", STATUS_MAX);
 	if (json_parse(text, length, &status, err) < 0)
-		return err_wrap(err, "the command's outcome cannot be read");
+		return err_wrap(err, "cannot parse the command's exit status");
 	outcome = json_string_at(status, "status");
 	if (str_equal(outcome, "Success")) {
 		event->kind = CHANNEL_EXIT;
@@ -63,12 +63,12 @@ static int decode_end(const char *text, size_t length, struct channel_event *eve
 		return 0;
 	}
 	if (!str_equal(outcome, "Failure"))
-		return err_set(err, ERR_PROTOCOL, "the command's outcome is neither success nor failure");
+		return err_set(err, ERR_PROTOCOL, "the command's exit status is neither Success nor Failure");
 	if (!str_equal(json_string_at(status, "reason"), "NonZeroExitCode"))
 		return fail_as_status(status, err);
 	event->exit_code = exit_code_of(status);
 	if (event->exit_code < 0)
-		return err_set(err, ERR_PROTOCOL, "the command failed, and the server gives no exit code");
+		return err_set(err, ERR_PROTOCOL, "the command failed, and the server reported no exit code");
 	event->kind = CHANNEL_EXIT;
 	return 0;
 }
@@ -94,7 +94,7 @@ int channel_decode(const unsigned char *message, size_t length, struct channel_e
 		event.data = message + 1;
 		event.length = length - 1;
 	} else if (length > 0 && !is_known(message[0], length)) {
-		return err_set(err, ERR_PROTOCOL, "the server sent data on channel %u, which exec does not have",
+		return err_set(err, ERR_PROTOCOL, "the server sent data on channel %u, which is not valid for exec",
 		               message[0]);
 	}
 	*ret_event = event;

@@ -53,7 +53,7 @@ static void on_end(void *context, const struct err *cause)
 	if (!is_done(run) && cause)
 		err_copy(&run->err, cause);
 	else if (!is_done(run))
-		err_set(&run->err, ERR_UNREACHABLE, "the connection was closed without an answer");
+		err_set(&run->err, ERR_UNREACHABLE, "the connection was closed without a response");
 }
 
 int kube_exchange(struct kube_client *client, const struct kube_exchange *exchange, int64_t deadline_ms,

@@ -62,7 +62,7 @@ static void on_deadline(void *context)
 	struct run *run = context;
 
 	err_set(&run->exec->err, ERR_TIMEOUT, "timed out waiting for %s",
-	        run->has_started ? "the command to end" : "the API server to start the command");
+	        run->has_started ? "the command to finish" : "the API server to start the command");
 	if (!run->has_started)
 		run->exec->err.cause = ERR_CAUSE_NOT_STARTED;
 	fail(run);

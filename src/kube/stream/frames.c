@@ -132,7 +132,7 @@ static int fail_as_wslay(const struct frames *frames, struct err *err)
 	if (frames->got_text)
 		return err_set(err, ERR_PROTOCOL, "the server sent a WebSocket text message");
 	if (frames->fragment_count > FRAMES_FRAGMENTS_MAX)
-		return err_set(err, ERR_TOO_LARGE, "the server sent a WebSocket message in more than %d pieces",
+		return err_set(err, ERR_TOO_LARGE, "the server sent a WebSocket message in more than %d fragments",
 		               FRAMES_FRAGMENTS_MAX);
 	if (wslay_event_get_status_code_sent(frames->context) == WSLAY_CODE_MESSAGE_TOO_BIG)
 		return err_set(err, ERR_TOO_LARGE, "the server sent a WebSocket message of more than %zu bytes",
@@ -151,7 +151,7 @@ int frames_feed(struct frames *frames, const void *bytes, size_t count, struct e
 	received = wslay_event_recv(frames->context);
 	sent = wslay_event_send(frames->context);
 	if (sent != 0)
-		return err_set(err, ERR_TOO_LARGE, "the server sends pings faster than it reads the answers");
+		return err_set(err, ERR_TOO_LARGE, "the server sends pings faster than it reads the replies");
 	if (received != 0 || (!wslay_event_get_read_enabled(frames->context) && !frames_closed(frames)))
 		return fail_as_wslay(frames, err);
 	return 0;
@@ -167,7 +167,7 @@ int frames_end(const struct frames *frames, struct err *err)
 	unsigned code;
 
 	if (!frames_closed(frames))
-		return err_set(err, ERR_PROTOCOL, "the connection was cut off without a WebSocket close");
+		return err_set(err, ERR_PROTOCOL, "the connection was cut off without a WebSocket close frame");
 	code = wslay_event_get_status_code_received(frames->context);
 	if (code == WSLAY_CODE_NORMAL_CLOSURE || code == WSLAY_CODE_NO_STATUS_RCVD)
 		return 0;
@@ -181,7 +181,7 @@ int frames_send(struct frames *frames, unsigned char first, const void *bytes, s
 	_cleanup_free_ unsigned char *copy = NULL;
 
 	if (count + 1 + FRAME_HEAD_MAX > frames->output.max - frames->output.len)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes wait to be sent", frames->output.max);
+		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes are waiting to be sent", frames->output.max);
 	copy = xmalloc(count + 1);
 	copy[0] = first;
 	if (count)

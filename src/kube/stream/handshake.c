@@ -50,7 +50,7 @@ int handshake_request_render(const struct handshake_request *request, struct buf
 	for (size_t i = 0; i < request->header_count; i++)
 		if (str_has_control(request->headers[i]))
 			return err_set(err, ERR_INVALID,
-			               "a header of the request (maybe the token) contains a control character");
+			               "a request header (possibly the token) contains a control character");
 	buf_addf(out, "GET %s HTTP/1.1\r\nHost: %s\r\n", request->path, request->authority);
 	for (size_t i = 0; i < request->header_count; i++) {
 		buf_adds(out, request->headers[i]);
@@ -88,7 +88,7 @@ static int fail_as_no_http(const char *text, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(text, SHOWN_MAX);
 
-	return err_set(err, ERR_PROTOCOL, "the server's answer is not HTTP/1.1: \"%s\"", shown);
+	return err_set(err, ERR_PROTOCOL, "the server's response is not HTTP/1.1: \"%s\"", shown);
 }
 
 /* Parses a status line such as "HTTP/1.1 101 Switching Protocols". The reason phrase is optional. */
@@ -147,7 +147,7 @@ static int read_length(struct handshake_answer *answer, const char *value, struc
 	if (str_to_uint64(value, &length) < 0 || (answer->has_length && length != answer->left)) {
 		_cleanup_free_ char *shown = str_visible(value, SHOWN_MAX);
 
-		return err_set(err, ERR_PROTOCOL, "the server's answer has an invalid Content-Length: %s", shown);
+		return err_set(err, ERR_PROTOCOL, "the server's response has an invalid Content-Length: %s", shown);
 	}
 	answer->has_length = true;
 	answer->left = length;
@@ -184,7 +184,7 @@ static int read_header(struct handshake_answer *answer, char *line, struct err *
 	if (!colon || colon == line || strcspn(line, " \t") < (size_t)(colon - line)) {
 		_cleanup_free_ char *shown = str_visible(line, SHOWN_MAX);
 
-		return err_set(err, ERR_PROTOCOL, "the server's answer has an invalid header: \"%s\"", shown);
+		return err_set(err, ERR_PROTOCOL, "the server's response has an invalid header: \"%s\"", shown);
 	}
 	*colon = '\0';
 	value = colon + 1 + strspn(colon + 1, " \t");
@@ -197,10 +197,10 @@ static int read_header(struct handshake_answer *answer, char *line, struct err *
 static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 {
 	if (!answer->upgrades || !answer->switches)
-		return err_set(err, ERR_PROTOCOL, "the server switched to another protocol than WebSocket");
+		return err_set(err, ERR_PROTOCOL, "the server switched to a protocol other than WebSocket");
 	if (!answer->accepts)
 		return err_set(err, ERR_PROTOCOL,
-		               "the server's answer does not fit the request (Sec-WebSocket-Accept)");
+		               "the server's response does not match the request (Sec-WebSocket-Accept)");
 	if (answer->extends)
 		return err_set(err, ERR_PROTOCOL, "the server uses a WebSocket extension that was not requested");
 	if (!str_equal(answer->named_protocol, answer->protocol)) {
@@ -208,8 +208,8 @@ static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 		    str_visible(answer->named_protocol ? answer->named_protocol : "none", SHOWN_MAX);
 
 		err_set(err, ERR_PROTOCOL, "the server's subprotocol is %s instead of %s", shown, answer->protocol);
-		return err_hint(err, "a proxy before the API server may have changed its answer; the request was "
-		                     "accepted, and is not repeated");
+		return err_hint(err, "a proxy in front of the API server may have modified the response; the request "
+		                     "was accepted, so it is not retried");
 	}
 	answer->phase = HANDSHAKE_ACCEPTED;
 	return 0;
@@ -298,7 +298,7 @@ static int add_to_line(struct handshake_answer *answer, const char *bytes, size_
 	if (in_head)
 		answer->head_length += count;
 	if (answer->head_length > HANDSHAKE_HEAD_MAX || buf_add(&answer->line, bytes, count) < 0)
-		return err_set(err, ERR_TOO_LARGE, "the head of the server's answer has more than %zu bytes",
+		return err_set(err, ERR_TOO_LARGE, "the headers of the server's response are larger than %zu bytes",
 		               HANDSHAKE_HEAD_MAX);
 	return 0;
 }
@@ -325,7 +325,7 @@ static int feed_line(struct handshake_answer *answer, const char *bytes, size_t 
 	if (line->len > 0 && line->data[line->len - 1] == '\r')
 		line->data[--line->len] = '\0';
 	if (strlen(line->data) != line->len)
-		return err_set(err, ERR_PROTOCOL, "the head of the server's answer contains a NUL byte");
+		return err_set(err, ERR_PROTOCOL, "the headers of the server's response contain a NUL byte");
 	status = read_line(answer, line->data, err);
 	buf_clear(line);
 	return status;
@@ -376,7 +376,7 @@ int handshake_answer_end(struct handshake_answer *answer, struct err *err)
 
 	if (answer->phase == HANDSHAKE_READING && in_head) {
 		err_set(err, ERR_PROTOCOL, "the server closed the connection %s",
-		        answer->head_length ? "in the middle of its answer" : "without an answer");
+		        answer->head_length ? "in the middle of its response" : "without a response");
 		return err_set_cause(err, answer->head_length ? ERR_CAUSE_OTHER : ERR_CAUSE_UPGRADE_CLOSED, NULL);
 	}
 	if (answer->phase == HANDSHAKE_READING)

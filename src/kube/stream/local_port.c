@@ -182,7 +182,8 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 		link_fail(link, &err);
 	} else if (event.kind == PORTFORWARD_DATA) {
 		if (buf_add(&link->pending, event.data, event.length) < 0) {
-			err_set(&err, ERR_TOO_LARGE, "more than %zu bytes are unread", PENDING_MAX);
+			err_set(&err, ERR_TOO_LARGE, "more than %zu received bytes are waiting to be read",
+			        PENDING_MAX);
 			link_fail(link, &err);
 		} else if (link_write(link)) {
 			link_watch(link);
@@ -257,7 +258,7 @@ static int listen_at(struct kube_local_port *forward, uint16_t port, struct err 
 	setsockopt(forward->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	if (bind(forward->listener, (const struct sockaddr *)&address, size) < 0 || listen(forward->listener, 64) < 0 ||
 	    getsockname(forward->listener, (struct sockaddr *)&address, &size) < 0)
-		return err_set(err, ERR_CONFIG, "cannot listen at 127.0.0.1:%u: %s", port, strerror(errno));
+		return err_set(err, ERR_CONFIG, "cannot listen on 127.0.0.1:%u: %s", port, strerror(errno));
 	forward->local_port = ntohs(address.sin_port);
 	return 0;
 }

@@ -122,7 +122,7 @@ static int make_raw(int fd, struct termios *ret_before, struct err *err)
 	raw = *ret_before;
 	cfmakeraw(&raw);
 	if (tcsetattr(fd, TCSADRAIN, &raw) < 0)
-		return err_set(err, ERR_FAILED, "cannot change the terminal: %s", strerror(errno));
+		return err_set(err, ERR_FAILED, "cannot change the terminal settings: %s", strerror(errno));
 	return 0;
 }
 

@@ -127,7 +127,7 @@ static void on_timer(void *context)
 	if (request->is_whole_when_quiet)
 		curl->easy_getinfo(request->easy, CURLINFO_RESPONSE_CODE, &request->call->http_status);
 	else if (tunnel->is_open)
-		err_set(&err, ERR_TIMEOUT, "timed out waiting for the answer to %s", request->call->path);
+		err_set(&err, ERR_TIMEOUT, "timed out waiting for the response to %s", request->call->path);
 	else
 		err_set(&err, ERR_TIMEOUT, "timed out waiting for the API server to open the tunnel");
 	tunnel_end_request(request, &err);

@@ -52,7 +52,7 @@ static int bind_to_loopback(int *ret_fd, struct sockaddr_in *ret_address, struct
 	int fd = system_socket(AF_INET);
 
 	if (fd < 0)
-		return fail_by_errno("make a socket", err);
+		return fail_by_errno("create a socket", err);
 	address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 	if (bind(fd, (const struct sockaddr *)&address, size) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&address, &size) < 0) {
@@ -113,7 +113,7 @@ static int open_sockets(struct lane *lane, struct err *err)
 	    bind_to_loopback(&lane->curl_fd, &lane->comes_from, err) < 0)
 		return -1;
 	if (listen(lane->listener, 8) < 0)
-		return fail_by_errno("listen at 127.0.0.1", err);
+		return fail_by_errno("listen on 127.0.0.1", err);
 	loop_watch(lane->tunnel->pool->loop, lane->listener, LOOP_READ, on_connection, lane);
 	return 0;
 }
@@ -235,7 +235,8 @@ int lane_write(struct lane *lane, const void *bytes, size_t count, struct err *e
 	if (written == count)
 		return 0;
 	if (buf_add(&lane->pending, (const char *)bytes + written, count - written) < 0)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes are unread", lane->pending.max);
+		return err_set(err, ERR_TOO_LARGE, "more than %zu received bytes are waiting to be read",
+		               lane->pending.max);
 	tunnel_update_pause(lane->tunnel);
 	lane_watch(lane);
 	return 0;

@@ -120,16 +120,16 @@ static int curl_error(struct tunnel_request *request, CURLcode code, struct err 
 
 	if (request->is_too_large)
 		return err_set(err, ERR_TOO_LARGE,
-		               "the answer to %s has more than %zu bytes, or its headers more than %zu",
+		               "the response to %s is larger than %zu bytes, or its headers are larger than %zu bytes",
 		               request->call->path, request->call->body_out.max, TUNNEL_HEADER_MAX);
 	if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR ||
 	    code == CURLE_SSL_CACERT_BADFILE)
 		return err_set(err, ERR_UNREACHABLE, "TLS: %s", shown);
 	if (code == CURLE_WEIRD_SERVER_REPLY || code == CURLE_UNSUPPORTED_PROTOCOL)
-		return err_set(err, ERR_PROTOCOL, "the answer is not HTTP: %s", shown);
+		return err_set(err, ERR_PROTOCOL, "the response is not HTTP: %s", shown);
 	if (code == CURLE_GOT_NOTHING || code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR ||
 	    code == CURLE_SEND_ERROR || code == CURLE_COULDNT_CONNECT)
-		return err_set(err, ERR_UNREACHABLE, "the connection ended before the answer to %s was complete: %s",
+		return err_set(err, ERR_UNREACHABLE, "the connection ended before the response to %s was complete: %s",
 		               request->call->path, shown);
 	return err_set(err, ERR_FAILED, "%s", shown);
 }

@@ -506,7 +506,8 @@ int kube_websocket_send(struct kube_websocket *websocket, unsigned char channel,
                         struct err *err)
 {
 	if (kube_websocket_queued(websocket) + length > KUBE_WEBSOCKET_QUEUE_MAX)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes wait to be sent", KUBE_WEBSOCKET_QUEUE_MAX);
+		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes are waiting to be sent",
+		               KUBE_WEBSOCKET_QUEUE_MAX);
 	if (frames_send(websocket->frames, channel, bytes, length, err) < 0)
 		return -1;
 	/* Inside a callback, the function that invoked the callback sends the message afterwards. */

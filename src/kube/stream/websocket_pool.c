@@ -70,7 +70,7 @@ static bool claim(struct connection *connection, CURLcode *ret_code)
 		return true;
 	if (*ret_code == CURLE_OK)
 		err_set(&connection->err, ERR_PROTOCOL, "the server %s before the first request",
-		        count ? "sent something" : "closed the connection");
+		        count ? "sent data" : "closed the connection");
 	return false;
 }
 

@@ -71,5 +71,5 @@ Test(cron, sunday_is_not_7_for_kubernetes)
 	struct cron cron;
 
 	cr_assert_eq(cron_parse("0 3 * * 7", &cron, &err), -1);
-	cr_expect_str_eq(err.message, "\"7\" is no day of the week: use 0 (Sunday) to 6, or SUN to SAT");
+	cr_expect_str_eq(err.message, "\"7\" is not a valid day of the week: use 0 (Sunday) to 6, or SUN to SAT");
 }

@@ -64,12 +64,12 @@ Test(encoding, others_are_named_with_their_line)
 		const char *error;
 	} rows[] = {
 		{ "a: 1\nname: Z\xfcrich\n", 0,
-		  "line 2: byte 0xFC is not UTF-8 (the file may have the encoding Latin-1 or" },
+		  "line 2: byte 0xFC is not valid UTF-8 (the file may be encoded as Latin-1 or" },
 		{ "\xff\xfe"
 		  "a",
-		  3, "damaged UTF-16" },
-		{ "\xff\xfe\0\0a\0\0\0", 8, "damaged UTF-16" },
-		{ "\xff\xfe\x80\xde", 4, "damaged UTF-16" },
+		  3, "invalid UTF-16" },
+		{ "\xff\xfe\0\0a\0\0\0", 8, "invalid UTF-16" },
+		{ "\xff\xfe\x80\xde", 4, "invalid UTF-16" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

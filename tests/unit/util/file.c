@@ -61,7 +61,7 @@ Test(file, a_file_may_be_exactly_as_large_as_the_limit)
 
 	cr_expect_eq(file_read(path, &fits, &err), 0);
 	cr_expect_eq(file_read(path, &small, &err), -1);
-	message = xasprintf("read %s: larger than 4 bytes", path);
+	message = xasprintf("read %s: the file is larger than 4 bytes", path);
 	cr_expect_str_eq(err.message, message);
 	cr_expect_eq(err.kind, ERR_TOO_LARGE);
 }

@@ -219,7 +219,7 @@ Test(option, errors_are_kubectls)
 	expect_error("--wait=maybe", "invalid argument \"maybe\" for \"--wait\" flag: must be true or false");
 	expect_error("--replicas=abc", "invalid argument \"abc\" for \"-r, --replicas\" flag: must be a whole number");
 	expect_error("--replicas=", "invalid argument \"\" for \"-r, --replicas\" flag: must be a whole number");
-	expect_error("-r 10", "invalid argument \"10\" for \"-r, --replicas\" flag: must be from 1 to 9");
+	expect_error("-r 10", "invalid argument \"10\" for \"-r, --replicas\" flag: must be between 1 and 9");
 	expect_error("-o yaml", "invalid argument \"yaml\" for \"-o, --output\" flag: must be none, client or server");
 	expect_error("--dry-run=foo", "Invalid dry-run value (foo).");
 	expect_error("--timeout=zz", "Invalid timeout value. Timeout "

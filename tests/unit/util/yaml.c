@@ -165,7 +165,8 @@ Test(yaml, the_text_that_aliases_repeat_is_bounded)
 	for (int i = 0; i < 98000; i++)
 		buf_adds(&text, "*a,");
 	buf_adds(&text, "]\n");
-	expect_error(buf_text(&text), text.len, ERR_TOO_LARGE, "yaml: line 2: aliases repeat more than 16777216 bytes");
+	expect_error(buf_text(&text), text.len, ERR_TOO_LARGE,
+	             "yaml: line 2: aliases expand to more than 16777216 bytes");
 }
 
 Test(yaml, errors_are_kubectls)
@@ -177,16 +178,16 @@ Test(yaml, errors_are_kubectls)
 		{ "x: 1\na: *b\n", "yaml: line 2: unknown anchor referenced: b" },
 		{ "a: &x [*x]", "yaml: line 1: anchor value contains itself: x" },
 		{ "---\na: &x 1\n---\nb: *x", "yaml: line 4: unknown anchor referenced: x" },
-		{ "a:\n\tb: 2\n",
-		  "yaml: line 2: found character that cannot start any token (there is a tab: indent with spaces)" },
+		{ "a:\n\tb: 2\n", "yaml: line 2: found character that cannot start any token (the line is indented "
+		                  "with a tab: use spaces)" },
 		{ "{[a]: b}", "yaml: line 1: a map key must be a plain value" },
 		{ "~: b", "yaml: line 1: a map key must not be null" },
 		{ "<<: 3", "yaml: line 1: map merge requires map or sequence of maps as the value" },
 		{ "// comment\na: 1\n", "yaml: line 2: mapping values are not allowed in this context" },
 		{ "a: .inf", "yaml: line 1: unsupported value: .inf" },
-		{ "a: !!int x", "yaml: line 1: value does not fit its tag or the tag is not supported: !!int" },
+		{ "a: !!int x", "yaml: line 1: value does not match its tag or the tag is not supported: !!int" },
 		{ "a: !!binary aGk=",
-		  "yaml: line 1: value does not fit its tag or the tag is not supported: !!binary" },
+		  "yaml: line 1: value does not match its tag or the tag is not supported: !!binary" },
 		{ "a: \"\\0\"", "yaml: line 1: a string contains a NUL character" },
 		{ "a: 1\nb: \x01", "yaml: line 2: control characters are not allowed" },
 		{ "a: 1\nb: \xff", "yaml: line 2: invalid leading UTF-8 octet" },
@@ -213,11 +214,11 @@ Test(yaml, depth_is_bounded)
 
 	for (size_t i = 0; i <= YAML_DEPTH_MAX; i++)
 		buf_addc(&deep, '[');
-	expect_error(buf_text(&deep), deep.len, ERR_TOO_LARGE, "yaml: line 1: nested deeper than 100");
+	expect_error(buf_text(&deep), deep.len, ERR_TOO_LARGE, "yaml: line 1: nested deeper than 100 levels");
 	buf_adds(&aliased, "- &a0 [x]\n");
 	for (int i = 1; i < 150; i++)
 		buf_addf(&aliased, "- &a%d [*a%d]\n", i, i - 1);
-	expect_error(buf_text(&aliased), aliased.len, ERR_TOO_LARGE, "yaml: line 99: nested deeper than 100");
+	expect_error(buf_text(&aliased), aliased.len, ERR_TOO_LARGE, "yaml: line 99: nested deeper than 100 levels");
 }
 
 Test(yaml, anchors_and_documents_are_bounded)

@@ -67,7 +67,7 @@ Test(deploy_files, what_is_wrong_is_told_with_its_place)
 		const char *text, *error;
 	} rows[] = {
 		{ "a: [1\n", "yaml: line" },
-		{ "--- 3\n", "document 1: it is not a Kubernetes object" },
+		{ "--- 3\n", "document 1: the document is not a Kubernetes object" },
 		{ "kind: A\n", "document 1: apiVersion is missing" },
 		{ FILE_SET "---\napiVersion: v1\n", "document 2: kind is missing" },
 		{ "apiVersion: v1\nkind: 3\n", "kind is not a string" },

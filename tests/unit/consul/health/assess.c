@@ -394,8 +394,9 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 	} cases[] = {
 		{ ERR_FORBIDDEN, ERR_CAUSE_OTHER, FORBIDDEN_EXEC, "UNKNOWN exec-denied" },
 		{ ERR_UNREACHABLE, ERR_CAUSE_PROXY,
-		  "by tunnel: pod a port 8500: a proxy before the API server blocks exec and port-forward: it answered "
-		  "403; by exec: pod a: a proxy before the API server blocks exec and port-forward: it answered 403",
+		  "by tunnel: pod a port 8500: a proxy in front of the API server blocks exec and port-forward: it "
+		  "responded with 403; by exec: pod a: a proxy in front of the API server blocks exec and "
+		  "port-forward: it responded with 403",
 		  "UNKNOWN proxy-blocks" },
 		{ ERR_FORBIDDEN, ERR_CAUSE_OTHER, FORBIDDEN_TUNNEL, "UNKNOWN portforward-denied" },
 		{ ERR_FORBIDDEN, ERR_CAUSE_OTHER, "by tunnel: " FORBIDDEN_TUNNEL "; by exec: " FORBIDDEN_EXEC,

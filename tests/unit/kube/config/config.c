@@ -186,9 +186,10 @@ Test(config, invalid_content)
 {
 	expect_refused("a: [1\n",
 	               "error: error loading config file \"config\": yaml: line 1: did not find expected ',' or ']'");
-	expect_refused("hello", "error: error loading config file \"config\": it is not a kubeconfig");
-	expect_refused("kind: Pod",
-	               "error: error loading config file \"config\": it is not a kubeconfig, but of kind \"Pod\"");
+	expect_refused("hello", "error: error loading config file \"config\": the file is not a kubeconfig");
+	expect_refused(
+	    "kind: Pod",
+	    "error: error loading config file \"config\": the file is not a kubeconfig: its kind is \"Pod\"");
 	expect_refused("apiVersion: v2",
 	               "error: error loading config file \"config\": apiVersion \"v2\" is not supported");
 	expect_refused("clusters: 3", "error: error loading config file \"config\": clusters is not a list");
@@ -205,7 +206,7 @@ Test(config, invalid_content)
 	    "illegal base64 data at input byte 0");
 	expect_refused(
 	    ONE(SERVER, "client-key-data: AGE="),
-	    "error: error loading config file \"config\": entry 1 of users: user.client-key-data is not PEM");
+	    "error: error loading config file \"config\": entry 1 of users: user.client-key-data is not in PEM format");
 	expect_refused("current-context: [a]",
 	               "error: error loading config file \"config\": current-context is not of the expected type");
 }
@@ -223,7 +224,7 @@ Test(config, missing_entries)
 	inputs.context = "nobody";
 	expect_failure(&inputs, ERR_CONFIG, "error: user \"gone\" was not found for context \"nobody\"");
 	inputs.context = "bare";
-	expect_failure(&inputs, ERR_CONFIG, "error: context \"bare\" names no cluster");
+	expect_failure(&inputs, ERR_CONFIG, "error: context \"bare\" does not specify a cluster");
 	inputs.context = NULL;
 	inputs.cluster = "zz";
 	expect_failure(&inputs, ERR_CONFIG, "error: no server found for cluster \"zz\"");
@@ -564,7 +565,7 @@ Test(config, namespaces)
 	cr_expect_str_eq(config.server, "https://10.0.0.1:6443");
 	kube_config_release(&config);
 	inputs.namespace_name = "a/b";
-	expect_failure(&inputs, ERR_USAGE, "error: \"a/b\" is not a valid name of a namespace");
+	expect_failure(&inputs, ERR_USAGE, "error: \"a/b\" is not a valid namespace name");
 	write_file("config", "current-context: a\nclusters: [{name: c, cluster: {server: 'https://h'}}]\n"
 	                     "contexts: [{name: a, context: {cluster: c, namespace: from-context}}]\n");
 	inputs.namespace_name = NULL;

@@ -107,9 +107,10 @@ Test(lease, a_holder_who_renews_is_alive)
 	scene.store.renew_after = 2;
 	cr_assert_eq(lease_scene_take(&scene), -1);
 	lease_scene_expect_err(&scene, ERR_REFUSED,
-	                       "another user is changing this: lease \"one\" is held by bob, since "
+	                       "another user is making a change: lease \"one\" is held by bob, since "
 	                       "2024-05-01T10:00:00Z");
-	cr_expect_str_eq(scene.connected.err.hint, "wait until that is done; see: kubectl get lease one -n ns -o yaml");
+	cr_expect_str_eq(scene.connected.err.hint,
+	                 "wait until that change has finished; see: kubectl get lease one -n ns -o yaml");
 	cr_expect_eq(lease_scene_writes(&scene), 0);
 }
 
@@ -203,7 +204,7 @@ static void take_in_vain(const char *message)
 Test(lease, waiting_ends_at_the_deadline)
 {
 	lease_scene_put(&scene, "bob", 3600, "2024-05-01T10:00:00.000000Z");
-	take_in_vain("cannot take lease \"one\" in time: it may still be held by bob, since "
+	take_in_vain("timed out waiting for lease \"one\": it may still be held by bob, since "
 	             "2024-05-01T10:00:00Z");
 }
 
@@ -212,7 +213,7 @@ Test(lease, temporary_errors_are_retried)
 	size_t tried;
 
 	lease_scene_refuse(&scene, "POST", 503, "busy");
-	take_in_vain("cannot take lease \"one\" in time: the server is currently unable to handle the request "
+	take_in_vain("timed out waiting for lease \"one\": the server is currently unable to handle the request "
 	             "(\"busy\")");
 	tried = apiserver_count(scene.connected.server, "POST", LIST_PATH);
 	scene.store.refuse_times = 1;

@@ -162,8 +162,8 @@ Test(objects, a_pod_on_a_lost_node)
 Test(objects, pod_errors_name_pod_and_path)
 {
 	static const char *const rows[][2] = {
-		{ "[]", "pod \"\": not a Pod: not a JSON object" },
-		{ "{\"kind\":\"Node\"}", "pod \"\": not a Pod but a Node" },
+		{ "[]", "pod \"\": expected a Pod, but the value is not a JSON object" },
+		{ "{\"kind\":\"Node\"}", "pod \"\": expected a Pod, but got a Node" },
 		{ "{}", "pod \"\": metadata.name is missing" },
 		{ "{\"metadata\":{\"name\":\"p\",\"uid\":3}}", "pod \"p\": metadata.uid is not of the expected type" },
 		{ "{\"metadata\":{\"name\":\"p\",\"creationTimestamp\":\"today\"}}",
@@ -305,7 +305,7 @@ Test(objects, statefulset_errors)
 		{ "{\"metadata\":{\"name\":\"s\"},\"spec\":{\"selector\":{\"matchLabels\":[]}}}",
 		  "statefulset \"s\": spec.selector.matchLabels is not an object" },
 		{ "{\"kind\":\"Deployment\",\"metadata\":{\"name\":\"s\"}}",
-		  "statefulset \"s\": not a StatefulSet but a Deployment" },
+		  "statefulset \"s\": expected a StatefulSet, but got a Deployment" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {

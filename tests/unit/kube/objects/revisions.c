@@ -191,7 +191,7 @@ Test(revisions, an_outdated_status_is_an_error)
 {
 	start(page(NULL, usual_items()), NULL);
 	expect_failure(&(struct status){ "consul-a", "consul-a", 3, 3, 3, 6 }, ERR_UNAVAILABLE,
-	               "Kubernetes has not processed the last change of statefulset \"consul\"");
+	               "Kubernetes has not yet processed the last change to statefulset \"consul\"");
 	cr_expect_not_null(connected.err.hint);
 	cr_expect_eq(apiserver_request_total(connected.server), 0);
 }
@@ -218,9 +218,9 @@ Test(revisions, all_pages_are_read_by_the_labels_of_the_set)
 Test(revisions, an_endless_list_is_an_error)
 {
 	start(page("more", cJSON_CreateArray()), page("more", cJSON_CreateArray()));
-	expect_failure(&(struct status){ "consul-a", "consul-a", 3, 3, 3, 0 }, ERR_UNAVAILABLE,
-	               "cannot list controllerrevisions of statefulset \"consul\": there are more than 5000 with these "
-	               "labels");
+	expect_failure(
+	    &(struct status){ "consul-a", "consul-a", 3, 3, 3, 0 }, ERR_UNAVAILABLE,
+	    "cannot list controllerrevisions of statefulset \"consul\": more than 5000 revisions match its labels");
 	cr_expect_eq(apiserver_count(connected.server, "GET", PATH), KUBE_REVISIONS_PAGES);
 }
 
@@ -237,5 +237,5 @@ Test(revisions, a_missing_permission_is_named)
 	err_release(&connected.err);
 	routes[1].answer.status = 200;
 	expect_failure(&(struct status){ "consul-a", "consul-a", 3, 3, 3, 0 }, ERR_PROTOCOL,
-	               "cannot list controllerrevisions of statefulset \"consul\": the answer is not a list");
+	               "cannot list controllerrevisions of statefulset \"consul\": the response is not a list");
 }

@@ -231,9 +231,9 @@ Test(client, an_answer_that_is_not_json_is_shown_on_one_line)
 {
 	struct kube_call login = { .path = "/login" }, half = { .path = "/half" };
 
-	expect_failure(client, &login, ERR_PROTOCOL, "the answer is not JSON: <html> <body>Log in");
+	expect_failure(client, &login, ERR_PROTOCOL, "the response is not JSON: <html> <body>Log in");
 	cr_expect(strstr(login.err.hint, "login page"));
-	expect_failure(client, &half, ERR_PROTOCOL, "the answer is not JSON: {\"kind\":");
+	expect_failure(client, &half, ERR_PROTOCOL, "the response is not JSON: {\"kind\":");
 	kube_call_release(&login);
 	kube_call_release(&half);
 }
@@ -350,7 +350,7 @@ Test(client, a_deadline_names_method_and_path)
 		calls[2] = (struct kube_call){ .path = "/pods" };
 		perform_until(client, calls, 3, clock_monotonic_ms() + ms);
 		if (calls[2].json && !calls[0].err.hint &&
-		    str_starts_with(calls[0].err.message, "GET /silent: no answer within "))
+		    str_starts_with(calls[0].err.message, "GET /silent: no response within "))
 			break;
 		for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
 			kube_call_release(&calls[i]);
@@ -380,7 +380,7 @@ Test(client, an_earlier_deadline_ends_the_call)
 
 	cr_assert_eq(kube_client_try(client, &call, 0, &err), 0);
 	cr_expect_eq(call.err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(call.err.message, "GET /silent: no time left for an answer");
+	cr_expect_str_eq(call.err.message, "GET /silent: no time left to wait for a response");
 	kube_call_release(&call);
 }
 

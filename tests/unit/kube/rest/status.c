@@ -96,9 +96,9 @@ Test(status, bodies_that_are_not_a_status)
 	       "again later "
 	       "(\"Too many requests, please try again later.\")");
 	expect(403, "", ERR_FORBIDDEN, "Error from server (Forbidden): the server refused the request");
-	expect(302, "", ERR_PROTOCOL, "Error from server: the server answered with HTTP status 302");
-	expect(418, "tea", ERR_FAILED, "Error from server: the server answered with HTTP status 418 (\"tea\")");
-	expect(0, "", ERR_PROTOCOL, "Error from server: the server answered with HTTP status 0");
+	expect(302, "", ERR_PROTOCOL, "Error from server: the server responded with HTTP status 302");
+	expect(418, "tea", ERR_FAILED, "Error from server: the server responded with HTTP status 418 (\"tea\")");
+	expect(0, "", ERR_PROTOCOL, "Error from server: the server responded with HTTP status 0");
 	expect(
 	    404, "{\"kind\":\"Pod\"}", ERR_NOT_FOUND,
 	    "Error from server (NotFound): the server could not find the requested resource (\"{\"kind\":\"Pod\"}\")");
@@ -194,10 +194,10 @@ Test(status, an_upgrade_that_a_proxy_refuses_is_no_missing_permission)
 		long status;
 		const char *body, *words; /* NULL: it is not a proxy's */
 	} rows[] = {
-		{ 403, "<html><title>Access denied</title>", "it answered 403 (\"Access denied\")" },
-		{ 403, "Forbidden\n", "it answered 403 (\"Forbidden\")" },
-		{ 403, "", "it answered 403" },
-		{ 502, "<html><h1>Bad Gateway</h1></html>", "it answered 502 (\"Bad Gateway\")" },
+		{ 403, "<html><title>Access denied</title>", "it responded with 403 (\"Access denied\")" },
+		{ 403, "Forbidden\n", "it responded with 403 (\"Forbidden\")" },
+		{ 403, "", "it responded with 403" },
+		{ 502, "<html><h1>Bad Gateway</h1></html>", "it responded with 502 (\"Bad Gateway\")" },
 		{ 400, "{\"kind\":\"Status\",\"message\":\"Upgrade request required\"}",
 		  "it drops the upgrade headers" },
 		{ 403, "{\"kind\":\"Status\",\"message\":\"pods \\\"consul-0\\\" is forbidden: no\"}", NULL },
@@ -223,7 +223,7 @@ Test(status, an_upgrade_that_a_proxy_refuses_is_no_missing_permission)
 Test(status, other_hints)
 {
 	expect_hint(401, "",
-	            "the server does not accept the credentials in the kubeconfig (expired?): log in again; see: "
+	            "the server rejected the credentials in the kubeconfig, which may have expired: log in again; see: "
 	            "kubectl config view --minify");
 	expect_hint(429, "{\"kind\":\"Status\",\"details\":{\"retryAfterSeconds\":5}}", "try again in 5 s");
 	expect_hint(500, "{\"kind\":\"Status\",\"details\":{\"retryAfterSeconds\":\"5\"}}", NULL);

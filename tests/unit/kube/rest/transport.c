@@ -115,7 +115,7 @@ Test(transport, an_invalid_url_is_an_error)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(servers); i++)
-		expect_refused(servers[i], "is not a URL");
+		expect_refused(servers[i], "is not a valid Kubernetes API server URL");
 }
 
 Test(transport, another_server_name_is_in_the_url_only)
@@ -235,10 +235,10 @@ Test(transport, a_token_is_sent_over_https_only)
 	cr_expect_str_eq(header(list, "Authorization"), "Bearer s3cret");
 	kube_transport_headers_free(list);
 	kube_transport_free(transport);
-	expect_refused("http://127.0.0.1:8001", "credentials are not sent over plain http");
+	expect_refused("http://127.0.0.1:8001", "refusing to send credentials over plain HTTP");
 	free_secret(TAKE(config.token));
 	config.token_file = xstrdup("/nowhere");
-	expect_refused("http://127.0.0.1:8001", "credentials are not sent over plain http");
+	expect_refused("http://127.0.0.1:8001", "refusing to send credentials over plain HTTP");
 }
 
 static void write_file(const char *path, const char *text)

@@ -84,7 +84,7 @@ Test(transport_plugin, one_run_for_all_waiting_calls)
 /* The deadline may be over before the plugin has begun. */
 Test(transport_plugin, the_wait_counts_from_its_start)
 {
-	static const char words[] = "getting credentials: exec: executable sh has not ended within ";
+	static const char words[] = "getting credentials: exec: executable sh did not finish within ";
 	int64_t begun_ms = clock_monotonic_ms();
 	struct waiter waiter;
 

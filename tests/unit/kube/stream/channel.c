@@ -97,7 +97,7 @@ Test(channel, a_command_that_did_not_run)
 	    ERR_FAILED, "could not be run: error executing command in container: exec: \"nope\"");
 	expect_status_failure("{\"status\":\"Failure\",\"message\":\"a\\u001b[2Jb\\n\"}", ERR_FAILED, "a^[[2Jb\\n");
 	expect_status_failure("{\"status\":\"Failure\",\"reason\":\"Gone\"}", ERR_FAILED, "Gone");
-	expect_status_failure("{\"status\":\"Failure\"}", ERR_PROTOCOL, "gives no reason");
+	expect_status_failure("{\"status\":\"Failure\"}", ERR_PROTOCOL, "reported no reason");
 }
 
 Test(channel, refuses_garbage)
@@ -105,8 +105,8 @@ Test(channel, refuses_garbage)
 	expect_failure("\x00x", 2, ERR_PROTOCOL, "channel 0");
 	expect_failure("\x04x", 2, ERR_PROTOCOL, "channel 4");
 	expect_failure("\xfe", 1, ERR_PROTOCOL, "channel 254");
-	expect_status_failure("command terminated", ERR_INVALID, "outcome cannot be read");
-	expect_status_failure("{\"status\":\"Success\"", ERR_INVALID, "outcome cannot be read");
+	expect_status_failure("command terminated", ERR_INVALID, "cannot parse the command's exit status");
+	expect_status_failure("{\"status\":\"Success\"", ERR_INVALID, "cannot parse the command's exit status");
 	expect_status_failure("[]", ERR_PROTOCOL, "neither");
 	expect_status_failure("{\"status\":1}", ERR_PROTOCOL, "neither");
 	expect_status_failure("{\"status\":\"Failure\",\"reason\":\"NonZeroExitCode\"}", ERR_PROTOCOL, "no exit code");
@@ -129,5 +129,5 @@ Test(channel, limits_the_exit_status)
 	buf_addc(&message, '\x03');
 	for (size_t i = 0; i < 70000; i++)
 		buf_addc(&message, ' ');
-	expect_failure(message.data, message.len, ERR_TOO_LARGE, "more than");
+	expect_failure(message.data, message.len, ERR_TOO_LARGE, "larger than");
 }

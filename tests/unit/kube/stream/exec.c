@@ -234,7 +234,7 @@ Test(exec, an_end_without_exit_status_is_an_error)
 		{ "close", ERR_PROTOCOL, "without the command" },
 		{ "drop", ERR_PROTOCOL, "cut off" },
 		{ "reset", ERR_UNREACHABLE, "" },
-		{ "no-status", ERR_INVALID, "outcome cannot be read" },
+		{ "no-status", ERR_INVALID, "cannot parse the command's exit status" },
 		{ "garbage", ERR_PROTOCOL, "" },
 		{ "huge-frame", ERR_TOO_LARGE, "more than 1048576 bytes" },
 		{ "other", ERR_PROTOCOL, "subprotocol is v3.channel.k8s.io instead of v4" },
@@ -265,7 +265,7 @@ Test(exec, deadlines_keep_the_output)
 			prepare(&command, "consul-0", whats[i]);
 			ms = patience_more(ms);
 		}
-		expect_error(&command, ERR_TIMEOUT, "timed out waiting for the command to end");
+		expect_error(&command, ERR_TIMEOUT, "timed out waiting for the command to finish");
 		cr_assert_str_eq(buf_text(&command.exec.output), "out");
 		kube_exec_release(&command.exec);
 	}
@@ -364,12 +364,12 @@ Test(exec_refused, by_faults, .timeout = SUITE_SECONDS)
 		enum err_kind kind;
 		const char *part;
 	} rows[] = {
-		{ { .fault = FAULT_CLOSE }, ERR_PROTOCOL, "without an answer" },
-		{ { .fault = FAULT_CLOSE, .fault_bytes = 20 }, ERR_PROTOCOL, "in the middle of its answer" },
+		{ { .fault = FAULT_CLOSE }, ERR_PROTOCOL, "without a response" },
+		{ { .fault = FAULT_CLOSE, .fault_bytes = 20 }, ERR_PROTOCOL, "in the middle of its response" },
 		{ { .fault = FAULT_GARBAGE }, ERR_PROTOCOL, "not HTTP" },
-		{ { .fault = FAULT_HUGE_LINE, .fault_bytes = 100000 }, ERR_TOO_LARGE, "more than" },
-		{ { .status = 200, .body = "{}" }, ERR_UNREACHABLE, "a proxy before the API server" },
-		{ { .status = 302, .headers = "Location: /elsewhere\r\n" }, ERR_UNREACHABLE, "it answered 302" },
+		{ { .fault = FAULT_HUGE_LINE, .fault_bytes = 100000 }, ERR_TOO_LARGE, "larger than" },
+		{ { .status = 200, .body = "{}" }, ERR_UNREACHABLE, "a proxy in front of the API server" },
+		{ { .status = 302, .headers = "Location: /elsewhere\r\n" }, ERR_UNREACHABLE, "it responded with 302" },
 		{ { .status = 502, .content_type = "text/html", .body = "<html><h1>Bad Gateway" },
 		  ERR_UNAVAILABLE,
 		  "" },

@@ -169,9 +169,10 @@ Test(upgrade, refuses_the_answer_to_another_request)
 		const char *text;
 		const char *part;
 	} rows[] = {
-		{ SWITCH "Connection: Upgrade\r\nSec-WebSocket-Accept: " RFC_ACCEPT "\r\n\r\n", "another protocol" },
-		{ SWITCH "Upgrade: SPDY/3.1\r\nConnection: Upgrade\r\n\r\n", "another protocol" },
-		{ SWITCH "Upgrade: websocket\r\nConnection: close\r\n\r\n", "another protocol" },
+		{ SWITCH "Connection: Upgrade\r\nSec-WebSocket-Accept: " RFC_ACCEPT "\r\n\r\n",
+		  "a protocol other than WebSocket" },
+		{ SWITCH "Upgrade: SPDY/3.1\r\nConnection: Upgrade\r\n\r\n", "a protocol other than WebSocket" },
+		{ SWITCH "Upgrade: websocket\r\nConnection: close\r\n\r\n", "a protocol other than WebSocket" },
 		{ SWITCH "Upgrade: websocket\r\nConnection: Upgrade\r\n\r\n", "Sec-WebSocket-Accept" },
 		{ SWITCH "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: AAAA\r\n\r\n",
 		  "Sec-WebSocket-Accept" },
@@ -264,7 +265,7 @@ Test(upgrade, refuses_garbage)
 		{ "HTTP/1.1 404 X\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", "Content-Length" },
 		{ "HTTP/1.1 404 X\r\nContent-Length: 99999999999999999999\r\n\r\n", "Content-Length" },
 		{ "HTTP/1.1 404 X\r\nA: b\r\n", "middle" },
-		{ "", "without an answer" },
+		{ "", "without a response" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
@@ -285,9 +286,9 @@ Test(upgrade, bounds_the_head)
 		buf_adds(&lines, "A: b\r\n");
 	while (again.len <= HANDSHAKE_HEAD_MAX)
 		buf_adds(&again, "HTTP/1.1 100 Continue\r\nSec-WebSocket-Protocol: a\r\n\r\n");
-	expect_failure(line.data, line.len, false, ERR_TOO_LARGE, "more than");
-	expect_failure(lines.data, lines.len, false, ERR_TOO_LARGE, "more than");
-	expect_failure(again.data, again.len, false, ERR_TOO_LARGE, "more than");
+	expect_failure(line.data, line.len, false, ERR_TOO_LARGE, "larger than");
+	expect_failure(lines.data, lines.len, false, ERR_TOO_LARGE, "larger than");
+	expect_failure(again.data, again.len, false, ERR_TOO_LARGE, "larger than");
 }
 
 Test(upgrade, errors_are_printable)

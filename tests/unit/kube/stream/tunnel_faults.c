@@ -110,11 +110,11 @@ Test(tunnel_faults, bad_answers)
 		enum err_kind kind;
 		const char *part;
 	} rows[] = {
-		{ "/v1/nothing", SHORT_MS, ERR_TIMEOUT, "timed out waiting for the answer to /v1/nothing" },
-		{ "/v1/half", SHORT_MS, ERR_TIMEOUT, "timed out waiting for the answer to /v1/half" },
+		{ "/v1/nothing", SHORT_MS, ERR_TIMEOUT, "timed out waiting for the response to /v1/nothing" },
+		{ "/v1/half", SHORT_MS, ERR_TIMEOUT, "timed out waiting for the response to /v1/half" },
 		{ "/v1/garbage", LONG_MS, ERR_PROTOCOL, "not HTTP" },
-		{ "/v1/too-long", LONG_MS, ERR_TOO_LARGE, "the answer to /v1/too-long has more than" },
-		{ "/v1/headers", LONG_MS, ERR_TOO_LARGE, "the answer to /v1/headers has more than" },
+		{ "/v1/too-long", LONG_MS, ERR_TOO_LARGE, "the response to /v1/too-long is larger than" },
+		{ "/v1/headers", LONG_MS, ERR_TOO_LARGE, "the response to /v1/headers is larger than" },
 	};
 	struct kube_tunnel *tunnel = asked_open(&world, "consul-0", 8500);
 
@@ -162,11 +162,11 @@ Test(tunnel_faults, bad_ports)
 	} rows[] = {
 		{ 1, LONG_MS, ERR_UNREACHABLE, "pod consul-0 port 1: no such ^[[2Jthing" },
 		{ 2, LONG_MS, ERR_UNREACHABLE, "pod consul-0 port 2: it broke" },
-		{ 3, SHORT_MS, ERR_TIMEOUT, "port 3: timed out waiting for the answer to /v1/agent/self" },
+		{ 3, SHORT_MS, ERR_TIMEOUT, "port 3: timed out waiting for the response to /v1/agent/self" },
 		{ 4, SHORT_MS, ERR_TIMEOUT, "port 4: timed out waiting for" },
-		{ 5, LONG_MS, ERR_PROTOCOL, "port 5: the answer is not HTTP" },
+		{ 5, LONG_MS, ERR_PROTOCOL, "port 5: the response is not HTTP" },
 		{ 6, SHORT_MS, ERR_TIMEOUT, "port 6: timed out" },
-		{ 7, LONG_MS, ERR_UNREACHABLE, "port 7: the connection ended before the answer" },
+		{ 7, LONG_MS, ERR_UNREACHABLE, "port 7: the connection ended before the response" },
 		{ 8, LONG_MS, ERR_PROTOCOL, "port 8: the connection was cut off" },
 	};
 
