@@ -181,8 +181,8 @@ Test(client, the_output_starts_with_the_address_the_secret_and_the_rights)
 	                                               "secret/consul-app-web created in namespace shop\n"
 	                                               "ACL token created\n"),
 	          "%s", result.error_output);
-	cr_expect(strstr(result.error_output, "The token may") < strstr(result.error_output, "is suitable for"));
-	cli_assert_says(&result, "The token may");
+	cr_expect(strstr(result.error_output, "The token can") < strstr(result.error_output, "is suitable for"));
+	cli_assert_says(&result, "The token can");
 	cr_expect(str_starts_with(result.output, "# Add this to a pod spec"), "%s", result.output);
 	run_result_release(&result);
 	end(&scene);

@@ -168,7 +168,7 @@ Test(schedule, remembers_the_limit_of_holds)
 {
 	run(RUN_ARGV(SCHEDULE), 0, "created");
 	cr_expect_eq(live().max_holds, SCHEDULE_MAX_HOLDS);
-	run(RUN_ARGV(SCHEDULE, "--max-holds", "2"), 0, "hold snapshots for at most 2 losses");
+	run(RUN_ARGV(SCHEDULE, "--max-holds", "2"), 0, "hold snapshots for at most 2 data losses");
 	run(RUN_ARGV(SCHEDULE, "--max-holds", "0"), 0, "holds are disabled");
 	run(RUN_ARGV(SCHEDULE, "--keep", "9"), 0, "configured");
 	run(RUN_ARGV(SCHEDULE, "--max-holds", "-1"), 1, "--max-holds");
@@ -185,6 +185,6 @@ Test(schedule, tells_how_to_update_the_scripts_of_an_earlier_release)
 	    json_at(json_get(kept.objects, CRON_JOB), SCHEDULE_TEMPLATE), SNAPSHOT_POD_CONTAINER);
 	json_set(container, "env", cJSON_Parse("[{\"name\":\"KEEP\",\"value\":\"3\"},{\"name\":\"RELEASED\"}]"));
 	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "run the scripts of an earlier release");
-	run(RUN_ARGV(SCHEDULE), 0, "hold snapshots for at most 4 losses");
+	run(RUN_ARGV(SCHEDULE), 0, "hold snapshots for at most 4 data losses");
 	cr_expect(live().max_holds == SCHEDULE_MAX_HOLDS && live().keep == 3);
 }

@@ -56,7 +56,7 @@ is_small '1,000 keys'
 check 'with all values and flags' test "$(sum_of app/)" = "$before"
 check 'a newer write elsewhere has stayed' test "$(api 'kv/data/0/0?raw')" = newer
 restore --key-prefix /app/
-expect 'a second run has no work, and does not ask' 0 '0 to write, 1000 the same'
+expect 'a second run has no work, and does not ask' 0 '0 to write, 1000 unchanged'
 
 put kv/app/1 spoiled && put kv/app/2 spoiled && put kv/app/largest spoiled && put kv/app/added newer
 api 'kv/app/3?raw' | put 'kv/app/3?flags=99999' @-
