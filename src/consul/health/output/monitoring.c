@@ -354,7 +354,7 @@ static void authority_samples(const struct metrics *metrics, const struct family
 static const struct family families[] = {
 	{ "kubectl_consul_verdict", "gauge", NULL, "1 for the current verdict of health, 0 for the other verdicts.",
 	  .samples = verdict_samples },
-	{ "kubectl_consul_finding", "gauge", NULL, "The findings of health, by code. Run kubectl consul explain for details.",
+	{ "kubectl_consul_finding", "gauge", NULL, "The findings of health, by code. For details, pass a code to the explain command.",
 	  .samples = finding_samples },
 	{ "kubectl_consul_taken_timestamp_seconds", "gauge", "seconds", "When the cluster was checked.",
 	  .cluster_value = TAKEN_AT },

@@ -144,9 +144,10 @@ Test(assess_lost, a_voter_with_a_new_volume_cannot_return)
 			sample_add_claim(&snapshot, i == 1 ? "data-consul-1" : "data-consul-2", is_new ? 50 : 5000);
 		}
 		if (is_new)
-			expect_lost(&snapshot,
-			            "consul-1 and consul-2 are new, and do not have the data of the lost voters",
-			            "kubectl consul recover -n ns");
+			expect_lost(
+			    &snapshot,
+			    "the volumes of consul-1 and consul-2 are new, and do not have the data of the lost voters",
+			    "kubectl consul recover -n ns");
 		else
 			expect_lost(&snapshot,
 			            "their pods are not running or not responding; the cluster recovers by itself when "

@@ -267,7 +267,7 @@ Test(remedy, a_voter_without_contact_to_the_leader_is_dead)
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(assessment.summary, "2/3 voters \xc2\xb7 leader consul-0 \xc2\xb7 tolerates no failure");
 	cr_expect_str_eq(sample_finding(&assessment, "no-leader-known")->cause,
-	                 "it and consul-0 cannot reach each other on port 8300 (network)");
+	                 "it and consul-0 cannot reach each other on port 8300");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED no-leader-known(consul-1)");
 }
