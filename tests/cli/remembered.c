@@ -354,7 +354,7 @@ Test(remembered, data_without_a_record_needs_its_options)
 	add_claims(&kept, 5);
 	json_set(kept.objects, SET, NULL);
 	json_set(kept.objects, RECORD, NULL);
-	expect_run(&kept, "deploy", REFUSED, "at least: --image IMAGE also --mesh");
+	expect_run(&kept, "deploy", REFUSED, "at least: --image IMAGE also specify --mesh");
 	expect_run(&kept, "deploy --image 1.14.11 --skip-preflight", 1, "the service mesh, if the cluster had it");
 	cr_expect_null(json_get(kept.objects, SET));
 	cr_expect(has(&kept, "--image 1.14.11", ACLS_DENY));

@@ -171,7 +171,7 @@ Test(stages, the_command_to_resume_repeats_the_values_of_the_options)
 	apiserver_add(cluster_api(cluster), routes, NULL, NULL);
 	kept_expect(
 	    kubeconfig, RUN_ARGV("deploy", "--tls=false", "--metrics", "--acl-default-policy=allow", "--yes"), NULL, 1,
-	    "from here: kubectl consul deploy --tls=false --metrics --acl-default-policy allow --yes -n consul");
+	    "to resume: kubectl consul deploy --tls=false --metrics --acl-default-policy allow --yes -n consul");
 }
 
 Test(stages, a_dry_run_with_acls_shows_the_steps_of_its_only_rollout)

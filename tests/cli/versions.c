@@ -169,7 +169,7 @@ Test(versions, what_is_allowed_and_what_is_forced)
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--force", "--dry-run" },
 		  0,
-		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step (--force",
+		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step (deploying anyway because of --force",
 		    "statefulset.apps/consul configured (dry run)" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "latest", "--dry-run" },
@@ -465,7 +465,7 @@ Test(versions, the_command_to_go_on_has_the_file_and_the_options_beside_it)
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
 	cli_assert_says(&result,
-	                "from here: kubectl consul deploy --values '-' --image 1.14.11 --via-versions -n consul");
+	                "to resume: kubectl consul deploy --values '-' --image 1.14.11 --via-versions -n consul");
 	run_result_release(&result);
 	walk_end(&walk);
 }

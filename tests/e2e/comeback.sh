@@ -54,7 +54,7 @@ plugin restart -n "$namespace" --dry-run
 expect 'and its dry run' 4 'would not start again'
 values large 'resources: {limits: {cpu: 1, memory: 3Gi}}'
 plugin deploy -n "$namespace" --values "$scratch/large.yaml" --yes
-expect 'limits that fit the quota only twice are refused' 4 'resourcequota/team has no room'
+expect 'limits that fit the quota only twice are refused' 4 'resourcequota/team has no capacity'
 values small 'resources: {limits: {cpu: 1, memory: 1Gi}}'
 plugin deploy -n "$namespace" --values "$scratch/small.yaml" --dry-run
 expect 'limits that fit are the way out' 0 'replace consul-'
