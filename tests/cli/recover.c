@@ -267,7 +267,7 @@ Test(recover, a_server_that_is_listed_as_leaving_at_the_very_end_joins_again)
 	play_end(&plain);
 
 	run(&late, RUN_ARGV("recover", "--yes"), 0);
-	cli_assert_says(&late.result, "consul-2 joins again");
+	cli_assert_says(&late.result, "consul-2 rejoins");
 	cli_assert_says(&late.result, "HEALTHY consul/consul 3/3 voters");
 	play_end(&late);
 }

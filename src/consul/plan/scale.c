@@ -183,7 +183,7 @@ static bool prepares_claims(struct planner *planner, int64_t ordinal, const char
 		return true;
 	for (size_t i = 0; (claim = plan_claim(planner->state, ordinal, i)); i++) {
 		if (claim->deleting)
-			return plan_wait(planner, NULL, "claim %s: being deleted", claim->name);
+			return plan_wait(planner, NULL, "PVC %s: being deleted", claim->name);
 		if (planner->goal->delete_claims)
 			return delete_claim(planner, claim, server);
 	}

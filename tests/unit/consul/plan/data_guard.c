@@ -59,7 +59,8 @@ Test(data_guard, single_server_whose_claim_is_being_deleted_is_not_replaced)
 	sample_init(&snapshot, 1);
 	sample_new_template(&snapshot);
 	sample_add_claim(&snapshot, "data-consul-0", 60)->deleting = true;
-	plan_expect(&snapshot, ROLLOUT, "refuse -: consul-0 would lose its data: PVC data-consul-0 is being deleted *");
+	plan_expect(&snapshot, ROLLOUT,
+	            "refuse -: consul-0 would lose its data: PVC data-consul-0 is being deleted, *");
 }
 
 Test(data_guard, server_without_data_has_nothing_to_lose)

@@ -149,8 +149,8 @@ Test(plan, a_server_of_another_cluster_stops_everything_for_good)
 	set_peers(&snapshot, 2, "10.0.0.77");
 	expect_both(&snapshot,
 	            "refuse consul-2: consul-2 belongs to another cluster: it has no Raft peer in common with consul-0 "
-	            "(no change without a leader that all servers agree on); if you do not need its data, delete its "
-	            "claim after this command: kubectl scale statefulset consul -n ns --replicas=2");
+	            "(no change without a leader that all servers agree on); if you do not need its data, run this "
+	            "command and then delete its PVC: kubectl scale statefulset consul -n ns --replicas=2");
 	sample_init_from(&snapshot, 5, 4);
 	set_peers(&snapshot, 3, "10.0.0.77");
 	expect_both(&snapshot, "refuse consul-8: *--replicas=3");

@@ -76,7 +76,7 @@ Test(plan_silence, a_voter_that_knows_no_token_yet_is_waited_for)
 	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
 	plan_check(&snapshot, REAP, "refuse -: 1 of 3 voters *: ACL not found (*) (may pass)" ASK_FIRST);
 	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: Permission denied");
-	expect_both(&snapshot, "refuse -: 1 of 3 voters *Permission denied (* counts as dead)" ASK_FIRST);
+	expect_both(&snapshot, "refuse -: 1 of 3 voters *Permission denied (* is treated as dead)" ASK_FIRST);
 }
 
 Test(plan_silence, a_quorum_that_may_not_be_asked_is_not_lost)

@@ -42,7 +42,7 @@ Test(volume_contents, no_server_stops_for_a_claim_that_is_held)
 Test(volume_contents, a_claim_with_an_old_gossip_key_is_refused_before_the_first_step)
 {
 	sample_add_claim(&state, "data-consul-4", 100)->has_old_key = true;
-	plan_check(&state, SCALE(5, .force = true), "refuse -: consul-4 could not join*--delete-claims*");
+	plan_check(&state, SCALE(5, .force = true), "refuse -: consul-4 would be unable to join*--delete-claims*");
 	plan_check(&state, SCALE(4, .force = true), "step replicas 4*");
 	plan_check(&state, SCALE(5, .delete_claims = true), "step replicas 4*");
 }
