@@ -52,6 +52,7 @@ struct option {
 	size_t size;               /* The member's size, which is checked against the kind. */
 	const char *value_name;    /* A name such as "FILE" for the man page and completion. NULL uses a default. */
 	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
+	const char *shown_default; /* The default in the help, if the command applies it itself, or OPTION_VARIES. */
 	const char *bare_text;     /* The value for a bare --name. If NULL, a value is required (except for flags). */
 	/*
 	 * `choices` is NULL-terminated. It lists the values of an OPTION_CHOICE, or optional suggestions for an
@@ -70,6 +71,9 @@ struct option {
 
 /* Use this macro in a table row to specify the struct member that receives the value. */
 #define OPTION_AT(type_, member_) .offset = offsetof(type_, member_), .size = sizeof(((type_ *)0)->member_)
+
+/* Use this value as shown_default if the option has no default, or if its default depends on the cluster. */
+#define OPTION_VARIES ""
 
 /* Defines a table row, as in OPTION(struct x, member, OPTION_STRING, "name", .help = "…"). */
 #define OPTION(type_, member_, kind_, name_, ...)                                                                      \

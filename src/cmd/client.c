@@ -14,11 +14,11 @@ static const struct option agent_option_table[] = {
 	CLIENT_OPTION(
 	    authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
 	    .help = "Unencrypted private key (PEM) of your own CA. The key is used for signing and is not stored."),
-	CLIENT_OPTION(keeps_registrations, OPTION_FLAG, "keep-registrations",
+	CLIENT_OPTION(keeps_registrations, OPTION_FLAG, "keep-registrations", .shown_default = OPTION_VARIES,
 	              .help = "Store registered services and checks in a hostPath volume, so that they survive a "
 	                      "rollout of the agents. By default, new agents get the volume if the namespace allows "
 	                      "it, and existing agents keep their current setting."),
-	CLIENT_OPTION(has_host_port, OPTION_FLAG, "host-port",
+	CLIENT_OPTION(has_host_port, OPTION_FLAG, "host-port", .shown_default = OPTION_VARIES,
 	              .help = "Also serve the HTTP API on port 8500 of each node, without TLS, for applications that "
 	                      "connect to HOST_IP:8500, such as Vault. By default, existing agents keep their current "
 	                      "setting. To close the port, pass --host-port=false."),

@@ -46,7 +46,7 @@ struct failover_options {
 static const struct option failover_option_table[] = {
 	OPTION(struct failover_options, pod, OPTION_STRING, "pod", .value_name = "POD", .complete = COMPLETE_SERVER,
 	       .help = "Crash the server in this pod."),
-	OPTION(struct failover_options, leader, OPTION_FLAG, "leader",
+	OPTION(struct failover_options, leader, OPTION_FLAG, "leader", .shown_default = OPTION_VARIES,
 	       .help = "Crash the leader. This is the default."),
 	OPTION(struct failover_options, rounds, OPTION_INT, "rounds", .min = 1, .max = ROUNDS_MAX, .value_name = "N",
 	       .default_text = "1",

@@ -31,8 +31,8 @@ static const struct option scale_option_table[] = {
 	       .help = "Allow an even number of servers, or fewer than 3. Also allow new servers to reuse data older "
 	               "than 7 days, which Consul rejects by default. All other safety rules still apply."),
 	CHANGE_OPTION_SKIP_PREFLIGHT(struct scale_options, skip_preflight),
-	OPTION(struct scale_options, replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX,
-	       .value_name = "N", .complete = COMPLETE_SIZE,
+	OPTION(struct scale_options, replicas, OPTION_INT, "replicas", .shown_default = OPTION_VARIES, .min = 1,
+	       .max = MANIFEST_REPLICAS_MAX, .value_name = "N", .complete = COMPLETE_SIZE,
 	       .help = "Number of servers. An alternative to the argument N, as in `kubectl scale`."),
 	{ 0 },
 };

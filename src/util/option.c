@@ -354,11 +354,17 @@ char *option_value_text(const struct option *option)
 
 static void add_option(const struct option *option, size_t width, struct buf *out)
 {
+	const char *shown = option->shown_default ? option->shown_default : option->default_text;
+	_cleanup_free_ char *value = option_value_text(option);
+
 	buf_adds(out, "    ");
 	if (option->letter)
 		buf_addf(out, "-%c, ", option->letter);
-	buf_addf(out, "--%s=%s%s%s:\n\t", option->name, kinds[option->kind].open,
-	         option->default_text ? option->default_text : kinds[option->kind].zero, kinds[option->kind].close);
+	if (str_equal(option->shown_default, OPTION_VARIES))
+		buf_addf(out, "--%s%s%s:\n\t", option->name, value ? "=" : "", value ? value : "");
+	else
+		buf_addf(out, "--%s=%s%s%s:\n\t", option->name, kinds[option->kind].open,
+		         shown ? shown : kinds[option->kind].zero, kinds[option->kind].close);
 	term_add_wrapped(out, option->help, width > 2 * TAB_WIDTH ? width - TAB_WIDTH : 0, "\t");
 	buf_addc(out, '\n');
 }

@@ -30,17 +30,21 @@ static const char *const policies[] = { "allow", "deny", NULL };
 /* clang-format off */
 const struct setting settings_table[] = {
 	{ WITH_OPTION("replicas", replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
+	              .shown_default = "3",
 	              .help = "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled after all "
 	                      "other changes, as by `kubectl consul scale`."),
 	  .default_text = "3" },
 	{ WITH_OPTION("image", image, OPTION_STRING, "image", .value_name = "IMAGE",
+	              .shown_default = MANIFEST_IMAGE,
 	              .help = "Container image of the servers, or only a version such as 1.21. Defaults to " MANIFEST_IMAGE
 	                      " for a new cluster."),
 	  .default_text = MANIFEST_IMAGE, .targets = SETTING_CONTAINER | SETTING_JOBS | SETTING_AGENTS },
 	{ WITH_OPTION("datacenter", datacenter, OPTION_STRING, "datacenter", .value_name = "NAME",
+	              .shown_default = MANIFEST_DATACENTER,
 	              .help = "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
 	  .default_text = MANIFEST_DATACENTER, .targets = SETTING_SERVER_POD | SETTING_AGENTS },
 	{ WITH_OPTION("tls", tls, OPTION_FLAG, "tls",
+	              .shown_default = "true",
 	              .help = "Encrypt RPC and the HTTP API (the default for a new cluster). Enabling TLS in an existing "
 	                      "cluster restarts each server three times."),
 	  .default_text = "true", .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS,
@@ -67,6 +71,7 @@ const struct setting settings_table[] = {
 	  .default_text = "false", .targets = SETTING_SERVER_POD,
 	  .strong_text = "true", .weakening = "Prometheus no longer receives metrics" },
 	{ WITH_OPTION("storageSize", storage_size, OPTION_STRING, "storage-size", .value_name = "SIZE",
+	              .shown_default = MANIFEST_STORAGE_SIZE,
 	              .help = "Size of each server's volume, " MANIFEST_STORAGE_SIZE " by default. Existing volumes are "
 	                      "expanded if possible, or else replaced. Volumes cannot shrink."),
 	  .default_text = MANIFEST_STORAGE_SIZE },
@@ -74,6 +79,7 @@ const struct setting settings_table[] = {
 	              .help = "StorageClass of the volumes. Defaults to the default StorageClass. A change replaces the "
 	                      "existing volumes, one at a time.") },
 	{ WITH_OPTION("clusterDomain", cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
+	              .shown_default = CERTIFICATE_DOMAIN,
 	              .help = "Kubernetes DNS domain for the names in the server certificate, " CERTIFICATE_DOMAIN " by "
 	                      "default. To change it later, use `rotate certs`.") },
 	{ WITH_OPTION("licenseSecret", license_secret, OPTION_STRING, "license-secret", .value_name = "NAME",

@@ -297,6 +297,35 @@ Test(option, help_has_kubectls_layout)
 	buf_release(&out);
 }
 
+struct applied_defaults {
+	int64_t keep, replicas;
+	bool pause;
+};
+
+Test(option, help_shows_a_default_that_the_parser_does_not_store)
+{
+	static const struct option rows[] = {
+		OPTION(struct applied_defaults, keep, OPTION_INT, "keep", .shown_default = "7", .help = "K."),
+		OPTION(struct applied_defaults, replicas, OPTION_INT, "replicas", .shown_default = OPTION_VARIES,
+		       .help = "R."),
+		OPTION(struct applied_defaults, pause, OPTION_FLAG, "pause", .shown_default = OPTION_VARIES,
+		       .help = "P."),
+		{ 0 },
+	};
+	struct applied_defaults values = { 0 };
+	const struct option_set set = { rows, &values };
+	struct option_words words = OPTION_WORDS_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	char *argv[] = { NULL };
+
+	option_help(rows, 0, &out);
+	cr_expect_str_eq(buf_text(&out), "    --keep=7:\n\tK.\n\n    --replicas=N:\n\tR.\n\n    --pause:\n\tP.\n");
+	cr_assert_eq(option_parse(&set, 1, argv, &words, &err), 0);
+	cr_expect_eq(values.keep, 0);
+	option_words_release(&words);
+}
+
 Test(option, value_names)
 {
 	static const struct {
