@@ -35,6 +35,9 @@
 #define EXPLAIN_AFTER_MS ((int64_t)3 * 1000)
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
 
+/* A step's conflicts are reported once there have been this many. */
+#define CONFLICTS_REPORTED 5
+
 /* This struct holds the state of one run. Times come from ops->now_ms, and CLOCK_NEVER means that a time is not set. */
 struct run {
 	const struct cluster_ops *ops;
@@ -53,6 +56,7 @@ struct run {
 	int64_t begun_ms;
 	int64_t ordered_ms; /* When the step's request was last sent. */
 	bool conflicted;    /* That request failed with a conflict, and changed nothing. */
+	int conflicts;      /* The number of conflicts during this step. */
 	bool has_copied;    /* The registrations that the step would erase were copied. */
 	struct strv noted;  /* The errors of this step that were already reported. */
 
@@ -247,10 +251,13 @@ static int judge_failure(struct run *run, struct err *failure, struct err *err)
 		return err_move(err, failure);
 	if (is_gone_anyway(step, failure))
 		return 0;
-	text = xasprintf("%s: %s", step->text, failure->message);
 	/*
 	 * A conflict means that nothing was changed. The next observation determines whether the step is still needed.
+	 * Kubernetes causes occasional conflicts by updating an object's status, so only repeated ones are reported.
 	 */
+	if (failure->kind == ERR_CONFLICT && ++run->conflicts < CONFLICTS_REPORTED)
+		return 0;
+	text = xasprintf("%s: %s", step->text, failure->message);
 	if (failure->kind == ERR_CONFLICT || err_is_transient(failure)) {
 		note_once(run, text);
 		return 0;
@@ -426,6 +433,7 @@ static void begin_step(struct run *run, struct step *step)
 	*step = (struct step)STEP_INIT;
 	run->result->pending = pending;
 	run->conflicted = run->has_copied = false;
+	run->conflicts = 0;
 	strv_release(&run->noted);
 	run->begun_ms = run->since_ms = run_now(run);
 	replace_string(&run->subject, NULL);

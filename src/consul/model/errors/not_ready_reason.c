@@ -12,6 +12,9 @@
 #define REASON_SHOWN ((size_t)300)
 /* Older events are ignored, because they probably describe an earlier problem. */
 #define EVENT_AGE_MAX_S 600
+/* An event that also occurs in a normal start or stop is ignored until it is this old, or has occurred this often. */
+#define ROUTINE_AGE_S 30
+#define ROUTINE_COUNT 3
 
 enum not_ready_kind not_ready_kind_of(const char *reason)
 {
@@ -193,6 +196,23 @@ static bool is_recent(const cJSON *event, int64_t now_s)
 	return clock_parse_rfc3339(event_time(event), &when_s) == 0 && now_s - when_s <= EVENT_AGE_MAX_S;
 }
 
+/*
+ * Returns true for a warning that does not indicate a problem yet. During a normal stop, the container runtime can
+ * report an error because the process has already exited. During a normal start, the kubelet's first attempt to mount a
+ * ConfigMap or Secret can time out.
+ */
+static bool is_routine(const cJSON *event, const char *reason, const char *message, int64_t now_s)
+{
+	const char *first = json_string_at(event, "firstTimestamp");
+	int64_t first_s;
+
+	if (!str_equal(reason, "FailedKillPod") && !str_equal(reason, "FailedPreStopHook") &&
+	    !(str_equal(reason, "FailedMount") && strstr(message, "failed to sync ")))
+		return false;
+	return json_int_at(event, "count", json_int_at(event, "series.count", 1)) < ROUTINE_COUNT &&
+	       clock_parse_rfc3339(first ? first : event_time(event), &first_s) == 0 && now_s - first_s < ROUTINE_AGE_S;
+}
+
 /* Events with these reasons are ignored, because the pod status has the same information and is more recent. */
 static const char *const told_by_status[] = { "Unhealthy", "Failed", "BackOff", "FailedScheduling", NULL };
 
@@ -256,7 +276,7 @@ static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fit
 
 		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))
 			continue;
-		if (fits(reason, message) && is_recent(event, now_s) &&
+		if (fits(reason, message) && is_recent(event, now_s) && !is_routine(event, reason, message, now_s) &&
 		    (!newest || strcmp(event_time(event), event_time(newest)) > 0))
 			newest = event;
 	}

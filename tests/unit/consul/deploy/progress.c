@@ -392,8 +392,32 @@ static void expect_stopping(const char *events_json, const char *reason)
 Test(deploy_explain, a_stopping_pod_is_explained_only_by_events_about_its_stop)
 {
 	expect_stopping("{\"items\":[" EVENT("uid-2", "FailedMount", "22:13:00", "at its start") "]}", "stopping");
-	expect_stopping("{\"items\":[" EVENT("uid-2", "FailedPreStopHook", "22:13:00", "exit 1") "]}",
+	expect_stopping("{\"items\":[" EVENT("uid-2", "FailedPreStopHook", "22:12:00", "exit 1") "]}",
 	                "stopping: FailedPreStopHook: exit 1");
+}
+
+#define KILL_EVENT(members_)                                                                                           \
+	"{\"items\":[{\"involvedObject\":{\"uid\":\"uid-2\"},\"reason\":\"FailedKillPod\",\"message\":\"rpc error\","  \
+	"\"lastTimestamp\":\"2023-11-14T22:13:19Z\"," members_ "}]}"
+
+Test(deploy_explain, a_runtime_error_during_a_stop_is_shown_only_if_it_persists)
+{
+	expect_stopping(KILL_EVENT("\"count\":1"), "stopping");
+	expect_stopping(KILL_EVENT("\"count\":3"), "stopping: FailedKillPod: rpc error");
+	expect_stopping(KILL_EVENT("\"firstTimestamp\":\"2023-11-14T22:12:00Z\""),
+	                "stopping: FailedKillPod: rpc error");
+}
+
+Test(deploy_explain, a_first_cache_timeout_during_a_start_is_not_shown)
+{
+	struct cluster_state snapshot;
+
+	rolled_out(&snapshot);
+	sample_stop(&snapshot, 2, "ContainerCreating");
+	expect_explained(
+	    &snapshot, 200,
+	    "{\"items\":[" EVENT("uid-2", "FailedMount", "22:13:19", "failed to sync configmap cache") "]}", false,
+	    "2/3 servers are ready; consul-2: starting");
 }
 
 Test(deploy_explain, an_image_gets_its_cause)

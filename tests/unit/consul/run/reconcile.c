@@ -113,6 +113,7 @@ Test(act, endless_conflicts_end_the_run)
 	    0, "replicas 3 -> 4: *");
 	cr_expect_eq(script.now_ms, RECONCILE_STEP_MS);
 	cr_expect_eq(script.orders, RECONCILE_STEP_MS / RECONCILE_INTERVAL_MS);
+	cr_assert_not_null(strstr(buf_text(&script.log), "\n2000 note: replicas 3 -> 4: consul-3 joins: no luck"));
 	cr_expect_null(strstr(strstr(buf_text(&script.log), "note") + 1, "note"));
 	buf_release(&script.log);
 }
@@ -125,7 +126,7 @@ Test(act, a_conflict_is_forgotten_when_it_is_over)
 	           ANSWERS({ ERR_CONFLICT, false }, { ERR_TIMEOUT, false }, { ERR_CONFLICT, false }));
 
 	script_expect(&script, SCALE(4, .force = true), "done", 1, NULL);
-	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "0 note: *", "500 order 4",
+	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "500 order 4", "500 note: *",
 	          "1000 wait: the step has not taken effect yet: *", "4500 order 4", "5000 order 4", "5500 done 1 *");
 }
 
@@ -157,14 +158,14 @@ Test(act, a_lost_order_is_repeated)
 }
 
 /* The object was another by then, though not in what matters: looked at again, and done as it is now. */
-Test(act, after_a_conflict_the_cluster_is_observed_again)
+Test(act, a_single_conflict_is_retried_silently_after_a_new_observation)
 {
 	struct script script =
 	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(four, FOREVER)), ANSWERS({ ERR_CONFLICT, false }));
 
 	script_expect(&script, SCALE(4, .force = true), "done", 1, NULL);
-	CHECK_LOG(&script, "0 step 1: replicas 3 -> 4: consul-3 joins", "0 order 4",
-	          "0 note: replicas 3 -> 4: consul-3 joins: no luck", "500 order 4", "1000 done 1 after 1000: *");
+	CHECK_LOG(&script, "0 step 1: replicas 3 -> 4: consul-3 joins", "0 order 4", "500 order 4",
+	          "1000 done 1 after 1000: *");
 }
 
 static void three_of_argo(struct cluster_state *snapshot)
@@ -218,7 +219,7 @@ Test(act, a_conflict_with_the_own_order_is_none)
 	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(four, FOREVER)), ANSWERS({ ERR_CONFLICT, true }));
 
 	script_expect(&script, SCALE(4, .force = true), "done", 1, NULL);
-	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "0 note: *: no luck", "500 done 1 after 500: *");
+	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "500 done 1 after 500: *");
 }
 
 /* Reap has no number in mind. */
@@ -322,7 +323,7 @@ Test(act, it_continues_without_min_quorum)
 	CHECK_LOG(&script, "0 step 1: autopilot's min_quorum 3 -> 2", "0 order min-quorum 2",
 	          "0 note: autopilot's min_quorum 3 -> 2: no luck");
 	script_expect(&conflict, SCALE(3), "done", 1, NULL);
-	CHECK_LOG(&conflict, "0 step 1: *", "0 order min-quorum 2", "0 note: *", "500 order min-quorum 2",
+	CHECK_LOG(&conflict, "0 step 1: *", "0 order min-quorum 2", "500 order min-quorum 2",
 	          "500 done 1 after 500: *");
 }
 
