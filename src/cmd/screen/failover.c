@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cmd/screen/change.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"
@@ -176,8 +177,8 @@ static void add_resolution(const struct drill_round *rounds, size_t count, const
 		if (rounds[i].drill.longest_interval_ms > longest_ms)
 			longest_ms = rounds[i].drill.longest_interval_ms;
 	}
-	change_screen_linef(out, term, "times are accurate to %.1f s (%" PRId64 " observations)",
-	                    (double)longest_ms / 1000, observations);
+	change_screen_linef(out, term, "times are accurate to %.1f s (%" PRId64 " observation%s)",
+	                    (double)longest_ms / 1000, observations, PLURAL(observations));
 }
 
 char *failover_screen_probe(const struct kv_probe_result *probe)

@@ -307,6 +307,8 @@ static void add_disagreements(const struct cluster_state *state, const struct se
 	}
 	if (lines.len > 0)
 		buf_addf(out, "\n%s", buf_text(&lines));
+	else if (answered == 1)
+		buf_addf(out, "\nthis list is from %s\n", source->name);
 	else
 		buf_addf(out, "\nall %zu servers have this list\n", answered);
 }

@@ -8,6 +8,7 @@
 #include "kube/objects/secret.h"
 #include "util/buf.h"
 #include "util/file.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
@@ -253,9 +254,9 @@ static int complete_set(struct apply_object *object, struct command_target targe
 	if (json_int_at(spec, "replicas", 0) == live)
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s has %" PRId64 " replicas, not %" PRId64
+	        "statefulset.apps/%s has %" PRId64 " replica%s, not %" PRId64
 	        "; applying files does not change the number of servers",
-	        target.set_name, live, wanted);
+	        target.set_name, live, PLURAL(live), wanted);
 	return printed_hint(err, target, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
 }
 

@@ -5,6 +5,7 @@
 #include "consul/health/evidence/log_quotes.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_patterns.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 /* A volume with less free space than this is treated as full, because one large write would not fit. */
@@ -168,8 +169,8 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 	}
 	if (!most)
 		return;
-	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s: %" PRId64 " times in the log, last: %s",
-	                        what, group_names(&group), most->count, most->words);
+	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s: %" PRId64 " time%s in the log, last: %s",
+	                        what, group_names(&group), most->count, PLURAL(most->count), most->words);
 	group_mark(&group, finding, false);
 	finding_put_cause(finding, most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", most->sign->cause);
 	finding_add_senders(finding, diagnosis, &senders, most->last_at);

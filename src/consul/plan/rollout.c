@@ -185,9 +185,9 @@ static bool refuse_crashing(struct planner *planner, const struct server_info *i
 
 	plan_refuse(planner, RULE_ONE_CHANGE, true, info,
 	            "%s is not healthy: its container has exited %" PRId64
-	            " times, most recently with exit code %" PRId64 "%s%s",
-	            info->server->name, container->restarts, container->last_exit_code, why ? separator : "",
-	            why ? why : "");
+	            " time%s, most recently with exit code %" PRId64 "%s%s",
+	            info->server->name, container->restarts, PLURAL(container->restarts), container->last_exit_code,
+	            why ? separator : "", why ? why : "");
 	plan_hint_health(planner, "all servers must be healthy before the next one is replaced");
 	planner->decision->broken = true;
 	return true;

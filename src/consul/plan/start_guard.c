@@ -69,6 +69,8 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 			continue;
 		if (server)
 			err_set(err, ERR_REFUSED, "%s would not start again: %s", server, blocker->text);
+		else if (goal->replicas == 1)
+			err_set(err, ERR_REFUSED, "the server would not start: %s", blocker->text);
 		else
 			err_set(err, ERR_REFUSED, "not all %" PRId64 " servers would start: %s", goal->replicas,
 			        blocker->text);

@@ -25,8 +25,8 @@ void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters)
 	if (live_voters < replicas)
 		planner->recovery->hint = printed_text(cluster_state_target(planner->state),
 		                                       "to restore the cluster to %" PRId64
-		                                       " voters: kubectl consul scale %" PRId64 "%s {set}",
-		                                       replicas, replicas, usual ? "" : " --force");
+		                                       " voter%s: kubectl consul scale %" PRId64 "%s {set}",
+		                                       replicas, PLURAL(replicas), replicas, usual ? "" : " --force");
 }
 
 void recovery_hint_none(struct recovery_planner *planner)
@@ -137,8 +137,8 @@ static void note_behind(struct recovery *recovery, const struct recovery_server 
 		return;
 	if (row->last_term == best->last_term)
 		strv_addf(&recovery->notes,
-		          "%s is %" PRIu64 " log entries behind %s, and becomes a voter when it has copied them",
-		          row->name, row->behind, best->name);
+		          "%s is %" PRIu64 " log %s behind %s, and becomes a voter when it has caught up", row->name,
+		          row->behind, row->behind == 1 ? "entry" : "entries", best->name);
 	else
 		strv_addf(&recovery->notes,
 		          "%s has older data than %s: it becomes a voter when it has copied the newer data, and any "

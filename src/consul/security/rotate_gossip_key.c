@@ -366,7 +366,7 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 			continue;
 		err_set(err, ERR_REFUSED,
 		        "only %" PRId64 " of %" PRId64 " agents in the %s gossip pool respond to %s: the rotation "
-		                                       "cannot continue until all agents respond",
+		        "cannot continue until all agents respond",
 		        pool->nodes, wanted, pool->is_wan ? "WAN" : "LAN", rotation->server->name);
 		return printed_hint(err, cluster_state_target(rotation->state),
 		                    "wait until `kubectl consul health {set}` reports HEALTHY, then run this command "
@@ -407,7 +407,11 @@ static int order(struct rotation *rotation, const struct keyring_step *step, str
 	if (request(rotation, orders[step->kind].method, step->key, orders[step->kind].what, &call, err) < 0)
 		return -1;
 	rotation->used |= step->kind == KEYRING_STEP_USE;
-	progress_notify(rotation->progress, "%s all %" PRId64 " agents", orders[step->kind].done, rotation->alive);
+	if (rotation->alive == 1)
+		progress_notify(rotation->progress, "%s the only agent", orders[step->kind].done);
+	else
+		progress_notify(rotation->progress, "%s all %" PRId64 " agents", orders[step->kind].done,
+		                rotation->alive);
 	return 0;
 }
 

@@ -112,8 +112,11 @@ static void check_budget_size(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, FINDING_BUDGET_BLOCKING, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows no eviction of a server", budget->name,
 		                        field, value);
-		finding_set_cause(finding, "with this %s, all %" PRId64 " servers must stay available", field,
-		                  replicas);
+		if (replicas == 1)
+			finding_set_cause(finding, "with this %s, the only server must stay available", field);
+		else
+			finding_set_cause(finding, "with this %s, all %" PRId64 " servers must stay available", field,
+			                  replicas);
 	} else if (allows > (replicas - 1) / 2) {
 		finding = diagnosis_add(diagnosis, FINDING_BUDGET_PERMISSIVE, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows the eviction of %" PRId64 " of %" PRId64

@@ -136,8 +136,8 @@ static void quote(const struct diagnosis *diagnosis, const struct client_pod *po
 {
 	_cleanup_free_ char *age = diagnosis_age(diagnosis, line->last_at);
 
-	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs (%" PRId64 " times, last %s ago): %s", pod->pod.name,
-	                     line->count, age, line->words);
+	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs (%" PRId64 " time%s, last %s ago): %s", pod->pod.name,
+	                     line->count, PLURAL(line->count), age, line->words);
 }
 
 static void explain_rejection(const struct diagnosis *diagnosis, const struct client_pod *pod,

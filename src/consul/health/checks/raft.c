@@ -357,8 +357,9 @@ static void check_even_voters(struct diagnosis *diagnosis)
 		finding_set_cause(finding, "the cluster's StatefulSets have %" PRId64 " replicas together",
 		                  cluster_state_size(diagnosis->state));
 	else
-		finding_set_cause(finding, "the %s has %" PRId64 " replicas",
-		                  kube_workload_kind(diagnosis->state->set.workload), diagnosis->state->set.replicas);
+		finding_set_cause(finding, "the %s has %" PRId64 " replica%s",
+		                  kube_workload_kind(diagnosis->state->set.workload), diagnosis->state->set.replicas,
+		                  PLURAL(diagnosis->state->set.replicas));
 	if (diagnosis->state->set.replicas == quorum->voters)
 		remedy_scale(diagnosis, quorum->voters + 1, finding);
 }
