@@ -117,6 +117,7 @@ int main(int argc, char **argv)
 	signal(SIGCHLD, SIG_DFL); /* waitpid would fail if SIG_IGN were inherited from the parent. */
 	allow_many_descriptors();
 	cmd_environment_read(&environment);
+	term_wrap_set_program(name);
 	context.output_term = cmd_environment_term(&environment, STDOUT_FILENO);
 	context.messages_term = cmd_environment_term(&environment, STDERR_FILENO);
 	if (str_equal(name, COMPLETE_FILE_NAME))

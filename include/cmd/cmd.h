@@ -185,8 +185,8 @@ void cmd_print_version(const struct cmd_context *context);
 
 /*
  * Formats an error for the user: the result of err_text, followed by "hint: ...". For usage errors, the hint has no
- * "hint:" prefix, as in kubectl. Control characters are escaped. On a terminal, lines that contain no command are
- * wrapped between words.
+ * "hint:" prefix, as in kubectl. Control characters are escaped. On a terminal, lines are wrapped with
+ * term_add_wrapped.
  */
 void cmd_error_text(const struct err *err, const struct term *term, struct buf *out);
 
@@ -197,6 +197,13 @@ void cmd_add_linef(struct buf *out, const struct term *term, const char *indent,
 
 /* Prints a line to context->messages. On a terminal, the line is wrapped as in cmd_error_text. */
 void cmd_notify(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Works like cmd_notify, but prints on context->output. */
+void cmd_print(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Prints a label that is padded to 8 columns, followed by a value on context->output. Only the value is wrapped. */
+void cmd_print_field(const struct cmd_context *context, const char *label, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
 
 /* If err is an interruption, prints a newline after the ^C that the terminal has echoed. */
 void cmd_end_line(const struct cmd_context *context, const struct err *err);

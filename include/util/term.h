@@ -76,13 +76,35 @@ size_t term_text_width(const char *text);
 void term_add_cut(struct buf *out, const struct term *term, const char *text, size_t width);
 
 /*
- * Appends the text, wrapped at `width` columns, with `indent` before every line except the first. A width of 0 disables
- * wrapping. Existing line breaks are kept, and words that are longer than a line are not split. A tab in `indent` is
- * treated as having zero width.
+ * Appends `text`, wrapped between words at `width`, or unwrapped if `width` is 0. Every line except the first starts
+ * with `indent`, in which a tab has no width. Newlines in the text are kept, and words are never broken.
+ *
+ * A shell command in the text, such as "kubectl logs web -n shop", remains ready to paste: it moves to the next line as
+ * a whole, and is continued as in term_add_command if it is still too long. In prose, an option stays with the next
+ * word, and a phrase in backquotes stays on one line.
  */
 void term_add_wrapped(struct buf *out, const char *text, size_t width, const char *indent);
 
-/* Appends the line and a newline. If the line does not fit the terminal, it is wrapped between words. */
+/* Works like term_add_wrapped, but breaks at any space. Use it for text that is not shown to the user, such as roff. */
+void term_add_filled(struct buf *out, const char *text, size_t width, const char *indent);
+
+/*
+ * Appends a one-line shell command that starts at `column`, and returns the column at which it ends. If the command
+ * does not fit in `width` (0 means unlimited), lines end with a backslash and continue after `indent`. A line never
+ * ends inside quotes or a comment, or between an option and its value, even if the line is then wider than `width`.
+ */
+size_t term_add_command(struct buf *out, const char *command, size_t column, size_t width, const char *indent);
+
+/*
+ * Appends each line of a shell script with term_add_command, followed by a newline. Here-documents and quoted words
+ * that span several lines are left unchanged.
+ */
+void term_add_script(struct buf *out, const char *script, size_t width);
+
+/* Makes term_add_wrapped recognize commands that start with `name`, if the plugin was renamed. Borrows `name`. */
+void term_wrap_set_program(const char *name);
+
+/* Appends the line and a newline. If the line does not fit the terminal, it is wrapped with term_add_wrapped. */
 void term_add_line(struct buf *out, const struct term *term, const char *line, const char *indent);
 
 /*

@@ -19,10 +19,6 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define TRY                                                                                                            \
-	"Try it: kubectl consul scale <TAB>. This needs kubectl 1.26 or newer, and kubectl's own completion in your "  \
-	"shell. In bash, run: source <(kubectl completion bash). For other shells, see: kubectl completion --help\n"
-
 static const char *const action_choices[] = { "install", "uninstall", NULL };
 
 /* Holds the paths of the plugin and of the completion link. The struct owns its strings. */
@@ -158,11 +154,14 @@ static void notify(const struct cmd_context *context, const struct paths *paths,
 
 	fprintf(context->output, "%s %s\n", link, what);
 	if (!is_on_path(context->environment->path, paths->directory))
-		fprintf(context->messages,
-		        "Warning: %s is not on PATH, so kubectl cannot find the link. Add this to your shell's "
-		        "profile: export PATH=\"%s:$PATH\"\n",
-		        directory, directory);
-	fputs(TRY, context->output);
+		cmd_notify(context,
+		           "Warning: %s is not on PATH, so kubectl cannot find the link. Add this to your shell's "
+		           "profile: export PATH=\"%s:$PATH\"",
+		           directory, directory);
+	cmd_print(context, "Try it: kubectl consul scale <TAB>");
+	cmd_print(context, "This needs kubectl 1.26 or newer, and kubectl's own completion in your shell.");
+	cmd_print(context, "In bash, run: source <(kubectl completion bash)");
+	cmd_print(context, "For other shells, see: kubectl completion --help");
 }
 
 static int install(const struct cmd_context *context, const struct paths *paths, struct err *err)

@@ -145,7 +145,7 @@ static void add_words(const struct cmd_context *context, struct buf *out)
 	buf_addc(out, '\n');
 }
 
-/* Appends the text with word wrapping. Indented lines are not wrapped, because users copy and paste them. */
+/* Appends the text with word wrapping. Indented lines are for pasting, so they continue only after a backslash. */
 static void add_explanation(const char *text, const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -153,8 +153,12 @@ static void add_explanation(const char *text, const struct term *term, struct bu
 	strv_split(&lines, text, '\n');
 	for (size_t i = 0; i < lines.count; i++) {
 		const char *line = lines.items[i];
+		const size_t margin = strspn(line, " ");
+		_cleanup_free_ char *indent = xasprintf("%.*s  ", (int)margin, line);
 
-		if (*line == ' ')
+		if (margin > 0 && str_starts_with(line + margin, "kubectl "))
+			term_add_command(out, line, 0, term->width, indent);
+		else if (margin > 0)
 			buf_adds(out, line);
 		else
 			term_add_wrapped(out, line, term_prose_width(term), "");

@@ -62,13 +62,15 @@ void cmd_print_overview(const struct cmd_context *context)
 	print(context, &out);
 }
 
-static void add_examples(const char *examples, struct buf *out)
+static void add_examples(const char *examples, size_t width, struct buf *out)
 {
 	buf_adds(out, "Examples:\n");
 	while (*examples) {
 		_cleanup_free_ char *line = str_next_line(&examples);
 
-		buf_addf(out, "%s%s\n", *line ? "  " : "", line);
+		buf_adds(out, *line ? "  " : "");
+		term_add_command(out, line, strlen("  "), width, "    ");
+		buf_addc(out, '\n');
 	}
 	buf_addc(out, '\n');
 }
@@ -113,7 +115,7 @@ void cmd_print_help(const struct cmd_context *context, const struct command *com
 		buf_addf(&out, "%s.", command->summary);
 	buf_adds(&out, "\n\n");
 	if (help.examples)
-		add_examples(help.examples, &out);
+		add_examples(help.examples, context->output_term.width, &out);
 	if (command->is_group)
 		add_members(context->program, command, &out);
 	if (shows_options(command->options)) {

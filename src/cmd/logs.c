@@ -32,7 +32,8 @@ static const struct option logs_option_table[] = {
 	       .help = "Stream new log lines until you press Ctrl-C."),
 	OPTION(struct logs_options, since_ms, OPTION_DURATION, "since",
 	       .help = "Only print lines newer than a relative duration like 5s, 2m, or 3h."),
-	OPTION(struct logs_options, tail, OPTION_INT, "tail", .min = 0, .max = 1000000, .value_name = "N",
+	OPTION(struct logs_options, tail, OPTION_INT, "tail", .shown_default = "20", .min = 0, .max = 1000000,
+	       .value_name = "N",
 	       .help = "Number of recent lines to print for each server. Defaults to 20, unless you pass --since, "
 	               "--errors or --previous."),
 	OPTION(struct logs_options, errors, OPTION_FLAG, "errors",
@@ -236,8 +237,8 @@ static void notify_repeats(const struct logs *logs, struct repeated *error)
 	_cleanup_free_ char *pods = list_names(&error->pods), *last = clock_format_rfc3339(error->last_s);
 
 	if (error->count > 0)
-		fprintf(logs->context->output, "%s logged this %" PRId64 " more time%s, most recently at %s\n", pods,
-		        error->count, PLURAL(error->count), last);
+		cmd_print(logs->context, "%s logged this %" PRId64 " more time%s, most recently at %s", pods,
+		          error->count, PLURAL(error->count), last);
 	error->count = 0;
 	strv_release(&error->pods);
 }

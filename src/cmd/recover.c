@@ -383,8 +383,8 @@ static void say_how(const struct recover_run *run)
 {
 	_cleanup_free_ char *words = command_words(run);
 	_cleanup_free_ char *command = printed_command(cluster_target(run->base.cluster), words);
-	fprintf(run->base.context->output, "\ndry run: nothing was changed; to perform the recovery, run:\n  %s\n",
-	        command);
+	fputs("\ndry run: nothing was changed; to perform the recovery, run:\n", run->base.context->output);
+	cmd_print(run->base.context, "  %s", command);
 }
 
 static int observe_and_decide(struct recover_run *run, struct err *err)
@@ -419,6 +419,7 @@ static int run_recover(const struct cmd_context *context, int *ret_exit_code, st
 {
 	const struct recover_options *options = context->options;
 	const struct change change = { .label = "recover",
+		                       .omits_step_numbers = true,
 		                       .timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS) };
 	struct recover_run run = { .base = CHANGE_RUN_INIT(context, &change),
 		                   .options = options,

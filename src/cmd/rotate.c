@@ -46,7 +46,7 @@ static const struct option rotate_option_table[] = {
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
 	       .help = "New Kubernetes DNS domain for the names in the server certificate. By default, the certificate "
 	               "keeps all its names."),
-	OPTION(struct rotation, pauses, OPTION_FLAG, "pause",
+	OPTION(struct rotation, pauses, OPTION_FLAG, "pause", .shown_default = OPTION_VARIES,
 	       .help = "Stop `rotate ca` as soon as the servers trust both CAs, so that you can distribute the new CA "
 	               "to clients. To finish, run the command again without this option. On a terminal, pausing is "
 	               "the default if the plugin finds clients."),
@@ -247,7 +247,8 @@ static void print_pause(const struct rotate_run *run)
 	command = printed_command(cluster_target(run->cluster), words);
 	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
 	ca_notes_print(run->context, "to give the clients both CAs, follow these steps in order:", &run->steps);
-	fprintf(run->context->output, "when all clients have both CAs, finish the rotation:\n  %s\n", command);
+	cmd_print(run->context, "when all clients have both CAs, finish the rotation:");
+	cmd_print(run->context, "  %s", command);
 }
 
 static int rotate(const struct cmd_context *context, struct rotate_run *run, struct err *err)
@@ -294,23 +295,42 @@ static void print_planned_clients(const struct rotate_run *run)
 	                               : "after the first stage, you would have to follow these steps in order:",
 	               &run->steps);
 	if (run->prefers_pause)
-		fputs("on a terminal, the rotation pauses for the clients unless the CA has "
-		      "expired\n",
-		      context->output);
+		cmd_print(
+		    context,
+		    "the rotation would pause after the first stage so that you can update the clients, unless the "
+		    "old CA has expired");
+}
+
+static const char *describe_certificates(const struct rotation *rotation)
+{
+	if (rotation->pauses)
+		return "the rotation would pause as soon as the servers trust both the old CA and the new CA";
+	if (rotation->authority)
+		return "the CA would be replaced in three stages:";
+	if (rotation->files.certificate)
+		return "the servers would get a new certificate signed by your CA, and switch to that CA if it is new";
+	return "the servers would get a new certificate, and reload it one at a time";
+}
+
+static int try_certificates(struct rotate_run *run, struct err *err)
+{
+	if (try_one(run, run_certificates, describe_certificates(run->rotation), err) < 0)
+		return -1;
+	if (run->rotation->authority && !run->rotation->pauses)
+		fputs("  1. The servers trust both the old CA and the new CA.\n"
+		      "  2. The servers switch to a certificate signed by the new CA.\n"
+		      "  3. The servers stop trusting the old CA.\n",
+		      run->context->output);
+	return 0;
 }
 
 /* Runs all checks that come before the first change, and prints what the rotation would do. */
 static int dry_run(struct rotate_run *run, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
-	const bool changes = rotation->authority || rotation->files.certificate;
-	const char *certs = rotation->pauses ? "the servers would trust the new CA in addition to the old CA"
-	                    : changes        ? "the servers would trust the new CA in addition to the old CA, get a "
-	                                       "certificate signed by the new CA, and then stop trusting the old CA"
-	                                     : "the servers would get a new certificate, and reload it one at a time";
 
 	run->progress.would_write = &run->would_write;
-	if (((rotation->certificates || rotation->authority) && try_one(run, run_certificates, certs, err) < 0) ||
+	if (((rotation->certificates || rotation->authority) && try_certificates(run, err) < 0) ||
 	    (rotation->gossip_key &&
 	     try_one(run, run_gossip_key, "all agents would install and use a new gossip key, and remove the old one",
 	             err) < 0))

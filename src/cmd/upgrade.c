@@ -65,16 +65,6 @@ static char *versions_of(const struct cluster_state *state)
 	return versions.count > 0 ? strv_join(&versions, ", ", " and ") : NULL;
 }
 
-static void print_line(const struct cmd_context *context, const char *label, const char *text)
-{
-	static const char indent[] = "         ";
-	_cleanup_free_ char *shown = str_visible(text, 0), *padded = xasprintf("%s%s", indent, shown);
-	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
-
-	term_add_wrapped(&wrapped, padded, context->output_term.width, indent);
-	fprintf(context->output, "%-8s %s\n", label, buf_text(&wrapped) + strspn(buf_text(&wrapped), " "));
-}
-
 static void add_chart(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
 {
 	struct upgrade_version from, next;
@@ -162,20 +152,25 @@ static int show(const struct cmd_context *context, const struct cluster_state *s
 		err_set(err, ERR_UNAVAILABLE, "no server of statefulset.apps/%s reports its version", state->set.name);
 		return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 	}
-	print_line(context, "version", versions);
-	print_line(context, "image", present);
-	print_line(context, "default", wanted);
+	cmd_print_field(context, "version", "%s", versions);
+	cmd_print_field(context, "image", "%s", present);
+	cmd_print_field(context, "default", "%s", wanted);
 	image = upgrade_image_for(wanted, present);
 	upgrade_judge(state, image, &upgrade);
 	way = str_equal(upgrade.from, wanted) ? NULL : upgrade_way(&upgrade);
 	if (way)
-		print_line(context, "path", way);
+		cmd_print_field(context, "path", "%s", way);
 	warn(context, &upgrade);
 	if (way && owner_is_other(state))
 		print_owners_way(context, state, &upgrade);
 	if (way && statefulset_is_ours(&state->set)) {
 		next = deploy_next_versions(cluster_state_target(state), &plain, &upgrade);
-		fprintf(context->output, "\n%s\n", next);
+		fputc('\n', context->output);
+		for (const char *rest = next; *rest;) {
+			_cleanup_free_ char *line = str_next_line(&rest);
+
+			cmd_print(context, "%s", line);
+		}
 	}
 	return 0;
 }

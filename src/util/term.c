@@ -225,59 +225,6 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
 	}
 }
 
-/* Appends one input line of `length` bytes, wrapping it as needed. The line's leading spaces are kept. */
-static void add_wrapped_line(struct buf *out, const char *line, size_t length, size_t width, const char *indent)
-{
-	const char *end = line + length;
-	size_t column = strspn(line, " ");
-	bool after_word = false;
-
-	column = column < length ? column : length;
-	buf_addn(out, line, column);
-	line += column;
-	while (line < end) {
-		size_t word_length = strcspn(line, " \n");
-		_cleanup_free_ char *word = xstrndup(line, word_length);
-		size_t word_width = term_text_width(word);
-
-		if (after_word && width && column + 1 + word_width > width) {
-			buf_addf(out, "\n%s", indent);
-			column = strspn(indent, " ");
-		} else if (after_word) {
-			buf_addc(out, ' ');
-			column++;
-		}
-		buf_adds(out, word);
-		after_word = true;
-		column += word_width;
-		line += word_length + strspn(line + word_length, " ");
-	}
-}
-
-void term_add_wrapped(struct buf *out, const char *text, size_t width, const char *indent)
-{
-	for (;;) {
-		size_t length = strcspn(text, "\n");
-
-		add_wrapped_line(out, text, length, width, indent);
-		if (!text[length])
-			return;
-		text += length + 1;
-		buf_addc(out, '\n');
-		if (*text && *text != '\n')
-			buf_adds(out, indent);
-	}
-}
-
-void term_add_line(struct buf *out, const struct term *term, const char *line, const char *indent)
-{
-	if (term->width > 0 && term_text_width(line) > term->width)
-		term_add_wrapped(out, line, term->width, indent);
-	else
-		buf_adds(out, line);
-	buf_addc(out, '\n');
-}
-
 static const char *ascii_form(uint32_t point)
 {
 	static const struct {

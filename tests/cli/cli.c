@@ -133,7 +133,8 @@ static char *unwrapped(const char *text)
 	char *copy = xstrdup(text), *out = copy;
 
 	for (const char *in = copy; *in; in++) {
-		bool space = isspace((unsigned char)*in);
+		bool space =
+		    isspace((unsigned char)*in) || str_starts_with(in, "\\\n") || str_starts_with(in, "\\\r\n");
 
 		if (!space)
 			*out++ = *in;

@@ -250,8 +250,9 @@ Test(recover, yes_carries_it_out)
 	cr_expect(str_ends_with(play.order, " [{\"id\":\"5d3e4a62-66fb-3971-84a9-000000000000\","
 	                                    "\"address\":\"10.244.0.2:8300\",\"non_voter\":false}]"),
 	          "%s", play.order);
-	cli_assert_says(&play.result, "step 1: write raft/peers.json on consul-0, and kill its process");
-	cli_assert_says(&play.result, "step 1 done in ");
+	cli_assert_says(&play.result, "started: write raft/peers.json on consul-0, and kill its process");
+	cli_assert_says(&play.result, "s: the cluster has a leader");
+	cr_expect_not(cli_says(&play.result, "step 1"), "%s", play.result.error_output);
 	cli_assert_says(&play.result, "HEALTHY consul/consul 3/3 voters");
 	cr_expect_str_eq(cluster_changes_holder(&play.changes), "");
 	play_end(&play);

@@ -100,8 +100,8 @@ three_of_five() {
 	check '20 keys more' write_keys second 20
 	check 'both survivors have them' until_true 60 same_log consul-1 consul-3
 	lose consul-0 consul-2 consul-4
-	killed_at 'step 1: '
-	killed_at 'step 1 done'
+	killed_at 'started: '
+	killed_at 'done in .*: the cluster has a leader'
 	check 'recover, and what it says when there is a leader, goes on after that' until_true 300 goes_on
 	plugin health --wait --timeout 6m -n "$namespace"
 	expect 'five servers are healthy again' 0 'HEALTHY'

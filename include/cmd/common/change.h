@@ -45,6 +45,7 @@ struct change {
 
 	bool continues;                 /* The command may already have changed something. */
 	bool brief;                     /* Omit the final verdict, because the caller prints it. */
+	bool omits_step_numbers;        /* The plan that was shown numbers its steps differently. */
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };
 

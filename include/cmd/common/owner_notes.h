@@ -29,7 +29,7 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct strv *lines, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Prints each line as "note: LINE". Commands are not wrapped. */
+/* Prints each line as "note: LINE". */
 void owner_print(const struct strv *lines, FILE *file, const struct term *term);
 
 /*

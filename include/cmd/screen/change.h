@@ -55,7 +55,7 @@ void change_screen_claims(const struct cluster_state *state, const struct term *
 
 /*
  * Returns the line for an event as a new string without a timestamp, for example "step 1: replicas 3 -> 4: consul-3
- * joins (voters 3 -> 4, …)".
+ * joins (voters 3 -> 4, …)". An event with the number 0 is shown without a step number.
  */
 char *change_screen_event(const struct reconcile_event *event);
 

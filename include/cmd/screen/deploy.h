@@ -12,7 +12,8 @@
 
 /*
  * Appends one row for each preflight check, with its outcome, name and text. The text is wrapped at the terminal's
- * width. The hints follow, with any commands for the user to paste. These commands are neither indented nor wrapped.
+ * width. The hints follow, with any commands for the user to paste. These commands are not indented, and long ones
+ * continue after a backslash.
  */
 void preflight_screen(const struct preflight *preflight, bool only_problems, const struct term *term, struct buf *out);
 

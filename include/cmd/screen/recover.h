@@ -2,8 +2,8 @@
  * cmd/screen/recover.h - formats the plan for a recovery: the servers, steps, notes and commands. This module sends no
  * requests.
  *
- * Control characters in names from the cluster are replaced, tables are no wider than the terminal, and commands are
- * never wrapped.
+ * Control characters in names from the cluster are replaced, tables are no wider than the terminal, and long commands
+ * continue after a backslash.
  */
 #ifndef CMD_RECOVER_SCREEN_H
 #define CMD_RECOVER_SCREEN_H

@@ -7,10 +7,11 @@
 #define HINT_LABEL  "hint:"
 #define HINT_INDENT "      " /* As wide as HINT_LABEL plus one space. */
 
+#define FIELD_INDENT "         " /* As wide as a padded label plus one space. */
+
 /*
- * Appends a line of which the first `columns` columns are already printed. On a terminal, the text is wrapped between
- * words, and continuation lines start with `indent`. A line that contains a command is not wrapped, so that it can be
- * copied.
+ * Appends a line of which the first `columns` columns are already printed. On a terminal, the text is wrapped with
+ * term_add_wrapped, and continuation lines start with `indent`.
  */
 static void add_line(struct buf *out, const struct term *term, size_t columns, const char *text, const char *indent)
 {
@@ -18,8 +19,7 @@ static void add_line(struct buf *out, const struct term *term, size_t columns, c
 	_cleanup_free_ char *padded = xasprintf("%*s%s", (int)columns, "", shown);
 	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
 
-	term_add_wrapped(&wrapped, padded,
-	                 strstr(shown, "kubectl ") || strstr(shown, " --reuse-values") ? 0 : term->width, indent);
+	term_add_wrapped(&wrapped, padded, term->width, indent);
 	buf_addf(out, "%s\n", buf_text(&wrapped) + columns);
 }
 
@@ -42,6 +42,25 @@ void cmd_notify(const struct cmd_context *context, const char *format, ...)
 
 	add_line(&out, &context->messages_term, 0, text, "  ");
 	fputs(buf_text(&out), context->messages);
+}
+
+void cmd_print(const struct cmd_context *context, const char *format, ...)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
+
+	add_line(&out, &context->output_term, 0, text, "  ");
+	fputs(buf_text(&out), context->output);
+}
+
+void cmd_print_field(const struct cmd_context *context, const char *label, const char *format, ...)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
+
+	buf_addf(&out, "%-8s ", label);
+	add_line(&out, &context->output_term, out.len, text, FIELD_INDENT);
+	fputs(buf_text(&out), context->output);
 }
 
 void cmd_end_line(const struct cmd_context *context, const struct err *err)

@@ -241,7 +241,7 @@ static void add_row(const struct strv *cells, const size_t *widths, size_t last_
 		         (int)(widths[i] + COLUMN_GAP - term_text_width(cells->items[i])), "");
 		start += widths[i] + COLUMN_GAP;
 	}
-	term_add_wrapped(&last, cells->items[cells->count - 1], last_width, "");
+	term_add_filled(&last, cells->items[cells->count - 1], last_width, "");
 	for (text = buf_text(&last); text[strcspn(text, "\n")]; text += strcspn(text, "\n") + 1)
 		buf_addf(out, "%.*s\n%*s", (int)strcspn(text, "\n"), text, (int)start, "");
 	buf_addf(out, "%s\n", text);
@@ -276,17 +276,6 @@ void manual_add_table(const char *text, size_t width, struct buf *out)
 
 /* ---------------------------------------------------------------------------------- in a terminal */
 
-static void add_prose(const char *text, size_t width, const char *indent, struct buf *out)
-{
-	_cleanup_free_ char *held = xstrdup(text);
-	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
-
-	hold_blanks(held);
-	term_add_wrapped(&wrapped, held, width, indent);
-	add_unheld(buf_text(&wrapped), out);
-	buf_addc(out, '\n');
-}
-
 static void show_part(const struct manual_part *part, const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *text = term_text(term, part->text);
@@ -302,7 +291,8 @@ static void show_part(const struct manual_part *part, const struct term *term, s
 		break;
 	case MANUAL_PARAGRAPH:
 	case MANUAL_ITEM:
-		add_prose(text, term_prose_width(term), indent, out);
+		term_add_wrapped(out, text, term_prose_width(term), indent);
+		buf_addc(out, '\n');
 		break;
 	case MANUAL_CODE:
 		buf_adds(out, text);

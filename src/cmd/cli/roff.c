@@ -100,7 +100,7 @@ static void add_prose(const char *text, struct buf *out)
 	_cleanup_buf_ struct buf roff = BUF_TEXT;
 
 	man_text(text, &roff);
-	term_add_wrapped(out, buf_text(&roff), ROFF_WIDTH, "");
+	term_add_filled(out, buf_text(&roff), ROFF_WIDTH, "");
 	buf_addc(out, '\n');
 }
 

@@ -274,13 +274,17 @@ static void redraw(struct change_output *output)
 	live_show(&run->live, buf_text(&block), "");
 }
 
-void change_notify(void *context, const struct reconcile_event *event)
+void change_notify(void *context, const struct reconcile_event *numbered)
 {
 	struct change_output *output = context;
 	struct change_run *run = output->run;
-	_cleanup_free_ char *line = change_screen_event(event);
+	struct reconcile_event shown = *numbered, *event = &shown;
+	_cleanup_free_ char *line = NULL;
 	bool live = is_live(run);
 
+	if (run->change->omits_step_numbers)
+		shown.number = 0;
+	line = change_screen_event(event);
 	switch (event->kind) {
 	case RECONCILE_STEP:
 		replace_string(&output->step, xstrdup(line));

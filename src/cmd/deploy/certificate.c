@@ -213,21 +213,22 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_rene
 	_cleanup_free_ char *authority_end = clock_format_rfc3339(renewal->early_expiry.authority.not_after);
 
 	if (early_expiry_precedes_renewal(&renewal->early_expiry))
-		fprintf(run->context->output, "%-8s reissue the certificate before its CA expires on %.10s\n",
-		        "renewal", authority_end);
+		cmd_print_field(run->context, "renewal", "reissue the certificate before its CA expires on %.10s",
+		                authority_end);
 	else if (renewal->renewer && renewal->ends_s - run->request.now_s >= renewal->window_s)
-		fprintf(run->context->output,
-		        "%-8s handled by %s; the client agents' certificate expires on\n%-8s %.10s: run deploy after "
-		        "%.10s, with --tls-ca-cert\n%-8s and --tls-ca-key\n",
-		        "renewal", renewal->renewer, "", end, from, "");
+		cmd_print_field(
+		    run->context, "renewal",
+		    "handled by %s; the client agents' certificate expires on %.10s: run deploy after %.10s, "
+		    "with --tls-ca-cert and --tls-ca-key",
+		    renewal->renewer, end, from);
 	else if (renewal->ends_s - run->request.now_s >= renewal->window_s)
-		fprintf(run->context->output, "%-8s run deploy after %.10s; a certificate expires on %.10s\n",
-		        "renewal", from, end);
+		cmd_print_field(run->context, "renewal", "run deploy after %.10s; a certificate expires on %.10s", from,
+		                end);
 	else if (renewal->ends_s > 0)
-		fprintf(run->context->output, "%-8s %s; a certificate expires on %.10s\n", "renewal",
-		        renewal->has_failed ? "overdue" : "needs a new CA", end);
+		cmd_print_field(run->context, "renewal", "%s; a certificate expires on %.10s",
+		                renewal->has_failed ? "overdue" : "needs a new CA", end);
 	else if (renewal->renewer)
-		fprintf(run->context->output, "%-8s handled by %s\n", "renewal", renewal->renewer);
+		cmd_print_field(run->context, "renewal", "handled by %s", renewal->renewer);
 }
 
 /* ---------------------------------------------------------------------------------------- an issuer */

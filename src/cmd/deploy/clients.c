@@ -81,7 +81,7 @@ static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 		else if (seen->dns_code != 0)
 			text = ", no results; run";
 	}
-	fprintf(run->context->output, "%-8s port %d%s: %s\n", "DNS", PORT_DNS, text, command);
+	cmd_print_field(run->context, "DNS", "port %d%s: %s", PORT_DNS, text, command);
 }
 
 void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wanted *wanted)
@@ -105,8 +105,9 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_wa
 	if (wanted->settings.acls)
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
 	if (wanted->settings.acls && json_get(wanted->settings.values, VALUES_UI))
-		fprintf(context->output, "%-8s %s\n", "login", login);
-	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", "kubectl consul client --help");
+		cmd_print_field(context, "login", "%s", login);
+	cmd_print_field(context, "browser", "%s", ui);
+	cmd_print_field(context, "clients", "%s", "kubectl consul client --help");
 	fflush(context->output);
 	for (size_t i = 0; i < notes.count; i++)
 		cmd_notify(context, "%s", notes.items[i]);

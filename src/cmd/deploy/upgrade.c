@@ -82,7 +82,7 @@ void deploy_print_upgrade_path(const struct deploy_run *run, const struct upgrad
 	_cleanup_free_ char *way = run->options->via_versions ? upgrade_way(upgrade) : NULL;
 
 	if (way)
-		fprintf(run->context->output, "upgrade: %s\n", way);
+		cmd_print(run->context, "upgrade: %s", way);
 	fflush(run->context->output);
 }
 

@@ -53,7 +53,7 @@ static void add_row(enum app_step_id id, const struct app_step *step, const stru
 	add_wrapped(out, term, prefix, step->detail, DETAIL_INDENT);
 }
 
-/* Adds a step's cause and the suggested commands. A command is never wrapped, so that it can be copied. */
+/* Adds a step's cause and the suggested commands. */
 static void add_advice(enum app_step_id id, const struct app_step *step, const struct term *term, struct buf *out)
 {
 	if (!step->cause && step->next.count == 0)
@@ -66,7 +66,9 @@ static void add_advice(enum app_step_id id, const struct app_step *step, const s
 	for (size_t i = 0; i < step->next.count; i++) {
 		_cleanup_free_ char *command = term_visible(term, step->next.items[i]);
 
-		buf_addf(out, "    %s   %s\n", i == 0 ? "next" : "then", command);
+		buf_addf(out, "    %s   ", i == 0 ? "next" : "then");
+		term_add_command(out, command, strlen(LABEL_INDENT), term->width, LABEL_INDENT);
+		buf_addc(out, '\n');
 	}
 }
 

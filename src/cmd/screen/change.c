@@ -221,8 +221,8 @@ void change_screen_claims(const struct cluster_state *state, const struct term *
 	line = xasprintf("note: the data of removed servers is kept in %s; to delete %s:", list,
 	                 names.count == 1 ? "it" : "them");
 	change_screen_line(out, term, line, "      ");
-	command = printed_text(cluster_state_target(state), "      kubectl delete pvc %s {namespace}\n", arguments);
-	buf_adds(out, command);
+	command = printed_text(cluster_state_target(state), "      kubectl delete pvc %s {namespace}", arguments);
+	term_add_script(out, command, term->width);
 }
 
 /* ----------------------------------------------------------------------------------------- events */
@@ -263,11 +263,16 @@ char *change_screen_event(const struct reconcile_event *event)
 
 	switch (event->kind) {
 	case RECONCILE_STEP:
-		buf_addf(&line, "step %" PRId64 ": %s", event->number, step_text(event));
+		if (event->number == 0)
+			buf_addf(&line, "started: %s", step_text(event));
+		else
+			buf_addf(&line, "step %" PRId64 ": %s", event->number, step_text(event));
 		if (event->step)
 			add_arithmetic(&line, event->step);
 		break;
 	case RECONCILE_DONE:
+		if (event->number == 0)
+			return change_screen_done(event);
 		buf_addf(&line, "step %" PRId64 " done in %s", event->number, took);
 		break;
 	case RECONCILE_WAITING:
@@ -285,7 +290,9 @@ char *change_screen_done(const struct reconcile_event *event)
 	_cleanup_free_ char *took = duration(event->took_ms);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
-	buf_addf(&line, "step %" PRId64 " done in %s: %s", event->number, took, step_text(event));
+	if (event->number > 0)
+		buf_addf(&line, "step %" PRId64 " ", event->number);
+	buf_addf(&line, "done in %s: %s", took, step_text(event));
 	return str_visible(buf_text(&line), 0);
 }
 

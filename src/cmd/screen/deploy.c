@@ -75,20 +75,19 @@ static void add_hint(const char *hint, const struct term *term, struct buf *out)
 	}
 }
 
-/*
- * Appends text for the user to paste, without wrapping or indenting it. Each line is sanitized separately, to preserve
- * the newlines.
- */
+/* Appends a script for the user to paste. Each line is sanitized separately, to preserve the newlines. */
 static void add_paste(const char *paste, const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_buf_ struct buf script = BUF_TEXT;
 
 	strv_split(&lines, paste, '\n');
 	for (size_t i = 0; i < lines.count; i++) {
 		_cleanup_free_ char *fit = term_visible(term, lines.items[i]);
 
-		buf_addf(out, "%s\n", fit);
+		buf_addf(&script, "%s\n", fit);
 	}
+	term_add_script(out, buf_text(&script), term->width);
 }
 
 void preflight_screen(const struct preflight *preflight, bool only_problems, const struct term *term, struct buf *out)
@@ -188,7 +187,7 @@ static char *restarts_text(const struct deploy_stage *stage)
 	strv_add_all(&names, &stage->restarts);
 	strv_sort(&names);
 	list = strv_join(&names, ", ", " and ");
-	return xasprintf("%s; the leader restarts last", list);
+	return xasprintf("%s; the leader is last", list);
 }
 
 void stages_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out)

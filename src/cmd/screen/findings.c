@@ -43,38 +43,12 @@ static void add_labelled(const struct findings_screen *screen, const char *label
 	memcpy(screen->out->data + start + 4, label, strlen(label));
 }
 
-/* Returns the length of the next shell word, including its leading spaces. Quoted spaces do not end the word. */
-static size_t word_length(const char *text)
-{
-	size_t length = strspn(text, " ");
-	bool is_quoted = false;
-
-	for (; text[length] && (is_quoted || text[length] != ' '); length++) {
-		if (text[length] == '\'')
-			is_quoted = !is_quoted;
-		else if (text[length] == '\\' && !is_quoted && text[length + 1])
-			length++;
-	}
-	return length;
-}
-
 static void add_command(struct buf *out, const struct term *term, const char *text)
 {
 	_cleanup_free_ char *command = term_visible(term, text);
-	size_t room = term->width > LABEL_WIDTH + 20 ? term->width - LABEL_WIDTH - strlen(" \\") : SIZE_MAX, used = 0;
 
 	buf_addf(out, "    %-6s ", "next");
-	for (const char *word = command; *word; word += word_length(word)) {
-		size_t length = word_length(word), spaces = strspn(word, " ");
-
-		if (used > 0 && used + length > room) {
-			buf_addf(out, " \\\n%s", label_indent);
-			used = 0;
-		}
-		spaces = used > 0 ? 0 : spaces; /* Omit the spaces at the start of a line. */
-		buf_addf(out, "%.*s", (int)(length - spaces), word + spaces);
-		used += length - spaces;
-	}
+	term_add_command(out, command, LABEL_WIDTH, term->width, label_indent);
 	buf_addc(out, '\n');
 }
 

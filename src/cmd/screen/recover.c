@@ -143,9 +143,10 @@ static void add_steps(const struct recovery_observation *observation, const char
 	                   one ? "" : "s"));
 	add_step(out, term, &number,
 	         xasprintf("wait until %s is the leader", one || leads_alone(recovery) ? best : "one of them"));
-	add_step(out, term, &number,
-	         xasprintf("wait until the others have joined, and all %" PRId64 " servers are voters",
-	                   observation->state.set.replicas));
+	if (observation->state.set.replicas > 1)
+		add_step(out, term, &number,
+		         xasprintf("wait until the others have joined, and all %" PRId64 " servers are voters",
+		                   observation->state.set.replicas));
 }
 
 static void add_tidying(const struct recovery *recovery, const struct term *term, struct buf *out)
@@ -190,12 +191,14 @@ void recover_screen_commands(const struct recovery *recovery, const struct term 
 	    "run these commands manually, because the plugin cannot exec into a container that is not running", "");
 	for (size_t i = 0; i < recovery->commands.count; i++) {
 		_cleanup_strv_ struct strv lines = STRV_INIT;
+		_cleanup_buf_ struct buf script = BUF_TEXT;
 
 		strv_split(&lines, recovery->commands.items[i], '\n');
 		for (size_t k = 0; k < lines.count; k++) {
 			_cleanup_free_ char *line = str_visible(lines.items[k], 0);
 
-			buf_addf(out, "%s\n", line);
+			buf_addf(&script, "%s\n", line);
 		}
+		term_add_script(out, buf_text(&script), term->width);
 	}
 }

@@ -34,11 +34,11 @@
 #define MEASURE_MS ((int64_t)20 * 1000)
 
 const struct option schedule_option_table[] = {
-	OPTION(struct schedule_options, request.cron, OPTION_STRING, "schedule", .key = "schedule",
-	       .value_name = "CRON",
+	OPTION(struct schedule_options, request.cron, OPTION_STRING, "schedule", .shown_default = SCHEDULE_CRON,
+	       .key = "schedule", .value_name = "CRON",
 	       .help = "When to save a snapshot, in cron format. Most Kubernetes clusters interpret the time as UTC. "
 	               "Defaults to \"" SCHEDULE_CRON "\" (daily at 3:00)."),
-	OPTION(struct schedule_options, request.keep, OPTION_INT, "keep", .key = "keep", .min = 1,
+	OPTION(struct schedule_options, request.keep, OPTION_INT, "keep", .shown_default = "7", .key = "keep", .min = 1,
 	       .max = SCHEDULE_KEEP_MAX, .help = "Number of most recent snapshots to keep. Defaults to 7."),
 	OPTION(struct schedule_options, request.periods[KEEP_DAILY], OPTION_INT, "keep-daily", .key = "keepDaily",
 	       .max = SCHEDULE_KEEP_MAX,
@@ -52,8 +52,8 @@ const struct option schedule_option_table[] = {
 	       .max = SCHEDULE_KEEP_MAX,
 	       .help = "Also keep the last snapshot of each month, for this many months. Months without a snapshot are "
 	               "not counted."),
-	OPTION(struct schedule_options, request.max_holds, OPTION_INT, "max-holds", .key = "maxHolds",
-	       .max = SCHEDULE_KEEP_MAX,
+	OPTION(struct schedule_options, request.max_holds, OPTION_INT, "max-holds", .shown_default = "4",
+	       .key = "maxHolds", .max = SCHEDULE_KEEP_MAX,
 	       .help =
 	           "Maximum number of data losses for which snapshots are held. A job that detects a data loss holds "
 	           "(does not delete) the snapshots from before the loss. Defaults to 4. Use 0 to disable holds."),
@@ -61,15 +61,17 @@ const struct option schedule_option_table[] = {
 	       .help =
 	           "Copy each snapshot to this rclone remote, such as s3:bucket/folder. Use --to '' to stop copying."),
 	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, request.to),
-	OPTION(struct schedule_options, request.prunes_remote, OPTION_FLAG, "prune-remote", .key = "pruneRemote",
+	OPTION(struct schedule_options, request.prunes_remote, OPTION_FLAG, "prune-remote", .shown_default = "true",
+	       .key = "pruneRemote",
 	       .help = "Delete old snapshots from the remote. Enabled by default. Use --prune-remote=false if the "
 	               "bucket deletes old files itself."),
-	OPTION(struct schedule_options, request.verifies, OPTION_FLAG, "verify", .key = "verify",
+	OPTION(struct schedule_options, request.verifies, OPTION_FLAG, "verify", .shown_default = "true",
+	       .key = "verify",
 	       .help = "Test each snapshot by restoring it into a temporary server before storing it. Enabled by "
 	               "default. The test restore needs as much memory as a server; use --verify=false to skip it."),
 	OPTION(
-	    struct schedule_options, request.storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
-	    .value_name = "SIZE",
+	    struct schedule_options, request.storage_size, OPTION_STRING, "storage-size",
+	    .shown_default = SCHEDULE_STORAGE_SIZE, .key = "storageSize", .value_name = "SIZE",
 	    .help =
 	        "Size of the PVC, which must fit all kept snapshots plus one more. Defaults to " SCHEDULE_STORAGE_SIZE
 	        ". A new schedule with --to has a PVC only if you specify a size. Use 0 to stop using the PVC."),
@@ -327,9 +329,9 @@ static int warn_of_size(const struct schedule_run *run, int64_t keep, double roo
 	needed = size_text(info.bytes * (uint64_t)(keep + 1));
 	cmd_notify(run->context,
 	           "Warning: the PVC's size is %s, but %" PRId64
-	           " snapshots of the current size (%s) plus one new snapshot need %s. When the PVC is full, the jobs "
+	           " snapshot%s of the current size (%s) plus one new snapshot need %s. When the PVC is full, the jobs "
 	           "delete the oldest snapshots. Increase --storage-size or reduce --keep.",
-	           has, keep, size, needed);
+	           has, keep, PLURAL(keep), size, needed);
 	return 0;
 }
 
@@ -358,7 +360,7 @@ void schedule_notify_no_backup(const struct cmd_context *context, const struct c
 
 	fflush(context->output);
 	cmd_notify(context, "No backup exists yet from this schedule. To take one now (kubectl 1.21+):");
-	fprintf(context->messages, "  %s\n", command);
+	cmd_notify(context, "  %s", command);
 }
 
 static int make(struct schedule_run *run, struct err *err)

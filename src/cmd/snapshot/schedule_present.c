@@ -78,7 +78,7 @@ static void warn_of_old_scripts(const struct cmd_context *context, const struct 
 	           "when two jobs overlap, and %s. To update the scripts and keep all settings:",
 	           settings.judges_by_size ? "detect a data loss only from the file size"
 	                                   : "hold snapshots without a limit");
-	fprintf(context->messages, "  %s\n", command);
+	cmd_notify(context, "  %s", command);
 }
 
 static void warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster, const cJSON *last)
@@ -324,7 +324,7 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 	}
 	cmd_notify(context, "Warning: the jobs run the scripts of an earlier release, which cannot detect a loss of "
 	                    "this data before the next job. To update the scripts:");
-	fprintf(context->messages, "  %s\n", command);
+	cmd_notify(context, "  %s", command);
 	return 0;
 }
 

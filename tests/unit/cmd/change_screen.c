@@ -305,7 +305,7 @@ Test(change_screen, a_step_that_is_visible_is_done)
 	cr_expect_str_eq(texts[1], "3 steps done, most recently: consul-3 leaves Consul\n"
 	                           "no further steps will start\n");
 	cr_expect(str_starts_with(texts[2], "2 steps done; started: consul-3 leaves Consul\n"
-	                                    "Consul continues "),
+	                                    "Consul will continue "),
 	          "%s", texts[2]);
 	cr_expect_str_eq(texts[3], "started: replicas 2 -> 3: consul-2 joins\n"
 	                           "Kubernetes has finished this step; no further steps will start\n");

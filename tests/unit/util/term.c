@@ -159,7 +159,7 @@ Test(term, wraps_at_words)
 	expect_wrapped("one two three", 6, "  ", "one\n  two\n  three");
 	expect_wrapped("a verylongword b", 5, "", "a\nverylongword\nb");
 	expect_wrapped("one\n\ntwo  three", 80, "\t", "one\n\n\ttwo three");
-	expect_wrapped("  kubectl get pods", 10, "", "  kubectl\nget pods");
+	expect_wrapped("  servers are ready", 10, "", "  servers\nare ready");
 	expect_wrapped("", 10, " ", "");
 	expect_wrapped("\n", 10, " ", "\n");
 	expect_wrapped("日本 日本 日本", 9, "", "日本 日本\n日本");
