@@ -189,7 +189,8 @@ static void expect_join(int http_status, const char *body, const char *error)
 Test(deploy_join, by_the_agent)
 {
 	expect_join(200, "", NULL);
-	expect_join(403, "Permission denied\n",
-	            "Consul on consul-1 refuses to join 10.0.0.10: Permission denied (it needs agent:write)");
-	expect_join(500, "", "Consul on consul-1 refuses to join 10.0.0.10: it gives no reason");
+	expect_join(
+	    403, "Permission denied\n",
+	    "Consul on consul-1 refuses to join 10.0.0.10: Permission denied (the ACL token needs agent:write)");
+	expect_join(500, "", "Consul on consul-1 refuses to join 10.0.0.10: no reason was given");
 }

@@ -207,7 +207,8 @@ Test(raft_copy, gives_up_on_a_log_that_keeps_changing)
 	shell_scene_run_scripts(&scene);
 	write_store("other", 15, LOG_PAGE + 1);
 	put_tar("/bin/tar \"$@\"; mv raft/raft.db ../x; mv ../other raft/raft.db; mv ../x ../other\n");
-	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT, "/data/raft changed during each of 3 copies");
+	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT,
+	               "/data/raft changed during each of 3 attempts to copy it");
 }
 
 static int refuse_log(void *context, struct err *err)

@@ -286,7 +286,7 @@ Test(recovery, what_cannot_be_written)
 	scene.remains[0].writable = false;
 	free(recovery_scene_judge(&scene));
 	cr_expect_str_eq(scene.recovery.hint, "the container must run as the same user as Consul's process");
-	recovery_scene_text(&scene, "cannot write raft/peers.json on consul-0 by exec");
+	recovery_scene_text(&scene, "cannot write raft/peers.json on consul-0 using exec");
 	cr_expect_not(scene.recovery.forceable);
 	scene.remains[0].known = false;
 	err_set(&scene.remains[0].err, ERR_FAILED, "no shell");

@@ -399,7 +399,7 @@ static const struct {
 	{ 500, "Failed to apply policy upsert request: leadership lost while committing log", ERR_UNAVAILABLE,
 	  "leadership lost" },
 	{ 404, "", ERR_FAILED, "needs Consul 1.4" },
-	{ 500, "disk on fire", ERR_FAILED, "answered 500: disk on fire" },
+	{ 500, "disk on fire", ERR_FAILED, "returned HTTP 500: disk on fire" },
 };
 
 Test(acl, unexpected_answers_of_consul)
