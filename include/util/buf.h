@@ -50,6 +50,9 @@ void buf_add_utf8(struct buf *buf, uint32_t point);
 /* Empties the buffer, but keeps its memory allocated. */
 void buf_clear(struct buf *buf);
 
+/* Shortens the content to length bytes, which must not exceed its current length. Wipes the rest if it is secret. */
+void buf_truncate(struct buf *buf, size_t length);
+
 /* Returns the content as a string, which may be "". The string is valid until the buffer is next modified. */
 const char *buf_text(const struct buf *buf);
 

@@ -32,6 +32,9 @@ struct msgpack {
 /* Decodes the header of a value. Returns false if the header is truncated. */
 bool msgpack_read_head(struct msgpack value, struct msgpack_head *ret_head);
 
+/* Returns the size of the value in bytes, including its children, or 0 if the value is incomplete or invalid. */
+size_t msgpack_size(struct msgpack value);
+
 /* Returns true if the value is neither absent nor nil. */
 bool msgpack_is_set(struct msgpack value);
 

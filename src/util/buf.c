@@ -115,6 +115,17 @@ void buf_add_utf8(struct buf *buf, uint32_t point)
 	buf_addc(buf, (char)(0x80 | (point & 0x3f)));
 }
 
+void buf_truncate(struct buf *buf, size_t length)
+{
+	assert(length <= buf->len);
+	if (length == buf->len)
+		return;
+	if (buf->secret)
+		mem_wipe(buf->data + length, buf->len - length);
+	buf->len = length;
+	buf->data[length] = '\0';
+}
+
 void buf_clear(struct buf *buf)
 {
 	if (buf->secret)

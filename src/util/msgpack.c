@@ -97,6 +97,20 @@ static struct msgpack skip(struct msgpack rest, uint64_t values)
 	return rest;
 }
 
+size_t msgpack_size(struct msgpack value)
+{
+	struct msgpack rest = value;
+
+	for (uint64_t values = 1; values > 0; values--) {
+		const struct msgpack_head head = take_head(&rest);
+
+		if (head.kind == MSGPACK_INVALID)
+			return 0;
+		values += head.children;
+	}
+	return value.length - rest.length;
+}
+
 bool msgpack_is_set(struct msgpack value)
 {
 	return take_head(&value).kind > MSGPACK_NIL;

@@ -50,6 +50,8 @@ struct snapshot_info {
 	uint64_t index;     /* of its last log entry */
 	uint64_t term;
 	uint64_t bytes;     /* of the file */
+	uint64_t data_bytes; /* of state.bin, which is the uncompressed data */
+	bool is_bare;       /* the file is a state.bin without an archive, so it has no checksum, index or time */
 	int64_t version;    /* of the archive's format; 0: not known */
 	int64_t saved_at;   /* seconds since 1970, by the server's clock; 0: not known */
 	bool counted;       /* all of its data could be read */
@@ -67,9 +69,24 @@ struct snapshot_services {
 /* Gets each record of one kind, borrowed and secret, before the archive's sums are checked. -1 ends the reading. */
 typedef int snapshot_visit_fn(void *context, struct msgpack record, struct err *err);
 
+/* The type of the header, which precedes the records. */
+#define SNAPSHOT_TYPE_HEADER (-1)
+
+struct snapshot_record {
+	int type;                /* Consul's structs.MessageType, or SNAPSHOT_TYPE_HEADER */
+	enum snapshot_kind kind; /* SNAPSHOT_KINDS if the record has none of the counted kinds */
+	uint64_t bytes;          /* including the byte with the type */
+	struct msgpack value;    /* borrowed and secret; only for keys, nodes, services, checks and tokens */
+};
+
+/* Receives every record of every kind, before the archive's checksums are verified. */
+typedef void snapshot_measure_fn(void *context, const struct snapshot_record *record);
+
+/* Both functions are optional, and receive the same context. */
 struct snapshot_visitor {
-	enum snapshot_kind kind;
-	snapshot_visit_fn *visit; /* NULL: none */
+	enum snapshot_kind kind; /* of the records that visit receives */
+	snapshot_visit_fn *visit;
+	snapshot_measure_fn *measure;
 	void *context;
 };
 
@@ -81,6 +98,7 @@ struct snapshot_target {
 	void *sink_context;
 	void (*on_bytes)(void *context, uint64_t total); /* after each piece; may be NULL */
 	void *on_bytes_context;
+	struct snapshot_visitor visitor; /* receives the records while they arrive */
 	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
 };
 
@@ -89,7 +107,7 @@ struct snapshot_target {
  * since it contains all secrets of the cluster. It is written under another name, and renamed when it is complete; a
  * failed run leaves no file. With --via auto (or access NULL) exec follows if there is no tunnel or Consul wants a token, and
  * comes first for a server that answered by exec before; it needs a shell in the image.
- * Once a sink has got something, no second way is tried.
+ * After a sink or a visitor has received data, the other transport is not tried.
  *
  * A server that is not the leader gives its own data (a stale read).
  *
@@ -124,6 +142,8 @@ struct snapshot_check *snapshot_check_new(void);
 void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services);
 void snapshot_check_list_credentials(struct snapshot_check *check, struct snapshot_credentials *credentials);
 void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor);
+/* Also accepts a state.bin without an archive, as Raft stores it on a server's volume. Only its structure is checked. */
+void snapshot_check_accept_bare(struct snapshot_check *check);
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 /* After the last piece. */

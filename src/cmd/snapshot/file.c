@@ -108,6 +108,8 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 	snapshot_check_list_services(reading.check, keep ? &ret_file->services : NULL);
 	snapshot_check_list_credentials(reading.check, keep ? &ret_file->credentials : NULL);
 	snapshot_check_visit(reading.check, ret_file->visitor);
+	if (ret_file->accepts_bare)
+		snapshot_check_accept_bare(reading.check);
 	status = keep ? keep_it(&reading, err) : 0;
 	if (status == 0)
 		status = read_all(&reading, err);

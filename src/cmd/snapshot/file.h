@@ -12,6 +12,7 @@
 /* Holds a snapshot that has been read and verified. Initialize it with SNAPSHOT_FILE_INIT. */
 struct snapshot_file {
 	struct snapshot_visitor visitor; /* Optional. The caller sets it before the file is read. */
+	bool accepts_bare; /* Set by the caller if a state.bin without an archive is acceptable. */
 	char *shown; /* The name to use in messages, such as "standard input". */
 	struct snapshot_info info;
 	struct snapshot_services services; /* Filled only if `keep` was true. */

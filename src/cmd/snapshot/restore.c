@@ -454,7 +454,8 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 		return -1;
 	if (options->key_prefixes.count > 0)
 		return restore_keys(context, err);
-	run->file.visitor = (struct snapshot_visitor){ SNAPSHOT_TOKENS, saved_tokens_collect, &run->saved };
+	run->file.visitor =
+	    (struct snapshot_visitor){ .kind = SNAPSHOT_TOKENS, .visit = saved_tokens_collect, .context = &run->saved };
 	if (snapshot_file_read(context, context->words->operands.items[0], true, &run->file, err) < 0)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + timeout_ms;

@@ -153,7 +153,8 @@ static int check_prefixes(const struct keys_run *run, struct err *err)
 
 static int read_file(struct keys_run *run, struct err *err)
 {
-	run->file.visitor = (struct snapshot_visitor){ SNAPSHOT_KEYS, keys_collect, &run->keys };
+	run->file.visitor =
+	    (struct snapshot_visitor){ .kind = SNAPSHOT_KEYS, .visit = keys_collect, .context = &run->keys };
 	if (snapshot_file_read(run->context, run->context->words->operands.items[0], true, &run->file, err) < 0)
 		return -1;
 	if (!run->file.info.counted) {

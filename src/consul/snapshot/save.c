@@ -70,7 +70,7 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 		status = private_file_write(run->file, data, length, err);
 	else if (target->sink)
 		status = target->sink(target->sink_context, data, length, err);
-	run->has_poured |= target->sink != NULL;
+	run->has_poured |= target->sink || target->visitor.visit || target->visitor.measure;
 	run->bytes += length;
 	if (target->on_bytes)
 		target->on_bytes(target->on_bytes_context, run->bytes);
@@ -87,6 +87,7 @@ static int begin(struct save_run *run, struct err *err)
 {
 	snapshot_check_free(run->check);
 	run->check = snapshot_check_new();
+	snapshot_check_visit(run->check, run->target->visitor);
 	run->bytes = 0;
 	run->began_ms = clock_monotonic_ms();
 	return run->target->path ? private_file_restart(run->file, err) : 0;

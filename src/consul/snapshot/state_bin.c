@@ -72,13 +72,24 @@ static bool is_visited(const struct state_bin *state)
 
 static bool is_credential(const struct state_bin *state)
 {
-	return state->credentials && snapshot_credentials_want(state->type);
+	return state->credentials && state->type != SNAPSHOT_TYPE_HEADER &&
+	       snapshot_credentials_want((unsigned char)state->type);
+}
+
+/* Returns whether the content of the current record is needed. Other records are skipped without a copy. */
+static bool is_needed(const struct state_bin *state)
+{
+	const bool is_measured =
+	    state->visitor.measure && (state->kind == SNAPSHOT_KEYS || state->kind == SNAPSHOT_TOKENS);
+
+	return state->kind == SNAPSHOT_NODES || is_measured || is_visited(state) || is_credential(state);
 }
 
 static void begin_record(struct state_bin *state, unsigned char type)
 {
-	buf_clear(&state->record);
+	buf_truncate(&state->record, 0);
 	state->type = type;
+	state->bytes = 1;
 	state->values = 1;
 	state->kind = SNAPSHOT_KINDS;
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
@@ -86,17 +97,20 @@ static void begin_record(struct state_bin *state, unsigned char type)
 			state->kind = types[i].kind;
 }
 
-static int end_record(struct state_bin *state, struct err *err)
+static int end_record(struct state_bin *state, struct msgpack value, struct err *err)
 {
-	const struct msgpack record = { (const unsigned char *)buf_text(&state->record), state->record.len };
+	const struct snapshot_visitor *visitor = &state->visitor;
 
 	if (state->kind == SNAPSHOT_NODES)
-		state->kind = read_registration(state, record);
+		state->kind = read_registration(state, value);
 	if (state->kind < SNAPSHOT_KINDS)
 		state->counts[state->kind]++;
 	if (is_credential(state))
-		snapshot_credentials_take(state->credentials, state->type, record);
-	return is_visited(state) ? state->visitor.visit(state->visitor.context, record, err) : 0;
+		snapshot_credentials_take(state->credentials, (unsigned char)state->type, value);
+	if (visitor->measure)
+		visitor->measure(visitor->context,
+		                 &(struct snapshot_record){ state->type, state->kind, state->bytes, value });
+	return is_visited(state) ? visitor->visit(visitor->context, value, err) : 0;
 }
 
 /* Returns how many of the bytes belong to the present head or payload. */
@@ -120,19 +134,39 @@ static size_t take_bytes(struct state_bin *state, const unsigned char *data, siz
 	return 1;
 }
 
+/* Continues a record that spans several pieces. Returns how many of the bytes belong to the record. */
+static size_t collect(struct state_bin *state, const unsigned char *data, size_t length)
+{
+	size_t taken = 0;
+
+	while (taken < length && !state->is_lost && !state_bin_is_whole(state))
+		taken += take_bytes(state, data + taken, length - taken);
+	if (is_needed(state))
+		state->is_lost |= buf_add(&state->record, data, taken) < 0;
+	return taken;
+}
+
 int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length, struct err *err)
 {
 	for (size_t at = 0; at < length && !state->is_lost;) {
-		size_t from;
+		struct msgpack value = { 0 };
+		size_t taken = 0;
 
-		if (state_bin_is_whole(state))
+		/* Most records lie within one piece, and are read in place. */
+		if (state_bin_is_whole(state)) {
 			begin_record(state, data[at++]);
-		from = at;
-		while (at < length && !state->is_lost && !state_bin_is_whole(state))
-			at += take_bytes(state, data + at, length - at);
-		if (state->kind == SNAPSHOT_NODES || is_visited(state) || is_credential(state))
-			state->is_lost |= buf_add(&state->record, data + from, at - from) < 0;
-		if (state_bin_is_whole(state) && end_record(state, err) < 0)
+			taken = msgpack_size((struct msgpack){ data + at, length - at });
+		}
+		if (taken > 0) {
+			state->values = 0;
+			value = (struct msgpack){ data + at, taken };
+		} else {
+			taken = collect(state, data + at, length - at);
+			value = (struct msgpack){ (const unsigned char *)buf_text(&state->record), state->record.len };
+		}
+		at += taken;
+		state->bytes += taken;
+		if (state_bin_is_whole(state) && end_record(state, value, err) < 0)
 			return -1;
 	}
 	return 0;

@@ -25,7 +25,8 @@ struct state_bin {
 
 	/* internal */
 	bool is_lost;
-	unsigned char type;      /* of the present record */
+	int type;                /* of the current record */
+	uint64_t bytes;          /* of the current record so far */
 	enum snapshot_kind kind; /* of the present record; SNAPSHOT_NODES: any registration; SNAPSHOT_KINDS: not counted */
 	uint64_t values;         /* of the record, whose heads are still to come */
 	uint64_t payload;        /* bytes of the present value, still to come */
@@ -36,7 +37,7 @@ struct state_bin {
 	bool node_has_agent;
 };
 
-#define STATE_BIN_INIT { .kind = SNAPSHOT_KINDS, .values = 1, .record = { .max = STATE_BIN_RECORD_MAX, .secret = true } }
+#define STATE_BIN_INIT { .type = SNAPSHOT_TYPE_HEADER, .kind = SNAPSHOT_KINDS, .values = 1, .record = { .max = STATE_BIN_RECORD_MAX, .secret = true } }
 
 /* Fails only if the visitor does. */
 int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length, struct err *err)

@@ -25,6 +25,9 @@
 #define META_MAX ((size_t)1024 * 1024)
 #define SUMS_MAX ((size_t)16 * 1024)
 
+/* state.bin starts with a MessagePack map that has one member, LastIndex. */
+#define HEADER_FIRST_BYTE 0x81
+
 #define SUM_BYTES 32
 #define SHOWN_MAX 100 /* bytes of a name that an error shows */
 /* zlib is given, and gives, so many bytes at a time. */
@@ -49,6 +52,7 @@ struct snapshot_check {
 	bool is_state;    /* the entry under way */
 	struct state_bin state;
 	uint64_t bytes;
+	bool accepts_bare, is_bare;
 	bool has_failed;
 	unsigned char out[PIECE];
 };
@@ -169,6 +173,11 @@ void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor 
 	check->state.visitor = visitor;
 }
 
+void snapshot_check_accept_bare(struct snapshot_check *check)
+{
+	check->accepts_bare = true;
+}
+
 void snapshot_check_free(struct snapshot_check *check)
 {
 	if (!check)
@@ -219,6 +228,12 @@ static int unpack(struct snapshot_check *check, struct err *err)
 
 static int feed(struct snapshot_check *check, const unsigned char *data, size_t length, struct err *err)
 {
+	if (check->accepts_bare && check->bytes == 0 && length > 0)
+		check->is_bare = *data == HEADER_FIRST_BYTE;
+	if (check->is_bare) {
+		check->bytes += length;
+		return state_bin_feed(&check->state, data, length, err);
+	}
 	while (length > 0) {
 		size_t count = length < PIECE ? length : PIECE;
 
@@ -325,6 +340,13 @@ static int64_t saved_at(const cJSON *meta)
 	return last && str_to_int64(last + 1, &milliseconds) == 0 && milliseconds > 0 ? milliseconds / 1000 : 0;
 }
 
+static void copy_content(const struct state_bin *state, struct snapshot_info *info)
+{
+	info->counted = state_bin_is_whole(state);
+	memcpy(info->datacenter, state->datacenter, sizeof(info->datacenter));
+	memcpy(info->counts, state->counts, sizeof(info->counts));
+}
+
 static int read_meta(const struct snapshot_check *check, const struct entry *state, struct snapshot_info *ret_info,
                      struct err *err)
 {
@@ -346,12 +368,20 @@ static int read_meta(const struct snapshot_check *check, const struct entry *sta
 		.index = (uint64_t)index,
 		.term = (uint64_t)term,
 		.bytes = check->bytes,
+		.data_bytes = state->size,
 		.version = json_int_at(json, "Version", 0),
 		.saved_at = saved_at(json),
-		.counted = state_bin_is_whole(&check->state),
 	};
-	memcpy(ret_info->datacenter, check->state.datacenter, sizeof(ret_info->datacenter));
-	memcpy(ret_info->counts, check->state.counts, sizeof(ret_info->counts));
+	copy_content(&check->state, ret_info);
+	return 0;
+}
+
+static int finish_bare(const struct snapshot_check *check, struct snapshot_info *ret_info, struct err *err)
+{
+	if (!state_bin_is_whole(&check->state))
+		return err_set(err, ERR_INVALID, "it contains an invalid or incomplete record");
+	*ret_info = (struct snapshot_info){ .bytes = check->bytes, .data_bytes = check->bytes, .is_bare = true };
+	copy_content(&check->state, ret_info);
 	return 0;
 }
 
@@ -363,6 +393,8 @@ int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *re
 	assert(!check->has_failed);
 	if (check->bytes == 0)
 		return err_set(err, ERR_INVALID, "it is empty");
+	if (check->is_bare)
+		return finish_bare(check, ret_info, err);
 	if (!check->gzip_ended)
 		return err_set(err, ERR_INVALID, "the archive ends after %" PRIu64 " bytes", check->bytes);
 	if (check->tar.state != TAR_END)
