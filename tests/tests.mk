@@ -227,19 +227,19 @@ $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(CONSUL)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(TEST_LIBS)
 
-$(BUILD)/bench/health_floor: $(BUILD)/tests/bench/health_floor.o $(CONSUL)
+$(BUILD)/bench/health_floor $(BUILD)/bench/unpack_floor: $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(CONSUL)
 	$(call say,LINK,$@)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
-# The program that users install: that of a release for PLATFORM, which must be this machine's. health_floor, with which it
-# is compared, has the same libraries.
+# The program that users install: that of a release for PLATFORM, which must be this machine's. The programs NAME_floor, with
+# which it is compared, have the same libraries.
 STATIC        := build/static-$(PLATFORM)
 
-bench: $(filter-out %/health_floor,$(BENCH))
-	$(Q)$(MAKE) --no-print-directory static ALSO=$(STATIC)/bench/health_floor
+bench: $(filter-out %_floor,$(BENCH))
+	$(Q)$(MAKE) --no-print-directory static ALSO='$(STATIC)/bench/health_floor $(STATIC)/bench/unpack_floor'
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul HEALTH_FLOOR=$(CURDIR)/$(STATIC)/bench/health_floor \
-		BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
+		UNPACK_FLOOR=$(CURDIR)/$(STATIC)/bench/unpack_floor BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
 
 # A job for a snapshot beside the same by hand.
 .PHONY: bench-backup

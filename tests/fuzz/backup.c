@@ -9,6 +9,9 @@
 
 #include "support/archive.h"
 #include "consul/snapshot/keys.h"
+#include "consul/top/raft_files.h"
+#include "consul/top/space.h"
+#include "consul/top/writes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,7 +27,8 @@ static void check(const char *bytes, size_t length, size_t step)
 	int status = 0;
 
 	strv_add(&keys.prefixes, "");
-	snapshot_check_visit(archive, (struct snapshot_visitor){ SNAPSHOT_KEYS, keys_collect, &keys });
+	snapshot_check_visit(
+	    archive, (struct snapshot_visitor){ .kind = SNAPSHOT_KEYS, .visit = keys_collect, .context = &keys });
 	snapshot_check_list_services(archive, &services);
 	for (size_t at = 0; status == 0 && at < length; at += step)
 		status = snapshot_check_feed(archive, bytes + at, length - at < step ? length - at : step, &err);
@@ -37,6 +41,58 @@ static void check(const char *bytes, size_t length, size_t step)
 	keys_release(&keys);
 	strv_release(&services.of_agents);
 	strv_release(&services.external);
+}
+
+static bool measure(struct space *space, const uint8_t *data, size_t size, size_t step)
+{
+	struct snapshot_check *archive = snapshot_check_new();
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct snapshot_info info = { 0 };
+	int status = 0;
+
+	snapshot_check_accept_bare(archive);
+	snapshot_check_visit(archive, space_visitor(space));
+	for (size_t at = 0; status == 0 && at < size; at += step)
+		status = snapshot_check_feed(archive, data + at, size - at < step ? size - at : step, &err);
+	if (status == 0 && (status = snapshot_check_finish(archive, &info, &err)) == 0)
+		space_end_snapshot(space, &info);
+	snapshot_check_free(archive);
+	return status == 0;
+}
+
+/* `top` compares the input with itself, read in other pieces. Nothing may have grown, and the rows must add up. */
+static void check_top(const uint8_t *data, size_t size, size_t step)
+{
+	_cleanup_(space_release) struct space space = space_make("");
+	_cleanup_(prefix_rows_release) struct prefix_rows rows = { 0 };
+	struct measure sum = { 0 };
+
+	if (!measure(&space, data, size, step))
+		return;
+	prefix_tree_rows(space.keys, SIZE_MAX, &rows);
+	ARRAY_FOR_EACH (row, rows.items, rows.count)
+		measure_add(&sum, &row->measure);
+	if (sum.now.bytes != space.kinds[SNAPSHOT_KEYS].now.bytes || !measure(&space, data, size, size))
+		abort();
+	for (int kind = 0; kind < SPACE_KINDS; kind++)
+		if (measure_growth(&space.kinds[kind]) != 0)
+			abort();
+	space_rank(&space);
+}
+
+/* `top` also reads text from pods: the list of Raft's files, and log lines. */
+static void check_top_text(const uint8_t *data, size_t size)
+{
+	_cleanup_free_ char *text = xstrndup((const char *)data, size);
+	_cleanup_(writes_release) struct writes writes = { 0 };
+	_cleanup_(prefix_rows_release) struct prefix_rows rows = { 0 };
+	struct raft_files files = { 0 };
+
+	raft_files_decode(text, &files);
+	free(files.newest.id);
+	writes_take_log_line(&writes, (struct writes_agent){ "agent", false }, text, strlen(text));
+	writes_rank(&writes);
+	writes_prefix_rows(&writes, "", SIZE_MAX, &rows);
 }
 
 static void check_tar(const struct buf *tar, size_t step)
@@ -86,6 +142,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	switch (data[0] >> 6) {
 	case 0:
 		check((const char *)data + 1, size - 1, step);
+		check_top(data + 1, size - 1, step);
+		check_top_text(data + 1, size - 1);
 		break;
 	case 1:
 		check_sealed(data + 1, size - 1, step);

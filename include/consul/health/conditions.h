@@ -15,6 +15,12 @@
 /* Returns whether the server's data volume is full, according to df or to a recent error in the server's log. */
 bool condition_is_full(const struct cluster_state *state, const struct server *server);
 
+/* Returns the server's memory usage divided by its memory request, or 0 if either is unknown. */
+double server_memory_per_request(const struct server *server);
+
+/* Returns whether the server uses far more memory than it requests. */
+bool server_exceeds_memory_request(const struct server *server);
+
 /* Returns whether the server's volume has no space for the next segment of its write-ahead log. */
 bool condition_lacks_segment(const struct cluster_state *state, const struct server *server);
 

@@ -107,6 +107,7 @@ struct finding {
 	struct strv addresses; /* The addresses of affected clients, whose pods could provide more detail. */
 	bool is_about_checks;  /* The finding is about failing health checks, whose services could provide more detail. */
 	char *command;   /* The command to run next, or NULL. */
+	char *space_command; /* The `top` command, if memory or disk is filling up; otherwise NULL. */
 	bool is_lookup;  /* The command is not known to fix the problem. */
 	bool shows_log;  /* The command prints the log of the Consul container. */
 	struct command_target target;  /* The cluster that the command addresses. Borrowed from the state. */

@@ -99,6 +99,7 @@ enum snapshot_pod_use {
 	SNAPSHOT_POD_REHEARSAL, /* provides start_server, last_words, peak_memory_kib and removed_nodes */
 	SNAPSHOT_POD_CLAIM,     /* provides list_claim and read_claim */
 	SNAPSHOT_POD_REMOTE,    /* provides try_remote, list_remote, read_remote and read_remote_time */
+	SNAPSHOT_POD_PLAIN,     /* provides no functions; the caller adds its own volumes and scripts */
 };
 
 /*

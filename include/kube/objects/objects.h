@@ -81,6 +81,7 @@ struct kube_mount {
 struct kube_container {
 	char *name;
 	char *image;
+	char *memory_request; /* For example "128Mi", or NULL if there is no request. */
 	char *memory_limit; /* For example "1Gi", or NULL if there is no limit. */
 	char *cpu_limit;    /* For example "100m", or NULL if there is no limit. */
 	struct strv command;

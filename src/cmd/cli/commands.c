@@ -5,7 +5,7 @@
 /* clang-format off */
 #define COMMANDS(each) \
 	each(deploy) each(diff) \
-	each(health) \
+	each(health) each(top) \
 	each(scale) each(reap) each(failover) each(recover) each(restart) each(replace) \
 	each(upgrade) each(rotate) each(uninstall) \
 	each(client) each(client_app) each(client_dns) each(client_prometheus) each(client_agent) \

@@ -43,11 +43,11 @@ static void add_labelled(const struct findings_screen *screen, const char *label
 	memcpy(screen->out->data + start + 4, label, strlen(label));
 }
 
-static void add_command(struct buf *out, const struct term *term, const char *text)
+static void add_command(struct buf *out, const struct term *term, const char *label, const char *text)
 {
 	_cleanup_free_ char *command = term_visible(term, text);
 
-	buf_addf(out, "    %-6s ", "next");
+	buf_addf(out, "    %-6s ", label);
 	term_add_command(out, command, LABEL_WIDTH, term->width, label_indent);
 	buf_addc(out, '\n');
 }
@@ -163,7 +163,9 @@ static void add_finding(struct findings_screen *screen, const struct finding *fi
 		add_labelled(screen, "guess", finding->cause);
 	add_consequences(screen, finding);
 	if (finding->command)
-		add_command(screen->out, screen->term, finding->command);
+		add_command(screen->out, screen->term, "next", finding->command);
+	if (finding->space_command)
+		add_command(screen->out, screen->term, "usage", finding->space_command);
 }
 
 /* --------------------------------------------------------------------------------------- all findings */

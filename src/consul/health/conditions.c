@@ -5,6 +5,7 @@
 #include "consul/health/evidence/log_quotes.h"
 #include "consul/health/remedies/remedy.h"
 #include "consul/model/logs/log_patterns.h"
+#include "kube/objects/quota.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -176,4 +177,19 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 	finding_add_senders(finding, diagnosis, &senders, most->last_at);
 	finding->log_error = log_error;
 	remedy_errors(finding);
+}
+
+double server_memory_per_request(const struct server *server)
+{
+	const double request = server->container ? kube_quantity(server->container->memory_request) : -1;
+
+	return request > 0 ? (double)server->diagnostics.memory.used / request : 0;
+}
+
+/* An empty server needs some tens of MiB, so exceeding a tiny request by less than that says nothing about the data. */
+bool server_exceeds_memory_request(const struct server *server)
+{
+	const double factor = server_memory_per_request(server), used = (double)server->diagnostics.memory.used;
+
+	return factor >= 1.5 && used - used / factor >= 64 * 1024 * 1024;
 }

@@ -85,6 +85,7 @@ void findings_release(struct findings *findings)
 		free(finding->message);
 		free(finding->cause);
 		free(finding->command);
+		free(finding->space_command);
 	}
 	free(findings->items);
 	*findings = (struct findings){ 0 };

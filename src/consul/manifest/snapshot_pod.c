@@ -330,6 +330,7 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 		                         snapshot_script_store },
 		[SNAPSHOT_POD_REMOTE] = { SCHEDULE_UPLOAD, "remote", snapshot_script_retention,
 		                          snapshot_script_remote },
+		[SNAPSHOT_POD_PLAIN] = { SAVE_CONTAINER, NULL, "", "" },
 	};
 	const cJSON *like = snapshot_pod_container(template, uses[use].container);
 	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);

@@ -72,9 +72,10 @@ void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnos
 	diagnostics->has_wal = strv_contains(&lines, "wal");
 	if (number_of(&lines, "periods", &cpu.periods) && number_of(&lines, "throttled", &cpu.throttled))
 		diagnostics->cpu = cpu;
-	if (!number_of(&lines, "limit", &limit) ||
-	    !(number_of(&lines, "anon", &used) || number_of(&lines, "total_rss", &used)))
+	if (!number_of(&lines, "anon", &used) && !number_of(&lines, "total_rss", &used))
 		return;
+	if (!number_of(&lines, "limit", &limit))
+		limit = 0;
 	if (number_of(&lines, "total_shmem", &shared) || number_of(&lines, "shmem", &shared))
 		used += shared;
 	diagnostics->memory = (struct usage){ .used = used, .size = limit };

@@ -249,6 +249,7 @@ const struct kube_volume *kube_volume_find(const struct kube_volume *volumes, si
 static const struct json_field spec_fields[] = {
 	JSON_FIELD(struct kube_container, name, JSON_STRING, "name", true),
 	JSON_FIELD(struct kube_container, image, JSON_STRING, "image", false),
+	JSON_FIELD(struct kube_container, memory_request, JSON_TEXT, "resources.requests.memory", false),
 	JSON_FIELD(struct kube_container, memory_limit, JSON_TEXT, "resources.limits.memory", false),
 	JSON_FIELD(struct kube_container, user, JSON_INT, "securityContext.runAsUser", false),
 	JSON_FIELD(struct kube_container, has_read_only_root, JSON_BOOL, "securityContext.readOnlyRootFilesystem",

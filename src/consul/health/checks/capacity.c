@@ -185,6 +185,39 @@ static void check_memory(struct diagnosis *diagnosis)
 	remedy_memory(diagnosis, group.infos[0], finding);
 }
 
+/* A server near its memory limit is reported by check_memory instead. */
+static bool is_over_request(const struct cluster_state *state, const struct server *server)
+{
+	const struct usage *memory = &server->diagnostics.memory;
+
+	(void)state;
+	return server_exceeds_memory_request(server) &&
+	       (memory->size == 0 || usage_percent(memory) < USAGE_WARN_PERCENT);
+}
+
+static void check_memory_request(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *used = NULL;
+	const struct server *fullest;
+	struct finding *finding;
+
+	condition_group(diagnosis, is_over_request, &group);
+	if (group.count == 0)
+		return;
+	fullest = group.infos[0]->server;
+	for (size_t i = 1; i < group.count; i++)
+		if (server_memory_per_request(group.infos[i]->server) > server_memory_per_request(fullest))
+			fullest = group.infos[i]->server;
+	used = size_text(fullest->diagnostics.memory.used);
+	finding = diagnosis_add(diagnosis, FINDING_MEMORY_OVER_REQUEST, group_single(&group),
+	                        "%s %s %s of memory, %.1f times the request of %s", group_names(&group),
+	                        group.count == 1 ? "uses" : "use up to", used, server_memory_per_request(fullest),
+	                        fullest->container->memory_request);
+	group_mark(&group, finding, false);
+	finding_put_command(finding, true, "kubectl consul top {set}");
+}
+
 /*
  * Returns whether the server was throttled in most periods of a short sample. The threshold is high because starting a
  * probe's process alone causes some throttled periods.
@@ -227,12 +260,7 @@ static void check_repeated_errors(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check capacity_checks[] = {
-	{ .cluster = check_full },
-	{ .cluster = check_sealed },
-	{ .cluster = check_checksums },
-	{ .cluster = check_filling },
-	{ .cluster = check_memory },
-	{ .cluster = check_cpu },
-	{ .cluster = check_repeated_errors },
-	{ 0 },
+	{ .cluster = check_full },    { .cluster = check_sealed },          { .cluster = check_checksums },
+	{ .cluster = check_filling }, { .cluster = check_memory },          { .cluster = check_memory_request },
+	{ .cluster = check_cpu },     { .cluster = check_repeated_errors }, { 0 },
 };

@@ -82,10 +82,16 @@ static void patch_claims(const struct diagnosis *diagnosis, const struct group *
 	finding_set_command(finding, "%s", text);
 }
 
+static void point_to_top(struct finding *finding)
+{
+	replace_string(&finding->space_command, printed_text(finding->target, "kubectl consul top {set}"));
+}
+
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
 	_cleanup_free_ char *size = deploy_size(diagnosis->state);
 
+	point_to_top(finding);
 	if (size)
 		finding_set_command(finding, "kubectl consul deploy --storage-size %s {set}", size);
 	else
@@ -160,6 +166,7 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 	_cleanup_free_ char *limit = container ? doubled(container->memory_limit) : NULL;
 	_cleanup_free_ char *name = NULL, *set_word = NULL, *then = NULL;
 
+	point_to_top(finding);
 	if (limit && set == &diagnosis->state->set && remedy_owners_limit(diagnosis, "memory", limit, finding))
 		return;
 	/* The update replaces every pod, so it is suggested only if the data survives the deletion of a pod. */

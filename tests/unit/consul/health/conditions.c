@@ -154,6 +154,42 @@ Test(conditions, room_warns_from_80_percent_with_the_command_for_more)
 	sample_expect(&snapshot, "HEALTHY volume-filling memory-near-limit");
 }
 
+static void sample_memory(struct cluster_state *snapshot, const char *request, uint64_t used_mib, const char *limit)
+{
+	_cleanup_free_ char *text = xasprintf("limit %s\nanon %llu\n", limit, (unsigned long long)(used_mib * MIB));
+
+	sample_init(snapshot, 3);
+	snapshot->servers[1].pod.containers[0].memory_request = xstrdup_null(request);
+	diagnostics_take_usage(text, &snapshot->servers[1].diagnostics);
+}
+
+Test(conditions, reports_memory_far_above_the_request_and_points_to_top)
+{
+	struct cluster_state snapshot;
+	struct assessment assessment;
+
+	sample_memory(&snapshot, "128Mi", 191, "max");
+	sample_expect(&snapshot, "HEALTHY");
+	sample_memory(&snapshot, "10Mi", 50, "max");
+	sample_expect(&snapshot, "HEALTHY");
+	sample_memory(&snapshot, NULL, 500, "max");
+	sample_expect(&snapshot, "HEALTHY");
+
+	sample_memory(&snapshot, "128Mi", 256, "max");
+	assess(&snapshot, &assessment);
+	cr_expect(
+	    strstr(sample_finding(&assessment, "memory-over-request")->message, "2.0 times the request of 128Mi"));
+	cr_expect(strstr(sample_finding(&assessment, "memory-over-request")->command, "kubectl consul top -n "));
+	assessment_release(&assessment);
+	sample_expect(&snapshot, "HEALTHY memory-over-request(consul-1)");
+
+	sample_memory(&snapshot, "128Mi", 256, "300000000");
+	assess(&snapshot, &assessment);
+	cr_expect(strstr(sample_finding(&assessment, "memory-near-limit")->space_command, "kubectl consul top -n "));
+	assessment_release(&assessment);
+	sample_expect(&snapshot, "HEALTHY memory-near-limit(consul-1)");
+}
+
 /* ------------------------------------------------------------------------------------------ stability */
 
 Test(conditions, elections_count_only_after_the_last_start_of_a_server)

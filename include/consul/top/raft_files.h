@@ -1,0 +1,69 @@
+/*
+ * consul/top/raft_files.h - measures Raft's files on the servers' volumes, and reads the snapshots that Raft keeps there.
+ *
+ * The files are read by exec, without any request to Consul. If a server does not respond, a temporary pod mounts the server's
+ * PVC read-only. The image needs sh, df, du and cat.
+ *
+ * RBAC: as consul/agent/pod_command.h and, for servers that do not respond, as consul/backup/temporary_pod.h.
+ * Source: hashicorp/raft, file_snapshot.go (raft/snapshots/TERM-INDEX-MILLISECONDS/ contains meta.json and state.bin).
+ */
+#ifndef CONSUL_TOP_RAFT_FILES_H
+#define CONSUL_TOP_RAFT_FILES_H
+
+#include "consul/backup/temporary_pod.h"
+#include "consul/snapshot/save.h"
+
+/* A snapshot that Raft has saved on a volume. */
+struct raft_snapshot {
+	char *id; /* the name of its directory; NULL if there is no snapshot */
+	uint64_t index;
+	uint64_t bytes;
+	uint64_t crc;     /* the CRC-64 of state.bin */
+	int64_t saved_at; /* seconds since 1970, by the server's clock */
+};
+
+/* The files of one server. */
+struct raft_files {
+	char *name;                  /* of the server */
+	const struct server *server; /* borrowed; NULL if the server has no pod */
+	struct err err;              /* why the files could not be read; the next four fields are then empty */
+	struct usage volume;
+	uint64_t log_bytes;
+	uint64_t snapshot_bytes; /* of all snapshots together */
+	struct raft_snapshot newest;
+
+	/* internal */
+	char *data_dir;
+	struct temporary_pod pod;
+};
+
+/* Starts as zeros. */
+struct raft_volumes {
+	struct raft_files *items;
+	size_t count;
+};
+
+/* Is called before a temporary pod is created for a server. */
+typedef void raft_volumes_notice(void *context, const char *server_name);
+
+/*
+ * Measures the files of all servers, including those of a StatefulSet that is scaled to zero. Blocks, and fails only when
+ * interrupted. The result borrows from state. Its temporary pods run until raft_volumes_release.
+ */
+int raft_volumes_read(struct consul_cluster *cluster, const struct cluster_state *state, raft_volumes_notice *notice,
+		      void *context, struct raft_volumes *ret_volumes, struct err *err) __attribute__((warn_unused_result));
+
+void raft_volumes_release(struct raft_volumes *volumes);
+
+/*
+ * Streams the newest snapshot to the visitor of target, and verifies its size and checksum. Only visitor, on_bytes and idle_ms
+ * of target are used. Fails with ERR_INVALID if the snapshot is damaged.
+ */
+int raft_files_read_snapshot(const struct consul_cluster *cluster, const struct raft_files *files,
+			     const struct snapshot_target *target, struct snapshot_info *ret_info, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Fills the sizes and the newest snapshot from the output of the script. Ignores invalid lines. Pure. */
+void raft_files_decode(const char *text, struct raft_files *files);
+
+#endif

@@ -1,0 +1,29 @@
+/*
+ * consul/top/sample.h - watches the servers and the client agents for a few seconds, and fills a struct writes.
+ *
+ * All requests go through tunnels, and none of them reads keys. The agents' configured log level does not change.
+ * RBAC: as kube/stream/tunnel.h, and optionally list on pods in all namespaces. ACLs: read on agents, nodes and services.
+ */
+#ifndef CONSUL_TOP_SAMPLE_H
+#define CONSUL_TOP_SAMPLE_H
+
+#include "consul/observe/cluster.h"
+#include "consul/top/writes.h"
+
+/* At most this many client agents are sampled. */
+#define SAMPLE_AGENTS_MAX ((size_t)100)
+
+struct sample_request {
+	const struct server *server; /* reports the Raft index, the metrics and the catalog's checks */
+	int64_t duration_ms;
+	bool lists_checks; /* the catalog has so few checks that listing them is harmless */
+};
+
+/*
+ * The state needs its inventory. Blocks for the duration and a few round trips, and fails only when interrupted. Adds a sentence
+ * to gaps for each part that could not be read.
+ */
+int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, const struct sample_request *request,
+		  struct writes *ret_writes, struct strv *gaps, struct err *err) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,54 @@
+/*
+ * consul/top/space.h - measures what takes the space in a snapshot, from the records that the snapshot reader delivers. Pure.
+ *
+ * Sizes are those of the records in state.bin. Only names are kept: values, check outputs and secrets are measured and
+ * forgotten. All names are untrusted text.
+ *
+ * Read a snapshot with space_visitor, and call space_end_snapshot. To compare it with an earlier snapshot, repeat both steps for
+ * the earlier one. Then call space_rank.
+ */
+#ifndef CONSUL_TOP_SPACE_H
+#define CONSUL_TOP_SPACE_H
+
+#include "consul/snapshot/save.h"
+#include "consul/top/prefixes.h"
+
+/* These kinds follow the values of enum snapshot_kind. */
+enum {
+	SPACE_TOMBSTONES = SNAPSHOT_KINDS, /* markers of deleted keys, which Consul keeps for some minutes */
+	SPACE_INTERNAL,                    /* other known records, such as coordinates, indexes and the mesh CA */
+	SPACE_UNKNOWN,                     /* records of a newer Consul or of Consul Enterprise */
+	SPACE_KINDS,
+};
+
+/* Return the name of a kind for people ("ACL tokens") and for JSON ("aclTokens"). */
+const char *space_kind_name(int kind);
+const char *space_kind_key(int kind);
+
+struct space {
+	struct measure total;
+	struct measure kinds[SPACE_KINDS];
+	struct prefix_tree *keys;
+	struct tally services;      /* instances and their bytes, by service name */
+	struct tally check_outputs; /* the bytes of the output alone, by "NODE/CHECK" */
+	struct tally auth_methods;  /* tokens and their bytes, by auth method; "" for tokens that no login created */
+	struct measure vault_leases, vault_tokens; /* keys that are named as in Vault's storage */
+	bool has_first;             /* the first snapshot has ended, so further records belong to the earlier snapshot */
+};
+
+/* Only keys that start with prefix, which may be empty, are broken down by prefix. The kinds always count all keys. */
+struct space space_make(const char *prefix);
+void space_release(struct space *space);
+
+struct snapshot_visitor space_visitor(struct space *space);
+
+/* Counts the part of the data that could not be parsed as unknown. */
+void space_end_snapshot(struct space *space, const struct snapshot_info *info);
+
+/* Sorts the tallies by descending growth. */
+void space_rank(struct space *space);
+
+/* Returns whether Vault's leases and tokens are a large part of the data, or of its growth. */
+bool space_is_filled_by_vault(const struct space *space);
+
+#endif

@@ -1,0 +1,151 @@
+/* `kubectl consul top` shows how full the servers are, what takes the space, and who is writing. */
+#include "cmd/cmd.h"
+#include "snapshot/file.h"
+#include "top/report.h"
+#include "util/clock.h"
+#include "util/json.h"
+
+#define SAMPLE_MIN_MS ((int64_t)1000)
+#define SAMPLE_MAX_MS ((int64_t)5 * 60 * 1000)
+
+enum top_output { TOP_TABLE, TOP_WIDE, TOP_JSON };
+
+struct top_options {
+	enum top_output output;
+	const char *prefix;
+	struct top_request request;
+};
+
+static const char *const output_choices[] = { "", "wide", "json", NULL };
+
+static const struct option top_option_table[] = {
+	OPTION(struct top_options, request.wants_fresh, OPTION_FLAG, "fresh",
+	       .help = "Take a new snapshot, even if the server may not have enough memory or disk space for it."),
+	OPTION(struct top_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
+	       .default_text = "", .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
+	       .help = "Output format. One of: (json, wide)."),
+	OPTION(struct top_options, prefix, OPTION_STRING, "prefix", .value_name = "PREFIX",
+	       .help = "Break down only the keys that start with this prefix."),
+	OPTION(struct top_options, request.sample_ms, OPTION_DURATION, "sample", .default_text = "5s",
+	       .help = "How long to watch for writes, from 1s to 5m. Use 0 to skip this step."),
+	{ 0 },
+};
+
+static void release_report(struct top_report *report)
+{
+	raft_volumes_release(&report->volumes);
+	cluster_state_release(&report->state);
+	space_release(&report->space);
+	writes_release(&report->writes);
+	strv_release(&report->gaps);
+	free(report->source_name);
+	free(report->old_name);
+}
+
+static int check_usage(const struct cmd_context *context, struct err *err)
+{
+	const struct top_options *options = context->options;
+	const struct strv *files = &context->words->operands, *given = &context->words->given;
+	const int64_t sample_ms = options->request.sample_ms;
+
+	if (files->count > 0 && (strv_contains(given, "fresh") || strv_contains(given, "sample")))
+		return err_set(err, ERR_USAGE,
+		               "--fresh and --sample apply to a cluster, and cannot be used with a file");
+	if (files->count == 2 && str_equal(files->items[0], "-") && str_equal(files->items[1], "-"))
+		return err_set(err, ERR_USAGE, "only one of the two snapshots can be read from standard input");
+	if (sample_ms != 0 && (sample_ms < SAMPLE_MIN_MS || sample_ms > SAMPLE_MAX_MS))
+		return err_set(err, ERR_USAGE, "--sample must be 0, or from 1s to 5m");
+	return 0;
+}
+
+static int read_file(const struct cmd_context *context, const char *path, struct space *space, char **ret_name,
+                     struct snapshot_info *ret_info, struct err *err)
+{
+	_cleanup_(snapshot_file_release) struct snapshot_file file = SNAPSHOT_FILE_INIT;
+
+	file.visitor = space_visitor(space);
+	file.accepts_bare = true;
+	if (snapshot_file_read(context, path, false, &file, err) < 0) {
+		if (err->kind == ERR_CONFIG)
+			err_hint(err, "the arguments are snapshot files; to look inside a key prefix, use --prefix");
+		return -1;
+	}
+	space_end_snapshot(space, &file.info);
+	if (file.info.is_bare && space->kinds[SPACE_INTERNAL].now.count == 0)
+		return err_set(err, ERR_INVALID, "%s is not a complete snapshot of Consul", file.shown);
+	*ret_name = TAKE(file.shown);
+	*ret_info = file.info;
+	return 0;
+}
+
+/* The newer file is read first, because it determines the prefixes and names that are compared. */
+static int read_files(const struct cmd_context *context, struct top_report *report, struct err *err)
+{
+	const struct strv *files = &context->words->operands;
+
+	report->source = TOP_FILE;
+	if (read_file(context, files->items[files->count - 1], &report->space, &report->source_name, &report->info,
+	              err) < 0)
+		return -1;
+	if (files->count == 2 &&
+	    read_file(context, files->items[0], &report->space, &report->old_name, &report->old_info, err) < 0)
+		return -1;
+	if (report->info.saved_at > 0 && report->old_info.saved_at > report->info.saved_at)
+		cmd_notify(context, "Warning: %s was saved after %s. To see the growth, specify the older file first.",
+		           report->old_name, report->source_name);
+	if (report->info.is_bare || report->old_info.is_bare)
+		strv_add(&report->gaps, "the integrity of state.bin: the file has no checksum without its archive");
+	return 0;
+}
+
+static void print_report(const struct cmd_context *context, const struct top_report *report)
+{
+	const struct top_options *options = context->options;
+	_cleanup_buf_ struct buf screen = BUF_TEXT;
+
+	if (options->output == TOP_JSON) {
+		_cleanup_json_ cJSON *json = top_json(report);
+		_cleanup_free_ char *text = json_text_pretty(json);
+
+		fputs(text, context->output);
+		return;
+	}
+	top_render(report, &context->output_term, options->output == TOP_WIDE, &screen);
+	fputs(buf_text(&screen), context->output);
+}
+
+static int run_top(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct top_options *options = context->options;
+	const char *prefix = options->prefix ? options->prefix : "";
+	_cleanup_(release_report) struct top_report report = {
+		.prefix = prefix, .now_s = clock_wall_s(), .state = CLUSTER_STATE_INIT, .space = space_make(prefix)
+	};
+
+	(void)ret_exit_code;
+	if (check_usage(context, err) < 0)
+		return -1;
+	if (context->words->operands.count > 0 ? read_files(context, &report, err) < 0
+	                                       : top_collect(context, &options->request, &report, err) < 0)
+		return -1;
+	space_rank(&report.space);
+	if (!prefix_tree_is_exact(report.space.keys))
+		strv_add(&report.gaps,
+		         "the exact sizes of prefixes: the snapshot's keys are not sorted, so a prefix may be "
+		         "larger than shown");
+	print_report(context, &report);
+	return 0;
+}
+
+const struct command cmd_top = {
+	.name = "top",
+	.group = "Cluster Management Commands",
+	.summary = "Show what fills the servers, and who is writing",
+	.also = "usage memory du",
+	.operands = "[FILE | OLD NEW]",
+	.operands_max = 2,
+	.operand = COMPLETE_FILE,
+	.options = top_option_table,
+	.options_size = sizeof(struct top_options),
+	.run = run_top,
+};

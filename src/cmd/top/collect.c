@@ -1,0 +1,266 @@
+/* Collects the report of `top` from a cluster, and shows the progress. */
+#include "report.h"
+
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
+#include "consul/health/conditions.h"
+#include "consul/observe/diagnostics.h"
+#include "consul/top/sample.h"
+#include "consul/top/source.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/loop.h"
+
+#define REDRAW_MS ((int64_t)200)
+
+/* The catalog's checks are listed only if they are smaller than this in the snapshot. */
+#define LISTED_CHECKS_MAX ((uint64_t)4 * 1024 * 1024)
+
+struct collection {
+	const struct cmd_context *context;
+	struct consul_cluster *cluster;
+	struct top_report *report;
+	struct term_live live;
+	struct loop_timer *redraw;
+
+	/* the current step */
+	char *step;
+	uint64_t bytes;  /* that the step has transferred */
+	int64_t ends_ms; /* when the step is expected to end; 0 if that is unknown */
+};
+
+/* -------------------------------------------------------------------------------------------- progress */
+
+static void redraw(void *context)
+{
+	struct collection *run = context;
+	_cleanup_buf_ struct buf block = BUF_TEXT;
+	_cleanup_free_ char *size = size_text(run->bytes);
+
+	buf_adds(&block, run->step);
+	if (run->bytes > 0)
+		buf_addf(&block, ": %s", size);
+	else if (run->ends_ms > 0)
+		buf_addf(&block, ": %ds left", (clock_left_ms(run->ends_ms, clock_monotonic_ms()) + 999) / 1000);
+	buf_addc(&block, '\n');
+	live_show(&run->live, buf_text(&block), run->step);
+	loop_timer_set(run->redraw, clock_monotonic_ms() + REDRAW_MS);
+}
+
+/* Takes ownership of text. */
+static void start_step(struct collection *run, char *text, int64_t duration_ms)
+{
+	replace_string(&run->step, text);
+	run->bytes = 0;
+	run->ends_ms = duration_ms > 0 ? clock_monotonic_ms() + duration_ms : 0;
+	redraw(run);
+}
+
+static void on_bytes(void *context, uint64_t total)
+{
+	struct collection *run = context;
+
+	run->bytes = total;
+}
+
+static void on_temporary_pod(void *context, const char *server_name)
+{
+	start_step(context, xasprintf("Starting a temporary pod to read the volume of %s", server_name), 0);
+}
+
+/* -------------------------------------------------------------------------------------------- the servers */
+
+/* Servers that have the same error share one gap. */
+static void add_volume_gaps(struct top_report *report)
+{
+	_cleanup_strv_ struct strv reasons = STRV_INIT;
+
+	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
+		if (err_is_set(&files->err))
+			strv_add_once(&reasons, files->err.message);
+	for (size_t i = 0; i < reasons.count; i++) {
+		_cleanup_strv_ struct strv names = STRV_INIT;
+		_cleanup_free_ char *list = NULL;
+
+		ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
+			if (str_equal(files->err.message, reasons.items[i]))
+				strv_add(&names, files->name);
+		list = list_names(&names);
+		strv_addf(&report->gaps, "the volume%s of %s: %s", PLURAL(names.count), list, reasons.items[i]);
+	}
+}
+
+static int measure_servers(struct collection *run, struct err *err)
+{
+	struct consul_cluster *cluster = run->cluster;
+	struct top_report *report = run->report;
+
+	if (diagnostics_read_usage(cluster->client, &cluster->access, &report->state,
+	                           cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0 ||
+	    raft_volumes_read(cluster, &report->state, on_temporary_pod, run, &report->volumes, err) < 0)
+		return -1;
+	add_volume_gaps(report);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------- the snapshot */
+
+/* Discards what an earlier, failed attempt has counted. */
+static struct snapshot_target start_reading(struct collection *run)
+{
+	struct top_report *report = run->report;
+
+	space_release(&report->space);
+	report->space = space_make(report->prefix);
+	return (struct snapshot_target){ .visitor = space_visitor(&report->space),
+		                         .on_bytes = on_bytes,
+		                         .on_bytes_context = run,
+		                         .idle_ms = run->cluster->idle_ms };
+}
+
+static void finish_reading(struct top_report *report, enum top_source source, const char *server_name)
+{
+	space_end_snapshot(&report->space, &report->info);
+	report->source = source;
+	report->source_name = xstrdup(server_name);
+}
+
+static int read_new_snapshot(struct collection *run, const struct raft_files *files, enum agent_via via,
+                             struct err *err)
+{
+	const struct snapshot_target target = start_reading(run);
+	struct access access = run->cluster->access; /* a shallow copy */
+
+	access.via = via;
+	start_step(run, xasprintf("Taking a new snapshot on %s", files->name), 0);
+	if (snapshot_download(run->cluster->client, files->server, &access, &target,
+	                      cluster_deadline(run->cluster, CLUSTER_IDLE_MS), &run->report->info, err) < 0)
+		return -1;
+	finish_reading(run->report, TOP_NEW_SNAPSHOT, files->name);
+	return 0;
+}
+
+/* If a snapshot cannot be read, the next server's snapshot is tried. Fails only when interrupted. */
+static int read_from_volume(struct collection *run, struct err *err)
+{
+	struct top_report *report = run->report;
+	struct raft_files *files;
+
+	while ((files = source_on_volume(&report->volumes))) {
+		const struct snapshot_target target = start_reading(run);
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		start_step(run, xasprintf("Reading the snapshot on the volume of %s", files->name), 0);
+		if (raft_files_read_snapshot(run->cluster, files, &target, &report->info, &failure) == 0) {
+			finish_reading(report, TOP_VOLUME, files->name);
+			return 0;
+		}
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		strv_add(&report->gaps, failure.message);
+		replace_string(&files->newest.id, NULL);
+	}
+	return 0;
+}
+
+static int read_data(struct collection *run, bool wants_fresh, struct err *err)
+{
+	struct top_report *report = run->report;
+	const struct raft_files *stored = source_on_volume(&report->volumes);
+	const struct raft_files *taker = source_least_loaded(&report->volumes);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (wants_fresh && !taker) {
+		err_set(err, ERR_UNAVAILABLE, "cannot take a new snapshot: no server responded");
+		return err_hint(err, "omit --fresh to analyze a snapshot on the servers' volumes");
+	}
+	if (wants_fresh)
+		return read_new_snapshot(run, taker, run->cluster->access.via, err) < 0
+		           ? err_wrap(err, "cannot take a new snapshot")
+		           : 0;
+	if (!source_is_outdated(stored, report->now_s))
+		return read_from_volume(run, err);
+	report->risk = source_risk(&report->state, taker);
+	if (report->risk)
+		return read_from_volume(run, err);
+	if (read_new_snapshot(run, taker, VIA_TUNNEL, &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	strv_addf(&report->gaps, "the current data: %s", failure.message);
+	return read_from_volume(run, err);
+}
+
+uint64_t top_entries_behind(const struct top_report *report)
+{
+	uint64_t last = report->info.index;
+
+	ARRAY_FOR_EACH (server, report->state.servers, report->state.server_count)
+		if (server->view.self_known && server->view.self.applied_index > last)
+			last = server->view.self.applied_index;
+	return last - report->info.index;
+}
+
+/* --------------------------------------------------------------------------------------------- the writes */
+
+static bool may_list_checks(const struct top_report *report, const struct server *server)
+{
+	const struct usage *memory = &server->diagnostics.memory;
+
+	return report->source != TOP_NO_DATA && report->space.kinds[SNAPSHOT_CHECKS].now.bytes < LISTED_CHECKS_MAX &&
+	       (memory->size == 0 || usage_percent(memory) < USAGE_WARN_PERCENT);
+}
+
+static int read_writes(struct collection *run, int64_t duration_ms, struct err *err)
+{
+	struct top_report *report = run->report;
+	const struct raft_files *files = source_least_loaded(&report->volumes);
+	struct sample_request request = { .duration_ms = duration_ms };
+
+	if (!files || files->server->view.via != VIA_TUNNEL) {
+		const struct err *reason =
+		    report->state.server_count > 0 ? agent_view_first_err(&report->state.servers[0].view) : NULL;
+
+		if (files)
+			strv_add(&report->gaps, "writes: the sample requires port forwarding");
+		else if (reason && err_with_cause(reason, ERR_CAUSE_ACL))
+			strv_add(&report->gaps, "writes: Consul denied access; specify an ACL token with --token-file");
+		else
+			strv_add(&report->gaps, "writes: no server responded");
+		return 0;
+	}
+	request.server = files->server;
+	request.lists_checks = may_list_checks(report, files->server);
+	start_step(run, xstrdup("Watching for writes"), duration_ms);
+	report->has_writes = true;
+	return sample_writes(run->cluster, &report->state, &request, &report->writes, &report->gaps, err);
+}
+
+int top_collect(const struct cmd_context *context, const struct top_request *request, struct top_report *report,
+                struct err *err)
+{
+	const unsigned int wants = OBSERVE_ANY_WORKLOAD | (request->sample_ms > 0 ? OBSERVE_INVENTORY : 0);
+	struct collection run = { .context = context, .report = report };
+	int status;
+
+	if (connect_open(context, &run.cluster, err) < 0)
+		return -1;
+	if (context->global->timeout_ms > 0)
+		run.cluster->deadline_ms = clock_monotonic_ms() + context->global->timeout_ms;
+	if (cluster_observe(run.cluster, wants, CLUSTER_OBSERVE_MS, &report->state, err) < 0)
+		return -1;
+	connect_notify_found(context, &report->state);
+	report->now_s = report->state.taken_at;
+	live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
+	run.redraw = loop_timer_new(kube_client_loop(run.cluster->client), redraw, &run);
+	status = measure_servers(&run, err);
+	if (status == 0)
+		status = read_data(&run, request->wants_fresh, err);
+	if (status == 0 && request->sample_ms > 0)
+		status = read_writes(&run, request->sample_ms, err);
+	loop_timer_free(run.redraw);
+	term_live_clear(&run.live);
+	live_end(&run.live, run.cluster);
+	free(run.step);
+	return status;
+}

@@ -1,0 +1,49 @@
+/* report.h - the result of `top`, how it is collected from a cluster, and how it is printed. */
+#ifndef CMD_TOP_REPORT_H
+#define CMD_TOP_REPORT_H
+
+#include "cmd/cmd.h"
+#include "consul/top/raft_files.h"
+#include "consul/top/space.h"
+#include "consul/top/writes.h"
+
+enum top_source { TOP_NO_DATA, TOP_FILE, TOP_VOLUME, TOP_NEW_SNAPSHOT };
+
+struct top_report {
+	const char *prefix; /* borrowed; "" for all keys */
+	int64_t now_s;
+
+	struct cluster_state state;  /* empty if files are analyzed */
+	struct raft_volumes volumes; /* one item for each server */
+
+	enum top_source source;
+	char *source_name; /* the file or the server */
+	struct snapshot_info info;
+	char *old_name; /* the earlier file of a comparison, or NULL */
+	struct snapshot_info old_info;
+	struct space space;
+	const char *risk; /* why no new snapshot was taken although the data is old or missing; a constant, or NULL */
+
+	bool has_writes;
+	struct writes writes;
+
+	struct strv gaps; /* what was not checked, and why; untrusted text */
+};
+
+struct top_request {
+	bool wants_fresh;  /* take a new snapshot even if that is not known to be safe */
+	int64_t sample_ms; /* 0 skips the sample */
+};
+
+/* Observes the cluster, and shows the progress. Parts that cannot be read become gaps. */
+int top_collect(const struct cmd_context *context, const struct top_request *request, struct top_report *report,
+		struct err *err) __attribute__((warn_unused_result));
+
+/* Returns how many Raft log entries are newer than the snapshot, or 0 if that is unknown. */
+uint64_t top_entries_behind(const struct top_report *report);
+
+/* These functions are pure. */
+void top_render(const struct top_report *report, const struct term *term, bool wide, struct buf *out);
+cJSON *top_json(const struct top_report *report) __attribute__((warn_unused_result));
+
+#endif

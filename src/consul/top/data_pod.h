@@ -1,0 +1,15 @@
+/* data_pod.h - starts a temporary pod that mounts the PVC of a server read-only. */
+#ifndef CONSUL_TOP_DATA_POD_H
+#define CONSUL_TOP_DATA_POD_H
+
+#include "consul/backup/temporary_pod.h"
+
+/*
+ * Opens pod, whose cluster must be set. The PVC is mounted as in the server's container, so data_dir is valid in both. The
+ * server need not have a pod. Blocks until the temporary pod runs. Fails if the server's data is not on a bound PVC, or if its
+ * node is lost.
+ */
+int data_pod_open(struct temporary_pod *pod, const struct cluster_state *state, const char *server_name,
+		  const char *data_dir, struct err *err) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,387 @@
+#include "consul/top/prefixes.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "util/buf.h"
+#include "util/mem.h"
+
+/* Prefixes are distinguished up to this length and this number of segments. */
+enum { PATH_BYTES_MAX = 1024, DEPTH_MAX = 64 };
+
+/* A node is kept if it has at least 1/KEPT_PARTS of the bytes so far. */
+enum { KEPT_PARTS = 1000 };
+
+/* The tree is not pruned while it has fewer nodes than this. */
+enum { PRUNE_FROM = 4096 };
+
+/* One segment of a path. Its measure includes all keys below it, also those of children that were dropped. */
+struct node {
+	char *name; /* not terminated */
+	size_t length;
+	bool is_last; /* the segment does not end with a separator, so it has no children */
+	bool is_key;  /* the segment is the end of a whole key */
+	struct measure measure;
+	struct node *children;
+	size_t child_count;
+};
+
+/* A prefix of the most recent key, which can still receive keys. Its node has no name yet. */
+struct open_prefix {
+	size_t end; /* in path */
+	struct node node;
+};
+
+struct prefix_tree {
+	char *base;
+	size_t base_length;
+	char path[PATH_BYTES_MAX];              /* the most recent key, without the base */
+	struct open_prefix open[DEPTH_MAX + 1]; /* open[0] is the root */
+	size_t depth;
+	uint64_t bytes;
+	size_t kept_since_pruning, prune_after;
+	bool is_unsorted;
+};
+
+/* The part of a key that the tree distinguishes. */
+struct key {
+	const char *text;
+	size_t length;
+	bool is_truncated;
+};
+
+struct prefix_tree *prefix_tree_new(const char *base)
+{
+	struct prefix_tree *tree = xcalloc(1, sizeof(*tree));
+
+	tree->base = xstrdup(base);
+	tree->base_length = strlen(base);
+	tree->prune_after = PRUNE_FROM;
+	return tree;
+}
+
+static void release_node(struct node *node)
+{
+	ARRAY_FOR_EACH (child, node->children, node->child_count)
+		release_node(child);
+	free(node->children);
+	free(node->name);
+}
+
+void prefix_tree_free(struct prefix_tree *tree)
+{
+	if (!tree)
+		return;
+	for (size_t depth = 0; depth <= tree->depth; depth++)
+		release_node(&tree->open[depth].node);
+	free(tree->base);
+	free(tree);
+}
+
+/* -------------------------------------------------------------------------------------------- segments */
+
+/* Returns false if the key does not start with the base. */
+static bool strip_base(const struct prefix_tree *tree, const char *text, size_t length, struct key *ret_key)
+{
+	if (length < tree->base_length || memcmp(text, tree->base, tree->base_length) != 0)
+		return false;
+	length -= tree->base_length;
+	ret_key->text = text + tree->base_length;
+	ret_key->is_truncated = length > PATH_BYTES_MAX;
+	ret_key->length = ret_key->is_truncated ? PATH_BYTES_MAX : length;
+	return true;
+}
+
+static bool is_separator(char character)
+{
+	return character == '/' || character == ':' || character == '_' || character == '-' || character == '.';
+}
+
+/* Returns the end of the segment that starts at start. The segment at the maximum depth is the rest of the key. */
+static size_t segment_end(const struct key *key, size_t start, size_t depth)
+{
+	if (depth == DEPTH_MAX)
+		return key->length;
+	while (start < key->length)
+		if (is_separator(key->text[start++]))
+			break;
+	return start;
+}
+
+static int compare_nodes(const void *a, const void *b)
+{
+	const struct node *first = a, *second = b;
+	const int order =
+	    memcmp(first->name, second->name, first->length < second->length ? first->length : second->length);
+
+	return order != 0 ? order : (int)first->length - (int)second->length;
+}
+
+/* -------------------------------------------------------------------------------------------- building */
+
+static bool is_worth_keeping(const struct prefix_tree *tree, const struct node *node)
+{
+	return node->measure.now.bytes * KEPT_PARTS >= tree->bytes;
+}
+
+/* Drops the descendants that have become too small since they were kept. Returns how many descendants remain. */
+static size_t prune(const struct prefix_tree *tree, struct node *node)
+{
+	size_t kept = 0, descendants = 0;
+
+	for (size_t i = 0; i < node->child_count; i++) {
+		if (!is_worth_keeping(tree, &node->children[i])) {
+			release_node(&node->children[i]);
+			continue;
+		}
+		descendants += 1 + prune(tree, &node->children[i]);
+		node->children[kept++] = node->children[i];
+	}
+	node->child_count = kept;
+	return descendants;
+}
+
+static void prune_when_due(struct prefix_tree *tree)
+{
+	if (tree->kept_since_pruning < tree->prune_after)
+		return;
+	tree->kept_since_pruning = 0;
+	tree->prune_after = PRUNE_FROM;
+	for (size_t depth = 0; depth <= tree->depth; depth++)
+		tree->prune_after += prune(tree, &tree->open[depth].node);
+}
+
+static void close_deepest(struct prefix_tree *tree)
+{
+	struct open_prefix *closed = &tree->open[tree->depth--], *parent = &tree->open[tree->depth];
+
+	amount_add(&parent->node.measure.now, closed->node.measure.now);
+	if (!is_worth_keeping(tree, &closed->node)) {
+		release_node(&closed->node);
+		return;
+	}
+	closed->node.length = closed->end - parent->end;
+	closed->node.name = memcpy(xmalloc(closed->node.length), tree->path + parent->end, closed->node.length);
+	*ARRAY_PUSH(parent->node.children, parent->node.child_count) = closed->node;
+	tree->kept_since_pruning++;
+}
+
+/* Closes the open prefixes to which the key does not belong. */
+static void close_other_prefixes(struct prefix_tree *tree, const struct key *key)
+{
+	const size_t previous_length = tree->open[tree->depth].end;
+	size_t common = 0;
+
+	while (common < key->length && common < previous_length && key->text[common] == tree->path[common])
+		common++;
+	if (common == key->length && common == previous_length)
+		return;
+	if (common < previous_length &&
+	    (common == key->length || (unsigned char)key->text[common] < (unsigned char)tree->path[common]))
+		tree->is_unsorted = true;
+	while (tree->open[tree->depth].end > common || tree->open[tree->depth].node.is_last)
+		close_deepest(tree);
+}
+
+void prefix_tree_add(struct prefix_tree *tree, const void *text, size_t length, uint64_t bytes)
+{
+	struct key key;
+
+	if (!strip_base(tree, text, length, &key))
+		return;
+	close_other_prefixes(tree, &key);
+	prune_when_due(tree);
+	memcpy(tree->path, key.text, key.length);
+	while (tree->open[tree->depth].end < key.length) {
+		const size_t end = segment_end(&key, tree->open[tree->depth].end, tree->depth + 1);
+		const bool is_last = ++tree->depth == DEPTH_MAX || !is_separator(key.text[end - 1]);
+
+		tree->open[tree->depth] =
+		    (struct open_prefix){ end, { .is_last = is_last, .is_key = is_last && !key.is_truncated } };
+	}
+	amount_add(&tree->open[tree->depth].node.measure.now, (struct amount){ 1, bytes });
+	tree->bytes += bytes;
+}
+
+/* Sorts the children by name, and merges children with the same name, which only unsorted keys produce. */
+static void sort_children(struct node *node)
+{
+	size_t last = 0;
+
+	if (node->child_count == 0)
+		return;
+	qsort(node->children, node->child_count, sizeof(*node->children), compare_nodes);
+	for (size_t i = 1; i < node->child_count; i++) {
+		struct node child = node->children[i], *kept = &node->children[last];
+
+		if (compare_nodes(kept, &child) != 0) {
+			node->children[++last] = child;
+			continue;
+		}
+		measure_add(&kept->measure, &child.measure);
+		while (child.child_count > 0)
+			*ARRAY_PUSH(kept->children, kept->child_count) = child.children[--child.child_count];
+		release_node(&child);
+	}
+	node->child_count = last + 1;
+	ARRAY_FOR_EACH (child, node->children, node->child_count)
+		sort_children(child);
+}
+
+void prefix_tree_finish(struct prefix_tree *tree)
+{
+	while (tree->depth > 0)
+		close_deepest(tree);
+	sort_children(&tree->open[0].node);
+}
+
+void prefix_tree_add_before(struct prefix_tree *tree, const void *text, size_t length, uint64_t bytes)
+{
+	struct node *node = &tree->open[0].node;
+	char segment[PATH_BYTES_MAX];
+	struct key key;
+
+	if (!strip_base(tree, text, length, &key))
+		return;
+	for (size_t start = 0, depth = 1; node; depth++) {
+		const struct node wanted = { .name = segment, .length = segment_end(&key, start, depth) - start };
+
+		amount_add(&node->measure.before, (struct amount){ 1, bytes });
+		if (node->child_count == 0)
+			return;
+		memcpy(segment, key.text + start, wanted.length);
+		node = bsearch(&wanted, node->children, node->child_count, sizeof(wanted), compare_nodes);
+		start += wanted.length;
+	}
+}
+
+bool prefix_tree_is_exact(const struct prefix_tree *tree)
+{
+	return !tree->is_unsorted;
+}
+
+/* ------------------------------------------------------------------------------------------------ rows */
+
+/* Returns whether a segment looks like a number, a hash, a part of a UUID, or a random token. */
+static bool looks_generated(const struct node *node)
+{
+	enum { HEX_MIN = 4, TOKEN_MIN = 16 };
+	const size_t length = node->length - !node->is_last;
+	size_t digits = 0, hex_digits = 0;
+
+	for (size_t i = 0; i < length; i++) {
+		digits += isdigit((unsigned char)node->name[i]) != 0;
+		hex_digits += isxdigit((unsigned char)node->name[i]) != 0;
+	}
+	if (digits == 0)
+		return false;
+	return digits == length || (hex_digits == length && length >= HEX_MIN) || length >= TOKEN_MIN;
+}
+
+static int64_t largest_growth(const struct node *node)
+{
+	int64_t largest = measure_growth(&node->measure);
+
+	ARRAY_FOR_EACH (child, node->children, node->child_count) {
+		const int64_t growth = largest_growth(child);
+
+		largest = growth > largest ? growth : largest;
+	}
+	return largest;
+}
+
+struct selection {
+	int64_t row_above;       /* a prefix becomes a row if its remaining keys have grown by more than this */
+	int64_t generated_above; /* the same limit for entering a segment that looks generated */
+	struct buf path;
+	struct prefix_rows *rows;
+};
+
+static struct amount amount_without(struct amount whole, struct amount part)
+{
+	return (struct amount){ whole.count - part.count, whole.bytes - part.bytes };
+}
+
+/* Adds the rows for a node, longest prefixes first. Returns the part of the node's measure that these rows count. */
+static struct measure select_rows(struct selection *selection, const struct node *node)
+{
+	const size_t parent_length = selection->path.len, rows_before = selection->rows->count;
+	const bool is_root = !node->name;
+	struct measure in_rows = { 0 }, rest;
+
+	for (size_t i = 0; !is_root && i < node->length; i++)
+		buf_addn(&selection->path, node->name[i] ? &node->name[i] : "\\0", node->name[i] ? 1 : 2);
+	ARRAY_FOR_EACH (child, node->children, node->child_count)
+		if (!looks_generated(child) || largest_growth(child) > selection->generated_above) {
+			const struct measure of_child = select_rows(selection, child);
+
+			measure_add(&in_rows, &of_child);
+		}
+	rest = (struct measure){ amount_without(node->measure.now, in_rows.now),
+		                 amount_without(node->measure.before, in_rows.before) };
+	if (is_root ? rest.now.count + rest.before.count > 0 : measure_growth(&rest) > selection->row_above) {
+		const struct prefix_row row = { .path = xstrndup(buf_text(&selection->path), selection->path.len),
+			                        .is_key = node->is_key,
+			                        .is_rest = selection->rows->count > rows_before,
+			                        .measure = rest };
+
+		*ARRAY_PUSH(selection->rows->items, selection->rows->count) = row;
+		in_rows = node->measure;
+	}
+	buf_truncate(&selection->path, parent_length);
+	return in_rows;
+}
+
+static struct prefix_rows rows_above(const struct prefix_tree *tree, int64_t whole, int64_t per_mille)
+{
+	struct prefix_rows rows = { 0 };
+	struct selection selection = { .row_above = whole * per_mille / 1000,
+		                       .generated_above = whole * PREFIX_ALWAYS_PERCENT / 100,
+		                       .path = BUF_TEXT,
+		                       .rows = &rows };
+
+	buf_adds(&selection.path, tree->base);
+	select_rows(&selection, &tree->open[0].node);
+	buf_release(&selection.path);
+	return rows;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+	const struct prefix_row *first = a, *second = b;
+	const int64_t difference = measure_growth(&second->measure) - measure_growth(&first->measure);
+
+	if (difference == 0)
+		return strcmp(first->path, second->path);
+	return difference < 0 ? -1 : 1;
+}
+
+void prefix_tree_rows(const struct prefix_tree *tree, size_t wanted, struct prefix_rows *ret_rows)
+{
+	static const int64_t lower_per_mille[] = { 40, 30, 25, 20, 15, 10 };
+	const int64_t largest = largest_growth(&tree->open[0].node), whole = largest > 0 ? largest : 0;
+	struct prefix_rows rows = rows_above(tree, whole, (int64_t)10 * PREFIX_ALWAYS_PERCENT);
+
+	for (size_t i = 0; i < ARRAY_SIZE(lower_per_mille); i++) {
+		struct prefix_rows more = rows_above(tree, whole, lower_per_mille[i]);
+
+		if (more.count > wanted) {
+			prefix_rows_release(&more);
+			break;
+		}
+		prefix_rows_release(&rows);
+		rows = more;
+	}
+	if (rows.count > 0)
+		qsort(rows.items, rows.count, sizeof(*rows.items), compare_rows);
+	*ret_rows = rows;
+}
+
+void prefix_rows_release(struct prefix_rows *rows)
+{
+	ARRAY_FOR_EACH (row, rows->items, rows->count)
+		free(row->path);
+	free(rows->items);
+	*rows = (struct prefix_rows){ 0 };
+}

@@ -1,0 +1,347 @@
+#include "consul/top/sample.h"
+
+#include <string.h>
+
+#include "consul/agent/http.h"
+#include "consul/model/ports.h"
+#include "consul/observe/inventory.h"
+#include "senders.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/json_stream.h"
+
+#define ROUND_MS     ((int64_t)10 * 1000)
+#define LOG_LINE_MAX ((size_t)64 * 1024)
+
+/* The minimum time that the log streams get to open before their lines are counted. */
+#define LEAD_MS ((int64_t)300)
+
+#define MONITOR_PATH "/v1/agent/monitor?loglevel=debug&logjson=true"
+#define CHECKS_PATH  "/v1/agent/checks"
+
+struct sampler;
+
+/* A server or a client agent whose log is read. */
+struct watched {
+	struct sampler *sampler;
+	struct writes_agent agent;
+	struct server target; /* a shallow copy, or a minimal description of a client agent's pod; never released */
+	struct agent_endpoint endpoint; /* port 0 uses the server's settings */
+	const char *token;              /* as in struct agent_call */
+	cJSON *checks;                  /* at the start of the sample */
+	struct buf line;                /* the incomplete line of the log */
+	struct err err;                 /* why the agent is not sampled */
+};
+
+struct sampler {
+	struct consul_cluster *cluster;
+	const struct sample_request *request;
+	struct writes *writes;
+	struct strv *gaps;
+	struct watched *watched;
+	size_t count;
+	int64_t count_from_ms;
+	uint64_t start_index; /* 0 if it is unknown */
+	int64_t start_ms;     /* when start_index was read */
+};
+
+static void release_sampler(struct sampler *sampler)
+{
+	ARRAY_FOR_EACH (watched, sampler->watched, sampler->count) {
+		cJSON_Delete(watched->checks);
+		buf_release(&watched->line);
+		err_release(&watched->err);
+	}
+	free(sampler->watched);
+}
+
+/* ------------------------------------------------------------------------------------- whom to watch */
+
+static struct watched *add_watched(struct sampler *sampler, const char *name, bool is_server)
+{
+	struct watched *watched = ARRAY_PUSH(sampler->watched, sampler->count);
+
+	watched->sampler = sampler;
+	watched->agent = (struct writes_agent){ name, is_server };
+	watched->line = (struct buf)BUF_INIT(LOG_LINE_MAX);
+	return watched;
+}
+
+/* The token is not sent to pods in other namespaces, because the users who control those pods may not be entitled to
+ * it. */
+static void add_agent(struct sampler *sampler, const struct member *member, const struct inventory_workload *workload,
+                      const struct inventory_pod *pod)
+{
+	static const struct kube_container any_container;
+	struct watched *watched = add_watched(sampler, member->name, false);
+
+	watched->target = (struct server){ .name = pod->name,
+		                           .has_pod = true,
+		                           .pod = { .name = pod->name, .namespace_name = workload->namespace_name },
+		                           .container = &any_container };
+	watched->endpoint = (struct agent_endpoint){ .port = PORT_HTTP };
+	watched->token = str_equal(workload->namespace_name, sampler->cluster->namespace_name) ? NULL : "";
+}
+
+static void add_agents(struct sampler *sampler, const struct inventory *inventory)
+{
+	const struct agent_view *view = &sampler->request->server->view;
+	size_t added = 0, without_pod = 0, omitted = 0;
+
+	ARRAY_FOR_EACH (member, view->members, view->member_count) {
+		const struct inventory_workload *workload = NULL;
+		const struct inventory_pod *pod;
+
+		if (member->is_server || member->status != MEMBER_ALIVE)
+			continue;
+		pod = inventory_find_agent(inventory, member, inventory_pod_is_member, &workload);
+		if (!pod)
+			without_pod++;
+		else if (added++ < SAMPLE_AGENTS_MAX)
+			add_agent(sampler, member, workload, pod);
+		else
+			omitted++;
+	}
+	if (without_pod > 0)
+		strv_addf(sampler->gaps, "writes through %zu client agent%s for which no pod was found", without_pod,
+		          PLURAL(without_pod));
+	if (omitted > 0)
+		strv_addf(sampler->gaps, "writes through %zu more client agent%s: only %zu are sampled", omitted,
+		          PLURAL(omitted), SAMPLE_AGENTS_MAX);
+}
+
+static int choose_watched(struct sampler *sampler, struct cluster_state *state, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server_is_running(server))
+			add_watched(sampler, server->view.self.name ? server->view.self.name : server->name, true)
+			    ->target = *server;
+	/* If the pods cannot be listed, their agents are reported as members without a pod. */
+	if (inventory_read_agent_pods(sampler->cluster->client, state, cluster_deadline(sampler->cluster, ROUND_MS),
+	                              &failure) < 0 &&
+	    failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	add_agents(sampler, &state->inventory);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------ the agents */
+
+typedef void round_result(struct watched *watched, struct agent_call *call);
+
+/* Sends like->path to every agent that has not failed, and passes each finished call to take. */
+static int run_round(struct sampler *sampler, const struct agent_call *like, int64_t deadline_ms, round_result *take,
+                     struct err *err)
+{
+	_cleanup_free_ struct agent_call *calls = xcalloc(sampler->count + 1, sizeof(*calls));
+	int status;
+
+	for (size_t i = 0; i < sampler->count; i++) {
+		struct watched *watched = &sampler->watched[i];
+
+		if (!err_is_set(&watched->err))
+			calls[i] = (struct agent_call)AGENT_CALL(.server = &watched->target, .path = like->path,
+			                                         .endpoint = watched->endpoint, .token = watched->token,
+			                                         .sink = like->sink, .sink_context = watched);
+	}
+	status = agent_call_all(sampler->cluster->client, &sampler->cluster->access, calls, sampler->count, deadline_ms,
+	                        err);
+	for (size_t i = 0; status == 0 && i < sampler->count; i++)
+		if (calls[i].path)
+			take(&sampler->watched[i], &calls[i]);
+	agent_calls_release(calls, sampler->count);
+	return status;
+}
+
+/* A client agent without an HTTP port is tried again on the HTTPS port. */
+static void take_probe(struct watched *watched, struct agent_call *call)
+{
+	if (!watched->agent.is_server && err_with_cause(&call->err, ERR_CAUSE_PORT_CLOSED))
+		watched->endpoint = (struct agent_endpoint){ .port = PORT_HTTPS, .https = true };
+	else
+		err_move(&watched->err, &call->err);
+}
+
+static void take_first_checks(struct watched *watched, struct agent_call *call)
+{
+	if (err_move(&watched->err, &call->err) == 0)
+		watched->checks = json_parse_or_null(buf_text(&call->answer), call->answer.len);
+}
+
+static void take_last_checks(struct watched *watched, struct agent_call *call)
+{
+	_cleanup_json_ cJSON *checks = json_parse_or_null(buf_text(&call->answer), call->answer.len);
+
+	writes_take_agent_checks(watched->sampler->writes, watched->agent, watched->checks, checks);
+}
+
+/* This function is a kube_sink. A line that exceeds the buffer loses a part, and is then ignored as invalid JSON. */
+static int take_log(void *context, const void *data, size_t length, struct err *err)
+{
+	struct watched *watched = context;
+	const char *at = data, *end = at + length;
+
+	(void)err;
+	while (at < end) {
+		const char *newline = memchr(at, '\n', (size_t)(end - at));
+
+		if (buf_add(&watched->line, at, (size_t)((newline ? newline : end) - at)) < 0)
+			buf_clear(&watched->line);
+		if (!newline)
+			break;
+		if (clock_monotonic_ms() >= watched->sampler->count_from_ms)
+			writes_take_log_line(watched->sampler->writes, watched->agent, buf_text(&watched->line),
+			                     watched->line.len);
+		buf_clear(&watched->line);
+		at = newline + 1;
+	}
+	return 0;
+}
+
+/* The stream has no end, so a timeout is its normal result. */
+static void take_log_end(struct watched *watched, struct agent_call *call)
+{
+	if (call->err.kind == ERR_TIMEOUT || err_move(&watched->err, &call->err) < 0)
+		return;
+	if (call->http_status == 403 && watched->token)
+		err_set(&watched->err, ERR_FORBIDDEN, "the ACL token is not sent to pods in other namespaces");
+	else if (call->http_status == 403)
+		err_set(&watched->err, ERR_FORBIDDEN, "the ACL token needs agent:read");
+	else
+		err_set(&watched->err, ERR_FAILED, "the log stream ended early with status %ld", call->http_status);
+}
+
+static void report_unwatched(const struct sampler *sampler)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	const char *reason = NULL;
+
+	ARRAY_FOR_EACH (watched, sampler->watched, sampler->count)
+		if (err_is_set(&watched->err)) {
+			strv_add(&names, watched->agent.name);
+			reason = reason ? reason : watched->err.message;
+		}
+	if (!reason)
+		return;
+	list = list_names(&names);
+	strv_addf(sampler->gaps, "writes through %s: %s", list, reason);
+}
+
+/* ------------------------------------------------------------------------------------------ one server */
+
+/* Sets *ret_json, or leaves it NULL and adds a gap. Fails only when interrupted. */
+static int query_server(const struct sampler *sampler, const char *path, const char *subject, cJSON **ret_json,
+                        struct err *err)
+{
+	struct consul_cluster *cluster = sampler->cluster;
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.server = sampler->request->server, .path = path);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (agent_call_all(cluster->client, &cluster->access, &call, 1, cluster_deadline(cluster, ROUND_MS), err) < 0)
+		return -1;
+	if (agent_json(&call, "report it", "agent:read", ret_json, &failure) < 0)
+		strv_addf(sampler->gaps, "%s: %s", subject, failure.message);
+	return 0;
+}
+
+/* Leaves *ret_index at 0 if the index cannot be read. */
+static int read_index(const struct sampler *sampler, uint64_t *ret_index, struct err *err)
+{
+	_cleanup_json_ cJSON *self = NULL;
+
+	if (query_server(sampler, "/v1/agent/self", "the total rate of writes", &self, err) < 0)
+		return -1;
+	if (str_to_uint64(json_string_at(self, "Stats.raft.applied_index"), ret_index) < 0)
+		*ret_index = 0;
+	return 0;
+}
+
+static int read_rates(const struct sampler *sampler, struct err *err)
+{
+	struct writes *writes = sampler->writes;
+	_cleanup_json_ cJSON *metrics = NULL;
+	uint64_t index = 0;
+
+	if (sampler->start_index > 0 && read_index(sampler, &index, err) < 0)
+		return -1;
+	writes->has_total = sampler->start_index > 0 && index >= sampler->start_index;
+	if (writes->has_total)
+		writes->entries_per_s = 1000.0 * (double)(index - sampler->start_index) /
+		                        (double)(clock_monotonic_ms() - sampler->start_ms);
+	if (query_server(sampler, "/v1/agent/metrics", "writes by kind", &metrics, err) < 0)
+		return -1;
+	writes_take_metrics(writes, metrics);
+	return 0;
+}
+
+static int take_catalog_check(void *context, const cJSON *check, struct err *err)
+{
+	const struct sampler *sampler = context;
+
+	(void)err;
+	writes_take_catalog_check(sampler->writes, check, sampler->start_index);
+	return 0;
+}
+
+/* Programs such as catalog sync write checks directly to the catalog, so no agent's log names those checks. */
+static int read_catalog_checks(struct sampler *sampler, struct err *err)
+{
+	struct consul_cluster *cluster = sampler->cluster;
+	_cleanup_(json_stream_release) struct json_stream stream =
+	    JSON_STREAM(.take_item = take_catalog_check, .context = sampler);
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.server = sampler->request->server, .path = "/v1/health/state/any?stale",
+	               .sink = json_stream_feed, .sink_context = &stream);
+
+	if (sampler->writes->entries_per_s <= 0)
+		return 0;
+	if (sampler->request->lists_checks &&
+	    agent_call_all(cluster->client, &cluster->access, &call, 1, cluster_deadline(cluster, ROUND_MS), err) < 0)
+		return -1;
+	if (!sampler->request->lists_checks)
+		strv_add(sampler->gaps,
+		         "checks that are written without an agent: listing all checks could overload the server");
+	else if (call.http_status != 200 || call.is_filtered)
+		strv_add(sampler->gaps, "checks that are written without an agent: not all checks could be listed");
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------ the sample */
+
+/* The streams need about as long to open as the previous round took. */
+static int watch_logs(struct sampler *sampler, int64_t round_ms, struct err *err)
+{
+	sampler->count_from_ms = clock_monotonic_ms() + (round_ms > LEAD_MS ? round_ms : LEAD_MS);
+	sampler->writes->sample_ms = sampler->request->duration_ms;
+	return run_round(sampler, &(struct agent_call){ .path = MONITOR_PATH, .sink = take_log },
+	                 sampler->count_from_ms + sampler->request->duration_ms, take_log_end, err);
+}
+
+int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, const struct sample_request *request,
+                  struct writes *ret_writes, struct strv *gaps, struct err *err)
+{
+	_cleanup_(release_sampler) struct sampler sampler = {
+		.cluster = cluster, .request = request, .writes = ret_writes, .gaps = gaps
+	};
+	const struct agent_call probe = { .path = AGENT_ANY_PATH }, checks = { .path = CHECKS_PATH };
+	int64_t round_start_ms;
+
+	if (choose_watched(&sampler, state, err) < 0 ||
+	    run_round(&sampler, &probe, cluster_deadline(cluster, ROUND_MS), take_probe, err) < 0)
+		return -1;
+	round_start_ms = clock_monotonic_ms();
+	if (run_round(&sampler, &checks, cluster_deadline(cluster, ROUND_MS), take_first_checks, err) < 0 ||
+	    read_index(&sampler, &sampler.start_index, err) < 0)
+		return -1;
+	sampler.start_ms = clock_monotonic_ms();
+	if (watch_logs(&sampler, sampler.start_ms - round_start_ms, err) < 0 || read_rates(&sampler, err) < 0 ||
+	    run_round(&sampler, &checks, cluster_deadline(cluster, ROUND_MS), take_last_checks, err) < 0 ||
+	    read_catalog_checks(&sampler, err) < 0)
+		return -1;
+	report_unwatched(&sampler);
+	writes_rank(ret_writes);
+	return senders_identify(cluster, ret_writes, gaps, err);
+}

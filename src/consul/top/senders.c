@@ -1,0 +1,68 @@
+#include "senders.h"
+
+#include "kube/rest/batch.h"
+#include "util/buf.h"
+#include "util/json.h"
+
+enum { LOOKUPS_MAX = 20 };
+
+static char *pods_at(const char *namespace_name, const char *address)
+{
+	_cleanup_buf_ struct buf query = BUF_TEXT;
+
+	/* With resourceVersion=0, the API server searches its cache instead of reading all pods from etcd. */
+	buf_adds(&query, "resourceVersion=0&fieldSelector=status.phase%3DRunning%2Cstatus.podIP%3D");
+	buf_add_url(&query, address);
+	return kube_list_path(KUBE_PODS, namespace_name, buf_text(&query));
+}
+
+/* A pod with hostNetwork shares its address with everything else on its node, so it does not identify a sender. */
+static void take_pods(const cJSON *list, struct write_sender *sender)
+{
+	const cJSON *pods = json_get(list, "items"), *pod = json_first(pods);
+	const char *name = json_string_at(pod, "metadata.name");
+	_cleanup_free_ char *owner = NULL;
+	enum kube_workload kind;
+
+	if (!name || pod->next || json_bool_at(pod, "spec.hostNetwork", false))
+		return;
+	owner = kube_pod_workload(pod, &kind);
+	sender->workload = owner ? xasprintf("%s/%s", kube_workload_word(kind), owner) : xasprintf("pod/%s", name);
+	sender->namespace_name = xstrdup_null(json_string_at(pod, "metadata.namespace"));
+}
+
+/* Searches one namespace, or all if namespace_name is NULL. Sets failure if a request fails. */
+static int look_up(const struct consul_cluster *cluster, const char *namespace_name, struct writes *writes,
+                   struct err *failure, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, cluster_deadline(cluster, CLUSTER_OBSERVE_MS));
+	struct kube_call *calls[LOOKUPS_MAX] = { 0 };
+
+	for (size_t i = 0; i < writes->sender_count && i < LOOKUPS_MAX; i++)
+		if (writes->senders[i].address && !writes->senders[i].workload)
+			calls[i] = kube_batch_get(&batch, pods_at(namespace_name, writes->senders[i].address));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < LOOKUPS_MAX; i++) {
+		if (!calls[i])
+			continue;
+		take_pods(calls[i]->json, &writes->senders[i]);
+		if (!err_is_set(failure))
+			err_move(failure, &calls[i]->err);
+	}
+	return 0;
+}
+
+int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct strv *gaps, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (look_up(cluster, NULL, writes, &failure, err) < 0)
+		return -1;
+	if (!err_is_set(&failure))
+		return 0;
+	strv_addf(gaps, "the pods of senders in other namespaces: %s",
+	          failure.kind == ERR_FORBIDDEN ? "permission denied (list pods in all namespaces)" : failure.message);
+	return look_up(cluster, cluster->namespace_name, writes, &failure, err);
+}

@@ -1,0 +1,15 @@
+/* senders.h - finds the workloads that have the addresses of the busiest senders. */
+#ifndef CONSUL_TOP_SENDERS_H
+#define CONSUL_TOP_SENDERS_H
+
+#include "consul/observe/cluster.h"
+#include "consul/top/writes.h"
+
+/*
+ * Sets the workloads of the first senders of ranked writes. If pods cannot be listed in all namespaces, searches only the
+ * servers' namespace, and reports that in gaps. Fails only when interrupted.
+ */
+int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct strv *gaps, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

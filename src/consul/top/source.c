@@ -1,0 +1,100 @@
+#include "consul/top/source.h"
+
+#define MIB ((uint64_t)1024 * 1024)
+
+/* Without a memory limit, the free memory is unknown, so only a server below this usage is assumed to have enough. */
+#define UNLIMITED_MEMORY_MAX (1024 * MIB)
+
+#define RECENT_S ((int64_t)15 * 60)
+
+/* A server is expected to use at most this much memory, plus this multiple of its snapshot's size. */
+#define BASE_MEMORY (128 * MIB)
+enum { MEMORY_PER_BYTE = 8 };
+
+static bool has_role(const struct raft_files *files, enum raft_role role)
+{
+	return files->server && files->server->view.self_known && files->server->view.self.role == role;
+}
+
+struct raft_files *source_on_volume(const struct raft_volumes *volumes)
+{
+	struct raft_files *newest = NULL, *of_leader = NULL;
+
+	ARRAY_FOR_EACH (files, volumes->items, volumes->count) {
+		if (!files->newest.id)
+			continue;
+		if (has_role(files, RAFT_LEADER))
+			of_leader = files;
+		else if (!newest || files->newest.index > newest->newest.index)
+			newest = files;
+	}
+	return newest ? newest : of_leader;
+}
+
+bool source_is_outdated(const struct raft_files *files, int64_t now_s)
+{
+	const uint64_t memory = files && files->server ? files->server->diagnostics.memory.used : 0;
+
+	if (!files || now_s - files->newest.saved_at > RECENT_S)
+		return true;
+	return memory > BASE_MEMORY && (memory - BASE_MEMORY) / MEMORY_PER_BYTE > files->newest.bytes;
+}
+
+const struct raft_files *source_least_loaded(const struct raft_volumes *volumes)
+{
+	const struct raft_files *follower = NULL, *other = NULL;
+
+	ARRAY_FOR_EACH (files, volumes->items, volumes->count) {
+		if (!files->server || !files->server->view.self_known)
+			continue;
+		if (!has_role(files, RAFT_FOLLOWER))
+			other = other && has_role(other, RAFT_LEADER) ? other : files;
+		else if (!follower ||
+		         files->server->diagnostics.memory.used < follower->server->diagnostics.memory.used)
+			follower = files;
+	}
+	return follower ? follower : other;
+}
+
+/* Returns whether the cluster would keep its quorum if one more server failed. */
+static bool tolerates_a_failure(const struct cluster_state *state)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+	size_t voters = 0, working = 0;
+
+	if (!leader)
+		return false;
+	ARRAY_FOR_EACH (peer, leader->view.peers, leader->view.peer_count)
+		voters += peer->voter;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct peer *peer = server_peer_in(&leader->view, server);
+
+		working += peer && peer->voter && server->view.self_known && server->view.self.leader_address &&
+		           server->pod.ready && !server->pod.deleting;
+	}
+	return working > voters / 2 + 1;
+}
+
+/* A snapshot is smaller than the data in memory. It is written twice: by Raft, and as a temporary archive. */
+const char *source_risk(const struct cluster_state *state, const struct raft_files *files)
+{
+	const struct usage *memory = files ? &files->server->diagnostics.memory : NULL;
+
+	if (!files)
+		return "no server responded";
+	if (!has_role(files, RAFT_FOLLOWER))
+		return "no follower is available";
+	if (!tolerates_a_failure(state))
+		return "the cluster cannot tolerate the failure of a server";
+	if (memory->used == 0 || files->volume.size == 0)
+		return "the free memory and disk space are unknown";
+	if (memory->size > 0 && memory->used > memory->size / 2)
+		return "the followers use more than half of their memory limit";
+	if (memory->size == 0 && memory->used > UNLIMITED_MEMORY_MAX)
+		return "the followers use more than 1 GiB of memory and have no limit";
+	if (files->volume.size - files->volume.used < 2 * memory->used + WAL_SEGMENT_MIB * MIB)
+		return "the follower's volume has too little free space";
+	if (files->server->view.via != VIA_TUNNEL)
+		return "without port forwarding, it requires a second Consul process in the container";
+	return NULL;
+}

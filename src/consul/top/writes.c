@@ -1,0 +1,260 @@
+#include "consul/top/writes.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "util/buf.h"
+#include "util/json.h"
+
+enum { KEYS_MAX = 200000, KEY_BYTES_MAX = 256, SENDERS_MAX = 2000, CHECKS_MAX = 1000 };
+
+/* An idle cluster also writes: for example, it stores the agents' network coordinates every few seconds. */
+#define NOTICEABLE_PER_S 2.0
+
+#define KV_PATH  "/v1/kv/"
+#define TXN_PATH "/v1/txn"
+
+/*
+ * Requests that change data at these paths become Raft entries. Renewals of sessions and updates of TTL checks are
+ * omitted, because they usually do not.
+ */
+static const char *const write_paths[] = {
+	KV_PATH,
+	TXN_PATH,
+	"/v1/catalog/register",
+	"/v1/catalog/deregister",
+	"/v1/agent/service/",
+	"/v1/agent/check/register",
+	"/v1/agent/check/deregister",
+	"/v1/session/create",
+	"/v1/session/destroy",
+	"/v1/acl/",
+	"/v1/config",
+	"/v1/connect/intentions",
+	"/v1/query",
+};
+
+/* Each server times the Raft entries that it applies, in metrics named PREFIX.fsm.NAME. */
+static const struct {
+	const char *metric;
+	const char *kind;
+} metric_kinds[] = {
+	{ "kvs", "keys" },
+	{ "txn", "transactions" },
+	{ "register", "catalog" },
+	{ "deregister", "catalog" },
+	{ "session", "sessions" },
+	{ "acl", "acls" },
+	{ "config_entry", "configEntries" },
+	{ "coordinate", "coordinates" },
+};
+
+/* ------------------------------------------------------------------------------------------------ logs */
+
+static void add_sender(struct writes *writes, struct writes_agent agent, const char *address)
+{
+	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count)
+		if (str_equal(sender->address, address) && str_equal(sender->agent, agent.name)) {
+			sender->requests++;
+			return;
+		}
+	if (writes->sender_count < SENDERS_MAX)
+		*ARRAY_PUSH(writes->senders, writes->sender_count) =
+		    (struct write_sender){ .address = xstrdup_null(address),
+			                   .agent = xstrdup(agent.name),
+			                   .is_direct = agent.is_server,
+			                   .requests = 1 };
+}
+
+/* Returns the key in the rest of a URL as a new string. The query is dropped, because it can contain a session or a
+ * token. */
+static char *key_of(const char *url)
+{
+	struct buf key = BUF_TEXT;
+
+	for (const char *at = url; *at && *at != '?' && key.len < KEY_BYTES_MAX; at++) {
+		if (*at == '%' && isxdigit((unsigned char)at[1]) && isxdigit((unsigned char)at[2]) &&
+		    !str_starts_with(at, "%00")) {
+			buf_addc(&key, (char)strtol((char[]){ at[1], at[2], '\0' }, NULL, 16));
+			at += 2;
+		} else {
+			buf_addc(&key, *at);
+		}
+	}
+	return buf_detach(&key);
+}
+
+/* Returns the host of "10.0.0.1:4711" or "[fd00::1]:4711" as a new string. A Unix socket has no port, and stays as it
+ * is. */
+static char *host_of(const char *from)
+{
+	const char *colon = strrchr(from, ':');
+	const size_t length = colon ? (size_t)(colon - from) : strlen(from);
+
+	if (length >= 2 && from[0] == '[' && from[length - 1] == ']')
+		return xstrndup(from + 1, length - 2);
+	return xstrndup(from, length);
+}
+
+static bool is_write(const char *method, const char *url)
+{
+	static const char *const methods[] = { "PUT", "POST", "DELETE", NULL };
+
+	if (!method || !url || !str_is_one_of(method, methods))
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(write_paths); i++)
+		if (str_starts_with(url, write_paths[i]))
+			return true;
+	return false;
+}
+
+static void take_request(struct writes *writes, struct writes_agent agent, const cJSON *entry)
+{
+	const char *url = json_string_at(entry, "url"), *from = json_string_at(entry, "from");
+	_cleanup_free_ char *address = NULL;
+
+	if (!from || !is_write(json_string_at(entry, "method"), url))
+		return;
+	address = host_of(from);
+	add_sender(writes, agent, address);
+	if (str_starts_with(url, KV_PATH) && writes->keys.count < KEYS_MAX)
+		strv_take(&writes->keys, key_of(url + strlen(KV_PATH)));
+	writes->transactions += str_starts_with(url, TXN_PATH);
+}
+
+void writes_take_log_line(struct writes *writes, struct writes_agent agent, const char *line, size_t length)
+{
+	_cleanup_json_ cJSON *entry = json_parse_or_null(line, length);
+	const char *message = json_string_at(entry, "@message"), *check = json_string_at(entry, "check");
+
+	if (str_equal(message, "Request finished")) {
+		take_request(writes, agent, entry);
+	} else if (str_equal(message, "Synced check") && check) {
+		_cleanup_free_ char *name = xasprintf("%s/%s", agent.name, check);
+
+		tally_add(&writes->checks, name, (struct amount){ 1, 1 });
+		add_sender(writes, agent, NULL);
+	} else if (str_equal(message, "Synced service")) {
+		add_sender(writes, agent, NULL);
+	}
+}
+
+/* ---------------------------------------------------------------------------------- metrics and checks */
+
+void writes_take_metrics(struct writes *writes, const cJSON *metrics)
+{
+	JSON_FOR_EACH (sample, json_get(metrics, "Samples")) {
+		const char *name = json_string_at(sample, "Name"), *fsm = name ? strstr(name, "fsm.") : NULL;
+		const int64_t count = json_int_at(sample, "Count", 0);
+
+		for (size_t i = 0; fsm && count > 0 && i < ARRAY_SIZE(metric_kinds); i++)
+			if (str_starts_with(fsm + strlen("fsm."), metric_kinds[i].metric))
+				tally_add(&writes->kinds, metric_kinds[i].kind,
+				          (struct amount){ (uint64_t)count, (uint64_t)count });
+	}
+}
+
+static void add_check(struct strv *checks, const char *node, const char *id)
+{
+	if (node && id && checks->count < CHECKS_MAX)
+		strv_addf(checks, "%s/%s", node, id);
+}
+
+void writes_take_agent_checks(struct writes *writes, struct writes_agent agent, const cJSON *before, const cJSON *after)
+{
+	JSON_FOR_EACH (check, cJSON_IsObject(after) ? after : NULL) {
+		const cJSON *earlier = json_get(before, check->string);
+
+		if (earlier && !str_equal(json_string_at(earlier, "Output"), json_string_at(check, "Output")))
+			add_check(&writes->changing_checks, agent.name, check->string);
+	}
+}
+
+void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64_t start_index)
+{
+	const int64_t index = json_int_at(check, "ModifyIndex", 0);
+
+	if (index > 0 && (uint64_t)index > start_index)
+		add_check(&writes->modified_checks, json_string_at(check, "Node"), json_string_at(check, "CheckID"));
+}
+
+/* --------------------------------------------------------------------------------------------- results */
+
+static int compare_senders(const void *a, const void *b)
+{
+	const struct write_sender *first = a, *second = b;
+
+	if (first->requests != second->requests)
+		return first->requests > second->requests ? -1 : 1;
+	return strcmp(first->agent, second->agent);
+}
+
+/* Removes the names that are already listed from checks, and adds the remaining names to listed. */
+static void keep_unlisted(struct strv *checks, struct strv *listed)
+{
+	struct strv kept = STRV_INIT;
+
+	strv_add_except(&kept, checks, listed);
+	strv_sort(&kept);
+	strv_add_all(listed, &kept);
+	strv_release(checks);
+	*checks = kept;
+}
+
+void writes_rank(struct writes *writes)
+{
+	_cleanup_strv_ struct strv listed = STRV_INIT;
+
+	tally_rank(&writes->kinds);
+	tally_rank(&writes->checks);
+	strv_sort(&writes->keys);
+	if (writes->sender_count > 0)
+		qsort(writes->senders, writes->sender_count, sizeof(*writes->senders), compare_senders);
+	ARRAY_FOR_EACH (check, writes->checks.entries, writes->checks.count)
+		strv_add(&listed, check->name);
+	keep_unlisted(&writes->modified_checks, &listed);
+	keep_unlisted(&writes->changing_checks, &listed);
+}
+
+void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t wanted, struct prefix_rows *ret_rows)
+{
+	struct prefix_tree *tree = prefix_tree_new(prefix);
+
+	for (size_t i = 0; i < writes->keys.count; i++)
+		prefix_tree_add(tree, writes->keys.items[i], strlen(writes->keys.items[i]), 1);
+	prefix_tree_finish(tree);
+	prefix_tree_rows(tree, wanted, ret_rows);
+	prefix_tree_free(tree);
+}
+
+double writes_per_second(const struct writes *writes, uint64_t count)
+{
+	return 1000.0 * (double)count / (double)writes->sample_ms;
+}
+
+bool writes_are_mostly_untraced(const struct writes *writes)
+{
+	uint64_t requests = 0;
+
+	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count)
+		requests += sender->requests;
+	return writes->entries_per_s >= NOTICEABLE_PER_S &&
+	       2 * writes_per_second(writes, requests) < writes->entries_per_s;
+}
+
+void writes_release(struct writes *writes)
+{
+	tally_release(&writes->kinds);
+	tally_release(&writes->checks);
+	strv_release(&writes->keys);
+	strv_release(&writes->modified_checks);
+	strv_release(&writes->changing_checks);
+	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count) {
+		free(sender->address);
+		free(sender->agent);
+		free(sender->workload);
+		free(sender->namespace_name);
+	}
+	free(writes->senders);
+	*writes = (struct writes){ 0 };
+}

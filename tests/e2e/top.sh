@@ -1,0 +1,128 @@
+#!/usr/bin/env bash
+# `top` with real servers, agents and data, compared with Consul's own tool, and with servers that cannot start.
+# shellcheck disable=SC2016,SC2119 # the pods expand their own variables, and agents_start needs no options
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+the_rest_is_long 'top with 60 MB of data'
+# shellcheck source=tests/e2e/applications/lib.sh
+source tests/e2e/applications/lib.sh
+
+leases='vault/sys/expire/id/auth/approle/login/\*'
+kube() { kubectl -n "$namespace" "$@"; }
+ours() { plugin "$@" "${target[@]}"; }
+load() { CONSUL_HTTP_TOKEN=$token tests/e2e/forwarded "$namespace" "$1" tests/e2e/top/load.py {} "$2"; } # POD LEASES
+term_of() { consul_in "$1" info | awk '$1 == "term" { print $3 }'; }
+memory_kib() { in_pod "$1" awk '$1 == "RssAnon:" { print $2 }' /proc/1/status; }
+snapshots_of() { in_pod "$1" ls /consul/data/raft/snapshots; }
+json_has() { jq -e "$1" <<<"$out"; }
+no_temporary_pods() { [ -z "$(kube get jobs,pods -l app.kubernetes.io/component=snapshot -o name)" ]; }
+
+# Runs the plugin on a terminal of 80 columns, and keeps what remains on the screen in $out.
+on_terminal() {
+	code=0 err=''
+	out=$(tests/python tests/e2e/top/terminal.py "$KUBECTL_CONSUL" "$@" "${target[@]}") || code=$?
+	show_last
+}
+
+# Consul's tool runs in a pod of the namespace $1, because the older Consul has no -kvdetails.
+agrees_with_consul() { # NAMESPACE FILE
+	"$KUBECTL_CONSUL" top "$2" -o json >"$scratch/top.json" &&
+		kubectl -n "$1" exec -i consul-0 -- sh -c 'head -c "$0" >/tmp/file.snap &&
+			consul snapshot inspect -kvdetails -kvdepth 99 -format json /tmp/file.snap >/tmp/inspect.json' \
+			"$(stat -c %s "$2")" <"$2" &&
+		namespace=$1 copy_from_pod consul-0 /tmp/inspect.json "$scratch/inspect.json" &&
+		tests/e2e/top/agree.py "$scratch/top.json" "$scratch/inspect.json"
+}
+
+src/packaging/deps packages python3-pyte || exit 1
+new_namespace top
+users=$namespace target=(-n "$namespace")
+check 'three servers start' deploy_ours --acls --no-tls --set-config 'performance { raft_multiplier = 10 }'
+read_token
+start_writer() {
+	agents_start && app_start web '' &&
+		kube exec deployment/web -- sh -c 'sh -c "$0" >/tmp/writer.log 2>&1 &' "$(<tests/e2e/top/writer.sh)" &&
+		until_true 300 consul_in consul-0 kv get web/counter
+}
+check 'an application writes through an agent' start_writer
+check '60 MB are written' load "$(leader)" 30000
+[ "$failures" -eq 0 ] || exit 1
+
+# ------------------------------------------------------------------------------------------ a working cluster
+
+first=$(leader) term=$(term_of "$first") memory=$(memory_kib "$first") snapshots=$(snapshots_of "$first")
+on_terminal top
+expect 'one command names the prefix, the check and the workload' 0 "^  $leases +30,000 " \
+	'Data: 6[0-9]Mi in a new snapshot' 'check +[^ ]+/queue-depth' 'key +web/counter' 'sender +deployment/web via agent ' \
+	'Vault stores 30,000 leases' "^$first +leader +[0-9]+Mi +128Mi "
+check 'the output fits 80 columns and 25 lines' test "$(wc -l <<<"$out")" -le 25 -a "$(wc -L <<<"$out")" -le 80
+after=$(memory_kib "$first")
+echo "# the leader's memory went from $memory to $after KiB"
+check 'there was no election' test "$(term_of "$first")" = "$term"
+check 'the leader took no snapshot' test "$(snapshots_of "$first")" = "$snapshots"
+check "the leader's memory grew by less than 10%" test $((after * 10)) -lt $((memory * 11))
+
+ours top -o json
+check 'the second run reads the snapshot on the volume' json_has \
+	".data.snapshot.source == \"volume\" and .data.snapshot.name != \"$first\" and .data.vaultLeases.count == 30000"
+check 'the writes are counted by kind and by sender' json_has \
+	'.writes | .perSecond > 0 and .kinds.keys > 0 and .senders[0].workload == "deployment/web"'
+check 'nothing is reported as not checked' json_has '.notChecked == []'
+check 'no value, output or token is printed' test "$(grep -cE "secret-|lag lag|$token" <<<"$out$err")" = 0
+ours top --prefix jobs/ --sample 0
+expect 'a prefix is broken down alone' 0 '^  jobs/results/\* +3,000 .*100%'
+
+ours health --deep
+expect 'health reports memory far above the request, and points to top' 0 'CON140 .* of memory' '128Mi' \
+	"kubectl.consul top -n $namespace"
+
+role_for viewer portforward
+ours top --as viewer --token-file <(echo "$token") --sample 1s
+expect 'without exec, the writes are still shown' 0 'Data: unknown' 'not checked: the volumes? of consul-0' \
+	'sender +deployment/web' 'top --fresh'
+
+# ------------------------------------------------------------------------------------------------------ files
+
+ours snapshot save "$scratch/old.snap"
+check 'the counts and bytes agree with consul snapshot inspect' agrees_with_consul "$namespace" "$scratch/old.snap"
+sed 's/^/#   /' "$scratch/check"
+check 'keys are deleted' consul_in consul-0 kv delete -recurse jobs/
+check 'a large key is added' consul_in consul-0 kv put app/big/blob "$(printf '%060000d' 0)"
+ours snapshot save "$scratch/new.snap"
+plugin top "$scratch/old.snap" "$scratch/new.snap"
+expect 'two files show what grew' 0 '^  app/big/blob +\+1 +\+59Ki' '^keys +-2,999 '
+
+# --------------------------------------------------------------------------------------- no server can start
+
+main=$namespace
+new_namespace top-old
+check 'a server with the oldest Consul starts' "$KUBECTL_CONSUL" deploy -n "$namespace" --replicas 1 --timeout 6m \
+	--image "$(tests/lab/lab consul old)" --storage-size 1Gi --no-tls
+check 'it gets data' load consul-0 2000
+plugin top -n "$namespace" --sample 1s
+expect 'a single server takes no snapshot unasked' 0 'Data: unknown' 'no follower is available' '^Writes: [0-9]'
+plugin top -n "$namespace" --sample 0 --fresh
+expect 'it does with --fresh' 0 "^  $leases +2,000 "
+plugin snapshot save -n "$namespace" "$scratch/oldest.snap"
+check 'its counts and bytes agree with consul snapshot inspect' agrees_with_consul "$main" "$scratch/oldest.snap"
+sed 's/^/#   /' "$scratch/check"
+kube scale statefulset consul --replicas 0 >/dev/null
+kube wait --for delete pod/consul-0 --timeout 5m >/dev/null
+plugin top -n "$namespace"
+expect 'a StatefulSet that is scaled to zero is analyzed' 0 "^  $leases +2,000 " '^consul-0 .* down '
+kubectl delete namespace "$namespace" --wait=false >/dev/null
+
+namespace=$main
+read_token
+kube delete deployment web --wait=false >/dev/null
+kube set resources statefulset consul -c consul --requests memory=24Mi --limits memory=24Mi >/dev/null
+delete_pods consul-0 consul-1 consul-2
+for pod in consul-0 consul-1 consul-2; do
+	check "$pod is killed at every start" until_true 600 is_backing_off "$pod"
+done
+on_terminal top
+expect 'the size is shown although no server can start' 0 "^  $leases +30,000 " 'in the last snapshot of consul-., saved .* ago' \
+	'^consul-2 .* 24Mi +24Mi +[0-9.]+[GMT]i/' 'not checked: writes: no server responded'
+check 'the temporary pods are deleted' until_true 300 no_temporary_pods
+ours health
+expect 'health points to top' 2 "kubectl.consul top -n $namespace"

@@ -1,0 +1,102 @@
+/* Tests which snapshot `top` reads, and when it may take a new one. */
+#include <criterion/criterion.h>
+
+#include <string.h>
+
+#include "consul/top/source.h"
+#include "unit/consul/sample.h"
+
+#define MIB ((uint64_t)1024 * 1024)
+
+static struct cluster_state state;
+static struct raft_volumes volumes;
+
+static void set_up(void)
+{
+	sample_init(&state, 3);
+	ARRAY_FOR_EACH (server, state.servers, state.server_count) {
+		server->view.via = VIA_TUNNEL;
+		server->diagnostics.memory = (struct usage){ 200 * MIB, 1024 * MIB };
+		*ARRAY_PUSH(volumes.items, volumes.count) =
+		    (struct raft_files){ .server = server, .volume = { 100 * MIB, 1024 * MIB } };
+	}
+}
+
+static void tear_down(void)
+{
+	raft_volumes_release(&volumes);
+	cluster_state_release(&state);
+}
+
+TestSuite(top_source, .init = set_up, .fini = tear_down, .timeout = 300);
+
+static struct raft_files *with_role(enum raft_role role)
+{
+	struct raft_files *files = volumes.items;
+
+	while (files->server->view.self.role != role)
+		files++;
+	return files;
+}
+
+static void expect_risk(const struct raft_files *files, const char *words)
+{
+	const char *risk = source_risk(&state, files);
+
+	cr_expect(risk && strstr(risk, words), "%s instead of %s", risk ? risk : "no risk", words);
+}
+
+Test(top_source, takes_a_new_snapshot_only_on_a_follower_with_free_memory_and_disk_space)
+{
+	struct raft_files *follower = with_role(RAFT_FOLLOWER);
+	struct server *server = &state.servers[follower - volumes.items];
+
+	server->diagnostics.memory.used--;
+	cr_assert_eq(source_least_loaded(&volumes), follower);
+	cr_expect_null(source_risk(&state, follower));
+	server->view.via = VIA_EXEC;
+	expect_risk(follower, "second Consul process");
+	follower->volume.used = 600 * MIB;
+	expect_risk(follower, "too little free space");
+	server->diagnostics.memory = (struct usage){ 1025 * MIB, 0 };
+	expect_risk(follower, "no limit");
+	server->diagnostics.memory = (struct usage){ 513 * MIB, 1024 * MIB };
+	expect_risk(follower, "more than half");
+	server->diagnostics.memory.used = 0;
+	expect_risk(follower, "unknown");
+	server->pod.ready = false;
+	expect_risk(follower, "cannot tolerate");
+	expect_risk(with_role(RAFT_LEADER), "no follower");
+	expect_risk(NULL, "no server");
+}
+
+Test(top_source, a_snapshot_is_outdated_if_it_is_old_or_cannot_explain_the_memory_usage)
+{
+	struct raft_files *files = with_role(RAFT_FOLLOWER);
+
+	files->newest = (struct raft_snapshot){ .saved_at = 1000, .bytes = 10 * MIB };
+	cr_expect_not(source_is_outdated(files, 1900));
+	cr_expect(source_is_outdated(files, 1901));
+	files->newest.bytes = 8 * MIB;
+	cr_expect(source_is_outdated(files, 1000));
+	cr_expect(source_is_outdated(NULL, 1000));
+}
+
+Test(top_source, prefers_the_newest_complete_snapshot_of_a_follower)
+{
+	struct raft_files *leader = with_role(RAFT_LEADER), *follower = with_role(RAFT_FOLLOWER);
+
+	cr_expect_null(source_on_volume(&volumes));
+	raft_files_decode("snapshot 2-900-9000 {\"Index\":900,\"Size\":7,\"CRC\":\"AAAAAAAAAQI=\"}\n", leader);
+	cr_expect_eq(source_on_volume(&volumes), leader);
+	raft_files_decode("used 1\navailable 3\nlog 64\nsnapshots 8\n"
+	                  "snapshot 2-100-5000 {\"Index\":100,\"Size\":7,\"CRC\":\"AAAAAAAAAQI=\"}\n"
+	                  "snapshot 2-99-4000 {\"Index\":99,\"Size\":7,\"CRC\":\"AAAAAAAAAQI=\"}\n"
+	                  "snapshot 2-101-6000 {\"Index\":101,\"Si\n"
+	                  "snapshot ../2-102-7000 {\"Index\":102,\"Size\":7,\"CRC\":\"AAAAAAAAAQI=\"}\n",
+	                  follower);
+	cr_assert_eq(source_on_volume(&volumes), follower);
+	cr_expect_str_eq(follower->newest.id, "2-100-5000");
+	cr_expect(follower->newest.crc == 0x102 && follower->newest.saved_at == 5);
+	cr_expect(follower->volume.size == 4096 && follower->log_bytes == 65536 && follower->snapshot_bytes == 8192);
+}
