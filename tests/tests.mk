@@ -50,7 +50,7 @@ cli: $(BINARY) $(BUILD)/suites/cli
 .PHONY: screens
 screens: $(BINARY) $(BUILD)/suites/cli
 	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/run suites $(BUILD)/suites/cli
-	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES=tests/e2e/screens.sh
+	$(Q)RENEW_SCREENS=1 $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES='tests/e2e/screens.sh tests/e2e/top.sh'
 
 # What people paste: every command that the program prints.
 .PHONY: printed

@@ -125,7 +125,7 @@ static const struct screen *find_screen(const char *page, const char *line)
 	return NULL;
 }
 
-/* Returns whether tests/e2e/screens.sh generates the block that starts with this line. */
+/* Returns whether a test on a real cluster generates the block that starts with this line. */
 static bool is_from_real_cluster(const char *page, const char *line)
 {
 	const char *name = str_starts_with(page, "src/manual/") ? page + strlen("src/manual/") : page;
@@ -133,7 +133,8 @@ static bool is_from_real_cluster(const char *page, const char *line)
 	_cleanup_buf_ struct buf script = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(file_read("tests/e2e/screens.sh", &script, &err), 0, "%s", err.message);
+	cr_assert_eq(file_read(str_equal(name, "top.md") ? "tests/e2e/top.sh" : "tests/e2e/screens.sh", &script, &err),
+	             0, "%s", err.message);
 	return strstr(buf_text(&script), call) != NULL;
 }
 

@@ -4,6 +4,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'top with 60 MB of data'
+[[ $E2E_IMAGE == */consul:1.14.11 && -z ${E2E_KUBECONFIG:-} ]] || { echo "# skipped: it needs the lab's two versions of Consul" && exit 0; }
 # shellcheck source=tests/e2e/applications/lib.sh
 source tests/e2e/applications/lib.sh
 
@@ -34,7 +35,7 @@ agrees_with_consul() { # NAMESPACE FILE
 		tests/e2e/top/agree.py "$scratch/top.json" "$scratch/inspect.json"
 }
 
-src/packaging/deps packages python3-pyte || exit 1
+src/packaging/deps packages python3-pyte python3-rich || exit 1
 new_namespace top
 users=$namespace target=(-n "$namespace")
 check 'three servers start' deploy_ours --acls --no-tls --set-config 'performance { raft_multiplier = 10 }'
@@ -62,8 +63,16 @@ check 'there was no election' test "$(term_of "$first")" = "$term"
 check 'the leader took no snapshot' test "$(snapshots_of "$first")" = "$snapshots"
 check "the leader's memory grew by less than 10%" test $((after * 10)) -lt $((memory * 11))
 
+# The manual shows this screen. `make screens` sets RENEW_SCREENS=1, which writes the screen instead of comparing it.
+screen() { # PAGE COMMAND
+	mkdir -p "$scratch/bin" && ln -sf "$KUBECTL_CONSUL" "$scratch/bin/kubectl-consul"
+	PATH=$scratch/bin:$PATH NAMESPACES="consul=$namespace" SCREEN_DIRECTORY=$scratch \
+		check "$1.md: $2" tests/python tests/e2e/screens/screen.py "src/manual/$1.md" 0 "$2"
+}
+screen top 'top -n consul'
+
 ours top -o json
-check 'the second run reads the snapshot on the volume' json_has \
+check 'a later run reads the snapshot on the volume' json_has \
 	".data.snapshot.source == \"volume\" and .data.snapshot.name != \"$first\" and .data.vaultLeases.count == 30000"
 check 'the writes are counted by kind and by sender' json_has \
 	'.writes | .perSecond > 0 and .kinds.keys > 0 and .senders[0].workload == "deployment/web"'

@@ -13,10 +13,10 @@
 
 enum {
 	BAR_WIDTH = 8,
-	PREFIX_ROWS = 6,    /* the number of prefixes that is wanted by default */
-	DETAIL_ROWS = 3,    /* the number of names in each list by default */
-	WIDE_ROWS = 20,     /* the same with -o wide */
-	NUMBERS_WIDTH = 36, /* what the other columns of the data need */
+	COLUMN_GAP = 3,
+	PREFIX_ROWS = 6, /* the number of prefixes that is wanted by default */
+	DETAIL_ROWS = 3, /* the number of names in each list by default */
+	WIDE_ROWS = 20,  /* the same with -o wide */
 	NAME_WIDTH_MIN = 20,
 };
 
@@ -200,10 +200,22 @@ static char *bar_text(const struct data_table *data, int64_t growth)
 	return buf_detach(&bar);
 }
 
+/* Returns the width of the columns after the name, including the gaps before them. */
+static size_t numbers_width(const struct top_report *report)
+{
+	const struct measure *total = &report->space.total;
+	_cleanup_free_ char *count =
+	    count_text(total->now.count > total->before.count ? total->now.count : total->before.count);
+	const size_t count_width = strlen(count) > strlen("COUNT") ? strlen(count) : strlen("COUNT");
+	const size_t signs = report->old_name ? 2 : 0;
+
+	return count_width + signs + strlen("999Mi") + strlen("100% ") + (size_t)3 * COLUMN_GAP + BAR_WIDTH;
+}
+
 static void add_data_row(const struct data_table *data, const char *indent, const char *name,
                          const struct measure *measure)
 {
-	_cleanup_free_ char *fit = fit_name(data->screen, name, NUMBERS_WIDTH + strlen(indent));
+	_cleanup_free_ char *fit = fit_name(data->screen, name, numbers_width(data->screen->report) + strlen(indent));
 	const struct amount *now = &measure->now, *before = &measure->before;
 
 	table_addf(data->table, "%s%s", indent, fit);
@@ -478,6 +490,8 @@ static void add_writes_heading(const struct screen *screen)
 		const struct tally_entry *kind = &writes->kinds.entries[i];
 		_cleanup_free_ char *rate = rate_text((double)kind->measure.now.count / WRITES_METRICS_INTERVAL_S);
 
+		if (!screen->wide && 10 * kind->measure.now.count < writes->kinds.entries[0].measure.now.count)
+			break;
 		if (i == 0)
 			buf_addf(&line, "; by kind, over %ds:", WRITES_METRICS_INTERVAL_S);
 		buf_addf(&line, "%s %s %s", i > 0 ? "," : "", kind->name, rate);
