@@ -146,12 +146,12 @@ int drill_observe(const struct cluster_ops *ops, const struct drill_options *opt
  * is taken to be halfway between the crash request and its response.
  *
  * Initialize ret_drill with DRILL_INIT, and release it even if the call fails. It contains the events observed so far.
- * If its victim is NULL, no server was crashed, except that a server may have been crashed if the error is
- * ERR_INTERRUPTED.
+ * If its victim is NULL, no server was crashed. After ERR_INTERRUPTED, the victim may or may not have been crashed.
  *
- * An ERR_TIMEOUT error lists the events that have not happened. If the response to the crash request was lost, that
- * error is returned only if no crash is observed within DRILL_DOUBT_MS. If the server has a pending raft/peers.json
- * file, the function fails with ERR_FAILED without crashing it, because the restart would change the server's peers.
+ * An ERR_TIMEOUT error lists the events that have not happened. If the response to the crash request was lost, the
+ * function fails with the error of that request only if no crash is observed within DRILL_DOUBT_MS. If the server has a
+ * pending raft/peers.json file, the function fails with ERR_FAILED without crashing the server, because the restart
+ * would change the server's peers.
  */
 int drill_run(const struct cluster_ops *ops, const struct drill_options *options, struct drill *ret_drill,
 	      struct err *err) __attribute__((warn_unused_result));

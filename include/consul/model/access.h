@@ -42,8 +42,8 @@ enum agent_via access_via(const struct access *access);
 const char *access_token(const struct access *access);
 
 /*
- * These functions set the token from the Secret and the recovery token, respectively. They take ownership of token, and
- * wipe it when it is freed.
+ * access_take sets the token from the Secret, and access_take_recovery sets the recovery token. Both take ownership of
+ * token, which is wiped when it is freed.
  */
 void access_take(struct access *access, char *token);
 void access_take_recovery(struct access *access, char *token);

@@ -232,7 +232,10 @@ const struct member *agent_view_member_by_address(const struct agent_view *view,
 const struct member *agent_view_member_by_name(const struct agent_view *view, const char *name);
 const struct peer *agent_view_peer_by_ip(const struct agent_view *view, const char *ip);
 
-/* Returns the server at this address, preferring one that is alive, or NULL. A client agent may share its node's address. */
+/*
+ * Returns the server with this address, preferring a server that is alive, or NULL. Client agents are skipped, because
+ * a client agent and a server on one node can have the same address.
+ */
 const struct member *agent_view_server_by_address(const struct agent_view *view, const char *ip);
 
 /* Returns true if the member list contains a client agent that is alive. */
@@ -253,8 +256,8 @@ enum { PART_TUNNEL, PART_EXEC };
 int agent_errors_join(struct err *err, const struct err *by_tunnel, const struct err *by_exec);
 
 /*
- * Combines the errors in by_exec, like agent_errors_join. The combined error has the kind of the tunnel's error. It
- * also gets the tunnel's hint if exec provided no hint.
+ * Calls agent_errors_join, and stores the combined error in by_exec. The combined error has the kind of the tunnel's
+ * error. It also gets the tunnel's hint if exec provided no hint.
  */
 int agent_errors_join_after_tunnel(struct err *by_exec, const struct err *by_tunnel);
 

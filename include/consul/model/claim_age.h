@@ -18,8 +18,8 @@
  * Returns the latest time at which a running server with data had contact with a leader, in seconds on the state's
  * clock. For a server that has had no contact since it started, its start time is used.
  *
- * Returns CLAIM_AGE_UNKNOWN if no running server reports data or such a time. Also returns CLAIM_AGE_UNKNOWN if an
- * object is newer than the state, which means that the clock is wrong.
+ * Returns CLAIM_AGE_UNKNOWN if no running server reports data, or if the time is unknown for any server with data. Also
+ * returns CLAIM_AGE_UNKNOWN if an object is newer than the state, which means that the clock is wrong.
  */
 int64_t claim_age_heard_at(const struct cluster_state *state);
 

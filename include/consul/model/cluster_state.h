@@ -36,7 +36,7 @@ struct server {
 	struct agent_view view; /* What the server reports. Empty if it was not queried. */
 	enum startup_error startup_error; /* Why the container exited, if its log was read (consul/observe/data_dir.h). */
 	char *exit_message;     /* The log line with that reason, or NULL if there is none or the log was not read. */
-	bool other_key;         /* A check found that it has none of the cluster's gossip keys (consul/observe/join_failure.h). */
+	bool other_key;         /* The server has none of the cluster's gossip keys (consul/observe/join_failure.h). */
 	struct server_diagnostics diagnostics;
 	struct registrations registrations; /* Read only when a change is planned (consul/observe/applications.h). */
 };
@@ -154,9 +154,12 @@ struct cluster_state {
 	struct autopilot_state autopilot; /* Read only with OBSERVE_AUTOPILOT. */
 	struct expect_state expect;       /* Read only with OBSERVE_AUTOPILOT. */
 	struct schedule_state schedule;   /* Read only with OBSERVE_SCHEDULE. */
-	/* OBSERVE_NEEDS adds missing objects, and consul/startcheck/startcheck.h adds the rest. */
+	/*
+	 * These problems would prevent a server from starting. OBSERVE_NEEDS finds only missing objects, and
+	 * consul/startcheck/startcheck.h finds all kinds.
+	 */
 	struct start_blockers blockers;
-	bool rotates_certs;               /* The StatefulSet is marked because a certificate rotation is unfinished. */
+	bool rotates_certs;               /* An annotation on set shows that a certificate rotation is unfinished. */
 	bool pauses_authority;            /* That rotation is `rotate ca --pause`. */
 	bool rotates_gossip_key;
 	bool shares_injector_label;       /* The result of injector_shares_label (consul/model/owners/injector.h). */

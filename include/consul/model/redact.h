@@ -3,14 +3,11 @@
  *
  * Redaction has two steps:
  *
- * 1. The first step applies to all objects and responses. In fields where users can write anything (variables,
- *    commands,
- *    annotations and Consul's configuration), a value is kept only if its form or its name shows that it is harmless.
- *    The
- *    redactor hides the other values and remembers them.
- * 2. The second step applies to all output. It hides the remembered secrets wherever they occur, and any text that
- *    looks
- *    like a secret.
+ * 1. The first step applies to all objects and responses. In fields where users can write anything
+ *    (variables, commands, annotations and Consul's configuration), a value is kept only if its form or its
+ *    name shows that it is harmless. The redactor hides the other values and remembers them.
+ * 2. The second step applies to all output. It hides the remembered secrets wherever they occur, and any
+ *    text that looks like a secret.
  */
 #ifndef CONSUL_REPORT_REDACT_H
 #define CONSUL_REPORT_REDACT_H

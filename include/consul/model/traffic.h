@@ -33,7 +33,7 @@ void denied_traffic_release(struct denied_traffic *denied);
 
 #define _cleanup_denied_traffic_ _cleanup_(denied_traffic_release)
 
-/* Returns a new string such as "NetworkPolicy closed denies 8300/TCP between the servers". */
+/* Returns a new string such as "NetworkPolicy deny-all denies 8300/TCP between the servers". */
 char *denied_traffic_text(const struct denied_traffic *denied) __attribute__((warn_unused_result));
 
 /* Returns the party for the cluster's servers, with the given pod template and the ports that the servers advertise. */

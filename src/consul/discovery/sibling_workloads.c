@@ -229,7 +229,7 @@ int siblings_find_by_pods(const cJSON *pods, struct cluster_state *state, struct
 
 /*
  * Returns true if set is a different Consul cluster: its servers and the selected StatefulSet's servers both report
- * Raft peers, but have no peer in common.
+ * Raft peers, but have no peer in common, and no member list contains a server of set.
  */
 static bool is_stranger(const struct cluster_state *state, const struct kube_statefulset *set)
 {

@@ -159,7 +159,7 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 	return true;
 }
 
-/* Adds one reference to a list, and returns its reference count for the new view to store. */
+/* Adds one reference to a list. Returns a pointer to the list's reference count, which the new view stores. */
 static size_t *join_shared(size_t **shared)
 {
 	if (!*shared) {

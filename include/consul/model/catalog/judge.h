@@ -5,11 +5,10 @@
  * A live entry must never be judged dead. This leads to three rules:
  *
  * - The pods must be read after the catalog, because a pod exists before its entries do.
- * - A pod or node that is missing from a list is considered deleted only if the API server has confirmed that, because
- *   a
- *   proxy may filter lists.
- * - A missing pod makes an entry dead only if there is evidence that the pod was in this Kubernetes cluster, because an
- *   entry does not identify its Kubernetes cluster.
+ * - A pod or node that is missing from a list is considered deleted only if the API server has confirmed
+ *   that, because a proxy may filter lists.
+ * - A missing pod makes an entry dead only if there is evidence that the pod was in this Kubernetes
+ *   cluster, because an entry does not identify its Kubernetes cluster.
  */
 #ifndef CONSUL_MODEL_CATALOG_JUDGE_H
 #define CONSUL_MODEL_CATALOG_JUDGE_H

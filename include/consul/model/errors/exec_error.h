@@ -19,9 +19,9 @@ bool exec_error_is_no_shell(const struct err *err);
 char *exec_error_last_line(const char *text, size_t length) __attribute__((warn_unused_result));
 
 /*
- * Sets err to the reason why an exec failed, with a hint if the image has no shell, the container is not running, or a
- * permission is missing. The argument `what` describes the action that needs the shell, such as "killing its process".
- * Consumes cause, and returns -1.
+ * Sets err to the reason why an exec failed. If the image has no shell or the container is not running, the error says
+ * so and has a hint. Any other cause, such as a missing permission, is passed on unchanged. The argument `what`
+ * describes the action that needs the shell, such as "killing its process". Consumes cause, and returns -1.
  */
 int exec_error_set(struct command_target target, const struct server *server, const char *what, struct err *cause,
 		   struct err *err);

@@ -20,7 +20,7 @@ struct client_pod {
 	char *workload;        /* For example "deployment/shop", or "pod/shop" if the pod has no controller. */
 	bool has_node_address; /* The pod uses hostNetwork, so it shares its address with every process on its node. */
 	bool has_host_port;    /* The agent has a host port, so it may advertise the node's address. */
-	const struct kube_container *agent; /* The container in pod that runs `consul agent`, or NULL if none is known. */
+	const struct kube_container *agent; /* The container in pod that runs a client agent, or NULL if none is known. */
 	struct recent_log log;              /* The log of that container, if it is running. */
 	struct container_quote quote;       /* Otherwise, the output of the container that blocks the pod. */
 	bool wants_log;                     /* Read the pod's log even though it runs no agent. */

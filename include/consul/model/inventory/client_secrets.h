@@ -2,8 +2,8 @@
  * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app` and `client prometheus` write, in
  * any namespace. Pure.
  *
- * Any user who can write a Secret can add these labels to it. The plugin therefore writes only the public CA to a
- * Secret on the basis of its labels.
+ * These Secrets are recognized by their labels, which any user who can write a Secret can set. If the plugin knows a
+ * Secret only by its labels, it therefore writes nothing but the public CA to that Secret.
  */
 #ifndef CONSUL_MODEL_CLIENT_SECRETS_H
 #define CONSUL_MODEL_CLIENT_SECRETS_H

@@ -63,7 +63,8 @@ void collect_webhooks(struct cluster_state *state, const struct webhook_input *i
 
 /*
  * Chooses the pods for inventory.inspected from a list: a sample of the agents, additional agents that are not ready or
- * are not members, and one pod of each controller. It may be called again once the members are known.
+ * are not members, and a limited number of pods of the injector and of catalog sync. It may be called again once the
+ * members are known.
  */
 void collect_inspected(const cJSON *list, bool is_deep, struct cluster_state *state);
 

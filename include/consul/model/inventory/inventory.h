@@ -88,7 +88,7 @@ struct inventory_workload {
 	char *failure; /* why the controller cannot create pods, from its status; safe to print */
 	int64_t created_at;
 
-	cJSON *template; /* "metadata.labels" and "spec" of the pod template, or else of the first pod */
+	cJSON *template; /* The labels and spec of the pod template or first pod. NULL for mesh pods and applications. */
 	struct held_credentials credentials;
 
 	bool pods_known;

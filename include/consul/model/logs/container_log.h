@@ -19,7 +19,7 @@ struct container_quote {
  * timestamps. The excerpt is the first of the following that exists:
  * - the message of a Go crash, which precedes the stack traces
  * - the signal that Consul caught
- * - the last line that reports an error, outside a stack trace or a usage text
+ * - the last of the lines that report an error most clearly, outside a stack trace or a usage text
  * - the last two lines
  */
 void container_quote_read(const char *text, struct container_quote *quote);

@@ -42,8 +42,8 @@ char *owner_advice(const struct cluster_state *state, const char *values, const 
 	__attribute__((warn_unused_result));
 
 /*
- * Returns the chart values that set the number of servers to replicas without restarting the servers that are already
- * running.
+ * Returns the chart values that set the number of servers to replicas. The values include a partition, so that
+ * Kubernetes does not restart the first `running` servers.
  */
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 

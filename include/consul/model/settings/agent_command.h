@@ -35,7 +35,7 @@ struct agent_command {
 	bool has_others;        /* The script has several agent commands, and only running it would show which one starts. */
 	/* The flags of `consul agent`, starting with the entrypoint's. Quotes and known variables are resolved. */
 	struct strv flags;
-	struct strv names;      /* names and values are the environment. An unknown value is a reference such as "$(POD_IP)". */
+	struct strv names;      /* The names of the environment variables, parallel to values. An unknown value is "$(NAME)". */
 	struct strv values;
 	struct strv missing; /* The ConfigMaps that provide variables but were not read. */
 

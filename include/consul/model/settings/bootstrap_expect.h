@@ -24,12 +24,14 @@ int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err) 
 /*
  * Fills in ret_state, which must be empty, from the first of these sources that has the value:
  *
- * 1. The ConfigMap in the response config_map, if deploy created the StatefulSet. If the user may not read the
- *    ConfigMap,
- *    or it has no value, the next sources are used and ret_state->err has the reason. After a temporary read error, the
- *    value is unknown.
- * 2. The agent's configuration in the pod template (state->agent), unless a script contains several values.
- * 3. The member list of leader, which may be NULL, if it contains a live server that was started to bootstrap alone.
+ * 1. The ConfigMap in the response config_map, if deploy created the StatefulSet. If the ConfigMap does not
+ *    exist or has no value, the next sources are used. They are also used if the user may not read the
+ *    ConfigMap, and ret_state->err then has the reason. After any other read or parse error, the value is
+ *    unknown.
+ * 2. The agent's configuration in the pod template (state->agent), unless a script has several agent
+ *    commands.
+ * 3. The member list of leader, which may be NULL, if it contains a live server that was started to
+ *    bootstrap alone.
  */
 void expect_read(const struct cluster_state *state, const struct kube_call *config_map, const struct server *leader,
 		 struct expect_state *ret_state);

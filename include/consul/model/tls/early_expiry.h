@@ -24,7 +24,10 @@ struct early_expiry {
 	struct certificate authority; /* the root or intermediate CA that expires first */
 	int64_t leaf_expires_s;
 	int64_t renewal_s;
-	/* renewal_s comes from cert-manager. Otherwise it is assumed to be at two thirds of the lifetime. */
+	/*
+	 * This flag is true if renewal_s comes from cert-manager. Otherwise renewal_s is an estimate: two thirds of the
+	 * certificate's lifetime, or its expiry if renewal is disabled.
+	 */
 	bool is_scheduled;
 	char *secret_name;
 	char *certificate_name; /* cert-manager's Certificate; NULL if another tool writes the Secret */

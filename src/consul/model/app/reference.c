@@ -146,8 +146,8 @@ const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *
 
 	JSON_FOR_EACH (pod, pods) {
 		/*
-		 * Terminated pods of such a workload are skipped. The controller should have replaced them, and
-		 * choosing one would hide the reason why it has not.
+		 * Terminated pods of a Deployment, StatefulSet or DaemonSet are skipped. The controller should have
+		 * replaced them, and choosing a terminated pod would hide the reason why it has not.
 		 */
 		if (reference->kind->can_restart && !app_pod_is_active(pod))
 			continue;

@@ -70,7 +70,7 @@ int64_t app_source_written_at(const struct app_objects *objects, const struct ku
 
 /*
  * Sets the state and the text of value from value->source. If the object or its key does not exist, the state is set to
- * absent.
+ * the argument `absent`.
  */
 static void read_source(struct app_objects *objects, enum app_value_state absent, struct app_value *value)
 {

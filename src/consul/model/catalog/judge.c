@@ -79,7 +79,8 @@ static bool is_other_pod(const struct catalog_entry *entry, const struct indexed
 
 /*
  * Judges an entry by the pod to which it refers. is_of_here is true if that pod is known to have been in this
- * Kubernetes cluster. A matching UID also proves that. Without such proof, a missing pod results in the reason doubt.
+ * Kubernetes cluster. A matching UID also proves that. If there is no such proof and the pod is not live, the function
+ * returns the argument `doubt`.
  */
 static enum entry_reason judge_pod(const struct judge *judge, const struct catalog_entry *entry, bool is_of_here,
                                    enum entry_reason doubt)
@@ -338,8 +339,8 @@ static enum entry_reason judge_agent(const struct judge *judge, const struct cat
 }
 
 /*
- * Judges a virtual node. Instances that the user declared dead individually do not show which Kubernetes cluster the
- * node belongs to.
+ * Judges whether a virtual node belonged to this Kubernetes cluster. The evidence is --only-cluster, or an instance
+ * with an address in --pod-cidr. An instance that the user declared dead with --dead is not evidence.
  */
 static enum entry_reason judge_virtual(const struct judge *judge, const struct catalog_node *node)
 {

@@ -56,8 +56,8 @@ static const struct log_pattern signs[] = {
 	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get log at index"),
 
 	/*
-	 * These patterns also require the local operation, because other servers quote the same error from the leader's
-	 * responses.
+	 * These patterns match the failed operation as well as the error text. The error text alone is not enough,
+	 * because other servers log it too when they quote the leader's responses.
 	 */
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "segment is sealed", NO_SEGMENT),
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "segment is sealed", NO_SEGMENT),

@@ -173,10 +173,7 @@ static void take_config(const cJSON *config, const char *place, struct agent_con
 	take_expect(config, place, ret);
 }
 
-/*
- * Merges one configuration text into ret. If the text cannot be parsed, the configuration is marked as incomplete. An
- * agent does not start with a text that Consul cannot parse.
- */
+/* Merges one configuration text into ret. If the text cannot be parsed, the configuration is marked as incomplete. */
 static void take_fragment(const char *text, const char *place, struct agent_config *ret)
 {
 	_cleanup_json_ cJSON *config = NULL;
