@@ -42,7 +42,7 @@ struct apply_object {
 	int rank;         /* Objects with a smaller rank are applied first. */
 
 	/* apply_read sets the following field. */
-	cJSON *live; /* The object in the cluster (owned). NULL if it does not exist or permission is denied. */
+	cJSON *live; /* The live object (owned). NULL if absent, or if create_only is set and access is denied. */
 
 	/* apply_send sets the following fields. */
 	enum apply_change change;
@@ -87,8 +87,8 @@ void apply_list_release(struct apply_list *list);
 
 /*
  * Determines the API path of each object, and queries the API server about unknown kinds. Sets the apiVersion of
- * PodDisruptionBudgets to the version that the server supports. Then sorts the objects in this order: ServiceAccounts,
- * Secrets, configuration, Services, PodDisruptionBudgets, other kinds, workloads.
+ * PodDisruptionBudgets to the version that the server supports. Then sorts the objects so that dependencies come first,
+ * in the order of known_kinds in apply.c. Namespaces are first, and workloads are last.
  *
  * The objects must have passed apply_check. An object without a namespace is placed in namespace_name. client may be
  * NULL if all kinds are in the built-in table.

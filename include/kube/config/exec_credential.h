@@ -33,9 +33,9 @@
 struct kube_config;
 
 enum exec_interactive {
-	EXEC_IF_AVAILABLE, /* The plugin may read standard input if it is a terminal. */
+	EXEC_IF_AVAILABLE, /* The credential plugin may read standard input if it is a terminal. */
 	EXEC_NEVER,
-	EXEC_ALWAYS, /* The plugin requires a terminal. */
+	EXEC_ALWAYS, /* The credential plugin requires a terminal. */
 };
 
 /* This struct holds the users[].user.exec entry of a kubeconfig. */

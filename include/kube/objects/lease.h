@@ -64,7 +64,8 @@ int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_wa
 
 /*
  * Renews the Lease if a renewal is due. Call this function before each change, because the renewal timer fires only
- * while the event loop runs. Blocks for one or two requests of at most 5 s each. Fails if the Lease is lost:
+ * while the event loop runs. Blocks until the renewal has finished, and each of its requests takes at most 5 s. Fails
+ * if the Lease is lost:
  * - ERR_CONFLICT means that someone else holds the Lease.
  * - ERR_FORBIDDEN means that permission to renew the Lease was denied.
  * - ERR_UNAVAILABLE means that renewals have failed for half of the Lease's duration. The other half is reserved for a

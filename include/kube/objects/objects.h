@@ -102,7 +102,7 @@ struct kube_container {
 
 	/* The following status fields are set only for the containers of a pod. */
 	bool ready;
-	bool started; /* True once the container has started. The containers after a sidecar wait for this. */
+	bool started; /* True once the container has started. Later containers wait for a sidecar to start. */
 	bool running;
 	int64_t restarts;
 	int64_t started_at;
@@ -249,7 +249,8 @@ int kube_statefulset_decode(const cJSON *json, struct kube_statefulset *ret, str
     __attribute__((warn_unused_result));
 /*
  * Decodes a StatefulSet, Deployment or DaemonSet into a struct kube_statefulset. Fields that the workload does not have
- * get their value for "absent". For a DaemonSet, replicas is the number of nodes that should run a pod.
+ * keep their default values, except that pod_management is "Parallel" for a Deployment or DaemonSet. For a DaemonSet,
+ * replicas is the number of nodes that should run a pod.
  */
 int kube_workload_decode(const cJSON *json, enum kube_workload workload, struct kube_statefulset *ret, struct err *err)
     __attribute__((warn_unused_result));
@@ -283,7 +284,10 @@ int64_t kube_statefulset_at_once(const struct kube_statefulset *set);
 /* Returns true if Kubernetes automatically updates all pods to the newest template. */
 bool kube_statefulset_updates_all(const struct kube_statefulset *set);
 
-/* Returns true if the pod has the newest revision, or if Kubernetes does not update all pods automatically. */
+/*
+ * Returns true if the pod has the newest revision. Also returns true if a revision is unknown, or if Kubernetes does
+ * not update all pods automatically.
+ */
 bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct kube_pod *pod);
 
 /*
@@ -331,7 +335,7 @@ const struct kube_container *kube_pod_blocker(const struct kube_pod *pod);
 
 /*
  * Returns the init container that the pod is waiting for (kube_pod_blocker), or otherwise the first sidecar or
- * container that is not ready. The container `except`, which may be NULL, is skipped. Returns NULL if there is no such
+ * container that is not ready. `except` is a regular container to skip, or NULL. Returns NULL if there is no such
  * container.
  */
 const struct kube_container *kube_pod_unready_container(const struct kube_pod *pod, const struct kube_container *except);

@@ -23,12 +23,16 @@ struct kube_source {
 const cJSON *kube_mount_of_path(const cJSON *container, const char *path);
 
 /*
- * Returns whether the file at path comes from a Secret or a ConfigMap. If a projected volume has several sources without
- * items, the first one is returned.
+ * Returns true and fills *ret_source if the container's file at `path` comes from a Secret or a ConfigMap. In a
+ * projected volume, a source that lists the file in its `items` is preferred. Otherwise the first source without
+ * `items` is assumed to provide the file.
  */
 bool kube_source_of_file(const cJSON *spec, const cJSON *container, const char *path, struct kube_source *ret_source);
 
-/* Returns whether an item of a container's env refers to a key of a Secret or a ConfigMap. variable may be NULL. */
+/*
+ * Returns true and fills *ret_source if `variable`, which is an item of a container's env list or NULL, refers to a key
+ * of a Secret or a ConfigMap.
+ */
 bool kube_source_of_variable(const cJSON *variable, struct kube_source *ret_source);
 
 void kube_source_release(struct kube_source *source);

@@ -134,7 +134,10 @@ struct loop *kube_client_loop(struct kube_client *client);
  */
 struct kube_transport *kube_client_transport(struct kube_client *client);
 
-/* The pool holds the WebSocket layer's state for this client. kube_client_free frees it by calling `release`. */
+/*
+ * The pool holds the WebSocket layer's state for this client. kube_client_pool returns the address of the client's
+ * pointer to the pool. kube_client_set_pool_release sets the function that kube_client_free calls to free the pool.
+ */
 struct kube_websocket_pool;
 struct kube_websocket_pool **kube_client_pool(struct kube_client *client);
 void kube_client_set_pool_release(struct kube_client *client, void (*release)(struct kube_websocket_pool *pool));

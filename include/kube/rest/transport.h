@@ -83,8 +83,10 @@ void kube_transport_set_loop(struct kube_transport *transport, struct loop *loop
 bool kube_transport_is_ready(const struct kube_transport *transport);
 
 /*
- * `wait` must not be moved in memory until its `ready` callback or kube_transport_unwait is called.
- * kube_transport_unwait does nothing if the request is not waiting.
+ * kube_transport_wait registers a request that is waiting for credentials, and starts the credential plugin if it is
+ * not running. `wait` must not be moved in memory until its `ready` callback is called or the wait is canceled.
+ *
+ * kube_transport_unwait cancels the wait. It does nothing if the request is not waiting.
  */
 void kube_transport_wait(struct kube_transport *transport, struct kube_transport_wait *wait);
 void kube_transport_unwait(struct kube_transport *transport, struct kube_transport_wait *wait);

@@ -5,7 +5,7 @@
  * WebSocket (pods/portforward). A failed connection is closed and reported to on_failure, but the local port stays
  * open.
  *
- * The user needs the RBAC permission get (and create) on pods/portforward.
+ * The user needs the RBAC permission get on pods/portforward, and since Kubernetes 1.35 also create.
  */
 #ifndef KUBE_STREAM_LOCAL_PORT_H
 #define KUBE_STREAM_LOCAL_PORT_H

@@ -4,8 +4,8 @@
  *
  * The tunnel uses pods/portforward over a WebSocket (kube/stream/websocket.h) with the subprotocol v4.channel.k8s.io.
  * libcurl sends HTTP or HTTPS to a socket on 127.0.0.1, and the tunnel relays that data through the WebSocket. The
- * socket accepts no connections from other programs. The user needs the RBAC permission get (and create) on
- * pods/portforward.
+ * socket accepts no connections from other programs. The user needs the RBAC permission get on pods/portforward, and
+ * since Kubernetes 1.35 also create.
  *
  * Any number of requests can be queued. Up to three run concurrently through one WebSocket, each on its own connection
  * to the port. With HTTPS, only one runs at a time, because additional handshakes cost more than waiting. The remaining
@@ -102,7 +102,7 @@ struct kube_tunnel_call {
 	int file;
 	kube_sink *sink;  /* Receives the body of a 200 response without a size limit. If NULL, body_out is used. */
 	void *sink_context;
-	int64_t idle_ms; /* If not 0, each chunk of the file or for the sink extends the deadline to this far from now. */
+	int64_t idle_ms; /* If not 0, the deadline is at least this long after the last chunk of `file` or `sink`. */
 	bool wants_certificate; /* With HTTPS, store the server's certificate in `certificate`. */
 	bool wants_chain;       /* Also store the intermediate CAs that the server presents. */
 	/*

@@ -43,7 +43,7 @@ static int read_string(const cJSON *exec, const char *field, char **ret_text, st
 	return copy_string(json_get(exec, field), ret_text) ? 0 : wrong_type(field, err);
 }
 
-/* Reads the plugin's arguments. As in Go, a null argument is treated as an empty string. */
+/* Reads the credential plugin's arguments. As in Go, a null argument is treated as an empty string. */
 static int read_arguments(const cJSON *exec, struct exec_plugin *plugin, struct err *err)
 {
 	const cJSON *list = json_get(exec, "args");

@@ -48,7 +48,8 @@ static enum kube_admission admission_of(const struct kube_call *call, const char
 	if (!*reason || str_starts_with(reason, "User \"") || str_starts_with(reason, "status unknown for quota"))
 		return KUBE_ADMISSION_UNKNOWN;
 	/*
-	 * An unreachable webhook counts as a rejection, because it fails the request only if it is configured to do so.
+	 * A failed call to a webhook counts as a rejection. Such a call fails the request only if the webhook's
+	 * failurePolicy is Fail, so the real pod would also be rejected.
 	 */
 	if (forbidden || call->http_status == 422 || strstr(reason, "denied the request") ||
 	    strstr(reason, "failed calling webhook"))

@@ -376,9 +376,10 @@ static char *path_part(const char *path, const char *mark, const char *ends)
 }
 
 /*
- * Returns true if the response shows that a proxy interfered with the upgrade. Kubernetes rejects an upgrade with a
- * Status, and the kubelet rejects it with a line of text and status 404 or 500. Both report missing upgrade headers,
- * which means that a proxy dropped them.
+ * Returns true if the response shows that a proxy interfered with the upgrade. The API server rejects an upgrade with a
+ * Status, and the kubelet rejects it with a line of text and status 404 or 500. An HTML page, or a status such as 403
+ * without a Status object, therefore comes from a proxy. An error about missing upgrade headers means that a proxy
+ * dropped the headers.
  */
 static bool is_of_proxy(long http_status, const char *body, size_t length, const struct err *err)
 {

@@ -20,7 +20,7 @@
  */
 struct transport_tls {
 	bool is_shared;
-	X509_STORE *authorities;     /* NULL if the system CAs are used or verification is disabled. */
+	X509_STORE *authorities;     /* NULL if libcurl's default CAs are used or verification is disabled. */
 	X509 *certificate;           /* The client certificate, or NULL. */
 	struct stack_st_X509 *chain; /* The remaining certificates in the client's PEM text. */
 	EVP_PKEY *key;
