@@ -97,8 +97,8 @@ int err_set_cause(struct err *err, enum err_cause cause, const char *detail);
 const struct err *err_with_cause(const struct err *err, enum err_cause cause) __attribute__((nonnull));
 
 /*
- * Replaces the message of err, and stores copies of two errors as its parts. `first` or `second` may be err itself.
- * Returns -1.
+ * Replaces the message of err, resets its cause, and stores copies of two errors as its parts. `first` or `second` may
+ * be err itself. Returns -1.
  */
 int err_join(struct err *err, const struct err *first, const struct err *second, const char *message)
 	__attribute__((nonnull));

@@ -129,7 +129,7 @@ extern cJSON json_array_end; /* The end marker for json_array_until. */
 #define json_array(...) json_array_until(__VA_ARGS__, &json_array_end)
 
 cJSON *json_string(const char *text) __attribute__((warn_unused_result)); /* Returns NULL if text is NULL. */
-/* Returns the error's message, or NULL if err is empty. */
+/* Returns the error's message as a new JSON string, or NULL if err is empty. */
 cJSON *json_error(const struct err *err) __attribute__((warn_unused_result));
 cJSON *json_stringf(const char *format, ...) __attribute__((format(printf, 1, 2), warn_unused_result));
 /*

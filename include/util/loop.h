@@ -32,7 +32,8 @@ void loop_watch(struct loop *loop, int fd, int events, loop_fd_fn *fn, void *con
 void loop_unwatch(struct loop *loop, int fd); /* Does nothing if fd is not watched. */
 
 /*
- * A new timer is inactive until it is set, and then fires once for each loop_timer_set. loop_timer_free accepts NULL.
+ * Creates an inactive timer. The timer fires once after each call to loop_timer_set. Free it with loop_timer_free,
+ * which accepts NULL.
  */
 struct loop_timer *loop_timer_new(struct loop *loop, loop_timer_fn *fn, void *context);
 void loop_timer_set(struct loop_timer *timer, int64_t at_ms); /* CLOCK_NEVER stops the timer. */

@@ -48,7 +48,7 @@ struct msgpack msgpack_item(struct msgpack array, size_t index);
 /* Returns the content of a string or binary value, or an empty range for other values. */
 struct msgpack msgpack_bytes(struct msgpack value);
 bool msgpack_is_text(struct msgpack value, const char *text);
-/* Returns a new string, which ends at the first NUL. */
+/* Returns the content of a string or binary value as a new string, up to the first NUL. Returns "" for other values. */
 char *msgpack_text(struct msgpack value) __attribute__((warn_unused_result));
 
 /* Returns the value of a non-negative integer, or 0 if the value is not an integer. */

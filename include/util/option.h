@@ -52,7 +52,7 @@ struct option {
 	size_t size;               /* The member's size, which is checked against the kind. */
 	const char *value_name;    /* A name such as "FILE" for the man page and completion. NULL uses a default. */
 	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
-	const char *shown_default; /* The default in the help, if the command applies it itself, or OPTION_VARIES. */
+	const char *shown_default; /* A default that is only shown in the help, or OPTION_VARIES. */
 	const char *bare_text;     /* The value for a bare --name. If NULL, a value is required (except for flags). */
 	/*
 	 * `choices` is NULL-terminated. It lists the values of an OPTION_CHOICE, or optional suggestions for an
@@ -142,12 +142,12 @@ bool option_is_bare(const struct option *option);
 char *option_value_text(const struct option *option) __attribute__((warn_unused_result));
 
 /*
- * Adds the help for the table in kubectl's format, with an empty line between options:
+ * Appends the help for the table in kubectl's format, with an empty line between options:
  *
  *     -n, --namespace='':
  * 	If present, the namespace scope for this CLI request
  *
- * Help is wrapped at width columns (0: not wrapped).
+ * The help text is wrapped at `width` columns. If width is 0, the text is not wrapped.
  */
 void option_help(const struct option *options, size_t width, struct buf *out);
 

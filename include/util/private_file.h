@@ -42,7 +42,7 @@ int private_file_restart(struct private_file *file, struct err *err) __attribute
 int private_file_commit(struct private_file *file, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Frees the struct, and deletes the file unless it was committed. It is safe to call this function on
+ * Frees the struct's fields, and deletes the file unless it was committed. It is safe to call this function on
  * PRIVATE_FILE_INIT.
  */
 void private_file_release(struct private_file *file);

@@ -31,7 +31,7 @@ struct process_end {
 	int exit_code;       /* -1 if the process was killed by a signal. */
 	int signal;          /* The signal that killed the process, or 0. */
 	bool is_too_large;   /* True if the process was killed because it wrote more than output_max. */
-	const char *output;  /* The NUL-terminated output, which is wiped after the callback. */
+	const char *output;  /* The NUL-terminated output, which process_free wipes. */
 	size_t output_length;
 };
 
@@ -42,9 +42,9 @@ struct process_end {
 typedef void process_done(void *context, const struct process_end *end);
 
 /*
- * Starts the program. Fails with ERR_NOT_FOUND if the program does not exist, or if it is found only in a relative
- * directory in PATH, from which programs are never run. Otherwise fails with ERR_FAILED and the system's reason, such
- * as "permission denied".
+ * Starts the program. Fails with ERR_NOT_FOUND if the program does not exist, if the file in PATH is not executable, or
+ * if the program is found in a relative directory in PATH, from which programs are never run. Any other failure is
+ * ERR_FAILED with the system's reason, such as "permission denied".
  *
  * PATH is searched in the same way as by LookPath in Go's os/exec.
  */

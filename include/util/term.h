@@ -132,7 +132,7 @@ struct term_live {
 	size_t line_count;
 	size_t drawn_width;   /* The terminal's width when the block was last drawn. */
 	size_t drawn_rows;
-	bool failed;          /* True after a write failed because the reader closed fd. Nothing more is written. */
+	bool failed;          /* True after a write failed, as it does on a closed pipe. Nothing more is written. */
 };
 
 void term_live_init(struct term_live *live, int fd, const struct term *term);

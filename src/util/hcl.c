@@ -79,8 +79,8 @@ static int skip_comment(struct reader *reader)
 }
 
 /*
- * Omits the comment that starts at `comment`, and that was just read, from reader->bare. The text before the comment
- * and the comment's line breaks are copied.
+ * Updates reader->bare after a comment has been read. `comment` points to the start of the comment. The text before the
+ * comment is copied, but only the line breaks of the comment itself are copied.
  */
 static void leave_out(struct reader *reader, const char *comment)
 {

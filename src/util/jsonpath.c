@@ -788,8 +788,8 @@ static bool has_word(const struct jsonpath_node *section, const char *word)
 }
 
 /*
- * Returns the index of the section with the "end" that matches the range just before section `first`. Returns
- * section_count if there is no such section.
+ * Returns the index of the section whose "end" closes a range. `first` is the index of the first section inside that
+ * range. Returns section_count if the range has no "end".
  */
 static size_t find_end(const struct printer *printer, size_t first)
 {

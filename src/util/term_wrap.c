@@ -94,7 +94,10 @@ static bool is_bound(const char *word, const char *end, const char *next)
 	       !str_starts_with(next, "-- ");
 }
 
-/* Returns the end of the words at `text` that must stay on one line. A backslash would not continue a comment. */
+/*
+ * Returns the end of the group of words at `text` that must stay on one line. A shell comment is never split, because a
+ * backslash cannot continue it on the next line.
+ */
 static const char *group_end(const char *text)
 {
 	for (;;) {
@@ -122,7 +125,7 @@ size_t term_add_command(struct buf *out, const char *command, size_t column, siz
 		    column + width_of(previous_end, end) + reserved > width) {
 			size_t length = strlen(indent);
 
-			/* A long group gives up part of the indentation if it then fits. */
+			/* Reduce the indentation if that makes a long group of words fit on the line. */
 			if (group_width + reserved <= width && length > width - group_width - reserved)
 				length = width - group_width - reserved;
 			buf_addf(out, CONTINUATION "\n%.*s", (int)length, indent);
@@ -204,14 +207,19 @@ static bool is_invocation(const char *text, bool starts_clause)
 		return starts_with_word(space + 1, kubectl_verbs) || is_option(space + 1);
 	if (str_equal(program, "helm"))
 		return starts_with_word(space + 1, helm_verbs);
-	/* These names are also used for other things, such as a namespace. */
+	/*
+	 * "consul" and the names in other_programs count as commands only at the start of a clause, because they can
+	 * also name other things, such as a namespace.
+	 */
 	if (str_equal(program, "consul") && starts_with_word(space + 1, consul_verbs))
 		return starts_clause;
 	return str_equal(program, own_program) ? starts_clause || !str_equal(program, "consul")
 	                                       : starts_clause && str_is_one_of(program, other_programs);
 }
 
-/* Returns whether `text` starts with shell syntax, such as a loop or an assignment. Such a command ends with its line.
+/*
+ * Returns true if `text` starts with shell syntax, such as a loop or an assignment. Such a command extends to the end
+ * of the line.
  */
 static bool is_compound_command(const char *text)
 {
@@ -243,7 +251,10 @@ static const char *command_end(const char *text)
 			return text + strlen(text);
 		if (!*next || closes || (end - text > 1 && strchr(",;:.", end[-1])) || *next == '(')
 			return end;
-		/* An object or a context can have any of these words as its name. */
+		/*
+		 * A word from `prose` can also be the name of an object or a context. It is treated as a name if it
+		 * follows -n, is the last word, or is followed by an option.
+		 */
 		if (str_is_one_of(word, prose) && !str_starts_with(text, "-n ") && *after && !is_option(after))
 			return end;
 		text = next;
@@ -258,14 +269,16 @@ static const char *quotation_end(const char *open)
 	return close ? close + strcspn(close, " ") : NULL;
 }
 
-/* A piece of a line that is moved to the next line as a whole. */
+/* This struct describes a piece of a line that is moved to the next line as a whole. */
 struct piece {
 	const char *end;
 	bool is_command;
 };
 
-/* Returns the piece that starts at `text`: a command, a phrase in backquotes, an option with its value, a redirection
- * or a word. */
+/*
+ * Returns the piece that starts at `text`. A piece is a command, a phrase in backquotes, an option with its value, a
+ * redirection or a word.
+ */
 static struct piece next_piece(const char *text, bool starts_clause, size_t room)
 {
 	const char *inner = text + strspn(text, "<(`\"'"), *end = text + strcspn(text, " ");
