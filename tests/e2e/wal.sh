@@ -53,7 +53,7 @@ full() {
 	check 'with room it still stores nothing' until_true 60 says "CON138 .* next kubectl consul restart $follower"
 	before=$(kube get pod "$other" -o 'jsonpath={.metadata.uid}')
 	ours restart "$other" --yes
-	expect 'no other server restarts' 4 "$follower is a voter but stores nothing"
+	expect 'no other server restarts' 4 "$follower is a voter but cannot store any data"
 	role_for nolog portforward
 	ours restart "$other" --dry-run --as nolog
 	check 'nor for a user who may not read the logs' grep -qE "$follower.*(was not seen to store|entries behind)" <<<"$out$err"
