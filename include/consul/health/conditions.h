@@ -31,8 +31,8 @@ bool condition_lacks_segment(const struct cluster_state *state, const struct ser
 bool condition_is_sealed(const struct cluster_state *state, const struct server *server);
 
 /*
- * Returns whether the server was not seen to store the entries that the leader commits, for any reason, although it
- * responds and is a voter.
+ * Returns whether the server fails to store the entries that the leader commits, although it responds. Either its Raft
+ * log is behind and did not grow, or its write-ahead log is sealed.
  */
 bool condition_stores_nothing(const struct cluster_state *state, const struct server *server);
 
@@ -58,7 +58,7 @@ bool condition_cert_untrusted(const struct cluster_state *state, const struct se
 /* Adds the names of the failed client agents in the reference member list to ret_names. */
 void condition_failed_clients(const struct assessment *assessment, struct strv *ret_names);
 
-/* Adds the servers for which has returns true to group. */
+/* Adds each server to group for which the callback `has` returns true. */
 void condition_group(const struct diagnosis *diagnosis, bool (*has)(const struct cluster_state *, const struct server *),
                    struct group *group);
 

@@ -84,8 +84,9 @@ struct diagnosis {
 /* ------------------------------------------------------------------------------------------ checks */
 
 /*
- * A check sets exactly one of the two functions. cluster runs once. server runs for each wanted server that no finding
- * explains yet, and returns true if it added a finding that explains the server.
+ * A check sets exactly one of the two functions. The function `cluster` runs once. The function `server` runs for each
+ * server that has server_info.wanted set and that no finding explains yet. It returns true if it added a finding that
+ * explains the server.
  */
 struct diagnosis_check {
 	void (*cluster)(struct diagnosis *diagnosis);
@@ -124,15 +125,16 @@ extern const struct diagnosis_check encryption_checks[];
 extern const struct diagnosis_check restart_risk_checks[];
 
 /*
- * Correlates the data from Kubernetes, gossip and Raft, and fills all of assessment except the findings, the verdict
- * and the summary.
+ * Correlates the data from Kubernetes, gossip and Raft. In assessment, sets the quorum figures, the leader, members_of,
+ * peers_of and the servers' statuses. The caller sets the other fields, and each status's seen_alive_by, asked and
+ * worst.
  */
 void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *state, struct assessment *assessment);
 void diagnosis_release(struct diagnosis *diagnosis);
 
 /*
- * Counts a voter that could not be queried as alive if a working leader reports it as healthy. Call this before the
- * checks.
+ * Raises the number of live voters if a working leader reports voters as healthy that could not be queried. Voters that
+ * belong to the cluster's workloads are added only as far as needed for a quorum. Call this before the checks.
  */
 void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 
@@ -143,8 +145,8 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
 
 /*
- * If diagnosis_has_only_status is true, takes the leader and the voters from the status responses, or adds the finding
- * that there is no leader. Call this after the checks.
+ * If diagnosis_has_only_status is true, takes the leader and the voters from the status responses. If the responses do
+ * not agree on a leader, adds the finding no-leader, quorum-lost or leaders-disagree. Call this after the checks.
  */
 void diagnosis_infer_from_status(struct diagnosis *diagnosis);
 
@@ -185,7 +187,7 @@ void finding_put_command(struct finding *finding, bool is_lookup, const char *fo
 #define finding_set_lookup(finding, ...)  finding_put_command(finding, true, __VA_ARGS__)
 bool finding_has_cure(const struct finding *finding);
 
-/* Returns the time since at, for example "40s". The caller frees the string. */
+/* Returns how long ago the given time was, for example "40s". The caller frees the string. */
 char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at) __attribute__((warn_unused_result));
 
 /* Returns whether there is a finding of at least this severity. */
@@ -238,15 +240,15 @@ bool server_is_out_of_memory(const struct server_info *info);
 bool server_has_former_entry(const struct server_info *info);
 
 /*
- * Returns a server whose member list shows this running server as leaving or left although it did not leave, or NULL if
- * there is none.
+ * Returns another server that lists the running server in info as leaving or left, although that server did not leave.
+ * Returns NULL if there is none.
  *
  * This happens when autopilot or a user forced the server's predecessor to leave, and gossip gave that message the
- * later Lamport time. The state lasts until the server joins again. If the leader has such a list, the server never
- * becomes a voter. This was observed with Consul 1.8.7.
+ * later Lamport time. The state lasts until the server joins again. If the leader has such a member list, the server
+ * never becomes a voter. This was observed with Consul 1.8.7.
  *
- * A server that this server has lost contact with is not returned. In that case this server was disconnected, and
- * rejoins by itself.
+ * The function skips servers that the server in info lists as failed. In that case the server in info was only
+ * disconnected, and rejoins by itself.
  */
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info);
 
@@ -262,8 +264,9 @@ bool server_has_lost(const struct server_info *info, const struct server *other)
 bool server_has_settled(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /*
- * Returns the first earlier server whose pod is not ready, or NULL. With OrderedReady, Kubernetes creates a pod only
- * when all earlier pods are ready.
+ * Returns the first earlier server in the same StatefulSet whose pod is missing or not ready. With OrderedReady,
+ * Kubernetes creates a pod only when all earlier pods are ready. Returns NULL if there is no such server, or if the
+ * podManagementPolicy is Parallel.
  */
 struct server_info *server_waits_for(const struct diagnosis *diagnosis, const struct server_info *info);
 

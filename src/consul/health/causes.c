@@ -5,8 +5,8 @@
 #include "util/mem.h"
 
 /*
- * Returns whether no voters are known. If a cluster has enough live voters, a missing server does not explain why there
- * is no leader.
+ * Returns whether no voters are known. Only then can a missing server explain the finding no-leader, because with known
+ * voters that finding means that enough voters are alive.
  */
 static bool lacks_servers(const struct diagnosis *diagnosis)
 {
@@ -95,7 +95,10 @@ static bool is_one_of(const struct finding *finding, const struct kinds *kinds)
 	return finding_has_class(finding, kinds->classes);
 }
 
-/* Returns whether two findings concern a common server. A finding that lists no servers concerns all servers. */
+/*
+ * Returns whether two findings concern a common server. A finding that lists no servers concerns all servers. Always
+ * returns true if `a` is pods-waiting, because those pods wait for a different server.
+ */
 static bool share_server(const struct finding *a, const struct finding *b)
 {
 	for (size_t i = 0; i < a->servers.count; i++)

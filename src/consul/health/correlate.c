@@ -168,8 +168,9 @@ static bool has_peers(const struct agent_view *view)
  */
 
 /*
- * Returns whether the member matches the server by the rule of this pass. The address of a failed or departed member is
- * tried last, because another server may have reused it.
+ * Returns whether the member matches the server. Pass 0 compares the address of an alive or leaving member, pass 1 the
+ * node ID, and pass 2 the name. The address of a failed or departed member is compared only in the last pass, because
+ * another server may have reused that address.
  */
 static bool member_matches(const struct diagnosis *diagnosis, const struct member *member, const struct server *server,
                            int pass)

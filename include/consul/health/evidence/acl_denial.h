@@ -12,7 +12,7 @@
 
 #include "consul/health/diagnosis.h"
 
-/* Returns whether at least one server denied a query, and all such servers do not recognize the token at all. */
+/* Returns whether at least one server denied a query, and none of the denying servers recognizes the token. */
 bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis);
 
 /*

@@ -14,8 +14,8 @@ struct log_quote {
 	int64_t count;
 	struct log_times settled; /* The times of the lines since a server last started, over all these logs. */
 	/*
-	 * Whether the lines keep appearing in one log. For failed requests, all logs are also combined, because a
-	 * Service spreads requests.
+	 * Whether the lines keep appearing in at least one log. Lines about failed requests are also counted over all
+	 * logs together, because a Service distributes the requests among several agents.
 	 */
 	bool goes_on;
 	size_t finding_id;        /* The ID of the finding that quotes the lines, or 0. */

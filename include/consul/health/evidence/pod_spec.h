@@ -29,7 +29,10 @@ struct spec_lookup {
 	char *config_map; /* "configmap/NAME" if fix is SPEC_FIX_CONFIG_MAP. */
 };
 
-/* Looks up the error in words, and fills ret_lookup, which must be zero-initialized. container must belong to pod. */
+/*
+ * Searches the pod's spec for facts that explain the error text `words`, and fills ret_lookup, which must be
+ * zero-initialized. The container must belong to the pod.
+ */
 void spec_look_up(const struct kube_pod *pod, const struct kube_container *container, const char *words,
 		  struct spec_lookup *ret_lookup);
 
@@ -38,8 +41,8 @@ void spec_lookup_release(struct spec_lookup *lookup);
 #define _cleanup_spec_lookup_ _cleanup_(spec_lookup_release)
 
 /*
- * Adds the lookup's facts to the finding as evidence. The lookup's cause becomes the finding's cause, unless the
- * finding already has an observed cause. In that case it is also added as evidence.
+ * Adds the lookup's facts to the finding as evidence. The lookup's cause becomes the finding's cause. If the finding
+ * already has an observed cause, the lookup's cause is added as evidence instead.
  */
 void finding_add_lookup(struct finding *finding, const struct spec_lookup *lookup);
 

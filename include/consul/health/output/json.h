@@ -14,8 +14,8 @@
  * replicas          The desired number of servers in the StatefulSet.
  * workloads[]       The workloads that own the cluster's server pods, starting with metadata.name. Each has
  *                   .kind ("StatefulSet", "Deployment" or "DaemonSet"), .name and .replicas.
- * quorum            .known. If it is true, also .voters (in the reference peer set), .liveVoters (a server that did
- *                   not respond is treated as dead), .quorum (the voters required) and .tolerance (how many more
+ * quorum            .known. If it is true, also .voters (in the reference peer set), .liveVoters (see struct quorum
+ *                   in consul/health/assess.h), .quorum (the voters required) and .tolerance (how many more
  *                   failures the cluster survives).
  * leader            The name of the agreed leader, or null if there is none.
  * viewsAgree        Whether all known member lists have the same servers, addresses and statuses.

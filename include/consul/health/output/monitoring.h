@@ -56,8 +56,8 @@ char *health_nagios_unknown(const char *message) __attribute__((warn_unused_resu
  * https://github.com/OpenObservability/OpenMetrics/blob/v1.0.0/specification/OpenMetrics.md
  *
  * Each metric family has TYPE and HELP lines, and a UNIT line if it has a unit. Families without a known value are
- * omitted. The output ends with "# EOF". Every sample has the labels namespace and statefulset. Samples about one
- * server also have the label server.
+ * omitted. The output ends with "# EOF". Every sample has the label namespace, and a label that is named after the
+ * kind of workload, usually statefulset. Samples about one server also have the label server.
  *
  * All families are gauges or counters, because the older Prometheus text format has no stateset or info type.
  * node_exporter's textfile collector and the Pushgateway read that older format.

@@ -23,11 +23,10 @@ void remedy_errors(struct finding *finding);
  */
 void remedy_describe_certificates(const struct diagnosis *diagnosis, struct finding *finding);
 
-/*
- * These two functions suggest printing the log or the description of a pod in the namespace of the finding's target.
- * container may be NULL.
- */
+/* Suggests printing the log of a pod in the namespace of the finding's target. container may be NULL. */
 void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding);
+
+/* Suggests describing a pod in the namespace of the finding's target. */
 void remedy_describe_client(const struct kube_pod *pod, struct finding *finding);
 
 /* Suggests saving a snapshot to a local file, or `explain` if no server can create a snapshot. */
@@ -104,11 +103,13 @@ void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *findi
  */
 char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods);
 
-/*
- * These two functions suggest `kubectl edit`, for an object such as "configmap/NAME" and for the servers' workload.
- * field describes what to set, and is printed if a tool such as Helm manages the workload.
- */
+/* Suggests `kubectl edit` for an object such as "configmap/NAME". */
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding);
+
+/*
+ * Suggests `kubectl edit` for the servers' workload. If a tool such as Helm manages the workload, advises setting
+ * `field` through that tool instead. If `deploy` created the workload, suggests describing it.
+ */
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);
 
 /*
@@ -118,22 +119,26 @@ void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struc
 void remedy_own_object(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
- * Suggests a command for NetworkPolicies in the servers' namespace that deny connections. If the policy SET-own_suffix,
- * which `deploy` creates, has been deleted, adds that fact as evidence, suggests `deploy` and returns true. Otherwise
- * suggests describing the policies that have these names. own_suffix may be NULL.
+ * Suggests a command for NetworkPolicies in the servers' namespace that deny connections. `deploy` creates policies
+ * that are named after the StatefulSet, with a suffix such as "servers". If the policy with own_suffix has been
+ * deleted, adds that fact as evidence, suggests `deploy` and returns true. Otherwise suggests describing the policies
+ * in `names`, and returns false. own_suffix may be NULL.
  */
 bool remedy_policies(const struct diagnosis *diagnosis, const struct strv *names, const char *own_suffix,
 		     struct finding *finding);
 
-/* Suggests raising http_max_conns_per_client above limit. limit is 0 if the current value is unknown. */
+/*
+ * Suggests raising http_max_conns_per_client above limit, which is its current value, or 0 if that is unknown. Suggests
+ * `explain` instead if the value is unknown, or if `deploy` did not create the cluster.
+ */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
 
 #define CLIENTS_NAMED_MAX 8
 
 /*
- * Returns a command that removes these failed client agents. No running pod may have one of the names. With more than
- * CLIENTS_NAMED_MAX names, the command removes all failed agents. However, if a pod has the name of any failed agent,
- * it removes only the first CLIENTS_NAMED_MAX names.
+ * Returns a command that removes these failed client agents, as a new string. The caller must ensure that no running
+ * pod has one of the names. With more than CLIENTS_NAMED_MAX names, the command removes all failed agents. However, if
+ * a pod has the name of any failed agent, the command removes only the first CLIENTS_NAMED_MAX names.
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
@@ -204,8 +209,8 @@ void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info 
 void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /*
- * Suggests a plugin command that needs a StatefulSet, or `explain` if the servers run in another kind of workload.
- * words is, for example, "recover" or "deploy --tls".
+ * Suggests a plugin command that needs a StatefulSet, or `explain` if the servers run in another kind of workload. The
+ * parameter `words` is the command, for example "recover" or "deploy --tls".
  */
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 

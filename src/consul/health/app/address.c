@@ -145,7 +145,7 @@ static void judge_closed_port(const struct judge *judge, const char *pod)
 
 /*
  * Fails the step and returns true if another pod of the application runs on a node without a ready agent. A node-local
- * address can work for the checked pod, but not for a pod on another node.
+ * address may work for the checked pod and still fail for a pod on another node.
  */
 static bool judge_other_nodes(const struct judge *judge)
 {

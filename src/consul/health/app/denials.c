@@ -9,7 +9,8 @@
 struct denial {
 	const struct log_group *group;
 	const char *logger; /* The name of the pod that logged the denial. */
-	bool is_own;        /* Whether the group's last line is about this workload. Only that line is kept. */
+	/* Whether the group's last line is about this workload. The group keeps only that line's text. */
+	bool is_own;
 	bool goes_on;
 };
 

@@ -481,8 +481,8 @@ static void add_unchecked(struct strv *list, const char *what, bool known, const
 }
 
 /*
- * Adds an item that could not be read to the list, if err is set. right is the reason to print if Kubernetes denied the
- * request. If right is NULL, the error's message is printed.
+ * Adds the item `what` to the list of unread items, if err is set. The reason is the text in `right` if Kubernetes
+ * denied the request and `right` is not NULL. Otherwise the reason is the error's message.
  */
 static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
 {

@@ -127,8 +127,8 @@ static bool has_old_spec(const struct inventory_workload *workload, const void *
 }
 
 /*
- * Returns whether a restart would make the workload load the current CA. A restart does not help while the workload's
- * Secret or ConfigMap is outdated.
+ * Returns whether the workload's pods started with a previous CA, and would load the current CA after a restart. A
+ * restart does not help while the workload's Secret or ConfigMap is outdated.
  */
 static bool has_old_process(const struct inventory_workload *workload, const void *context)
 {

@@ -131,8 +131,8 @@ static void check_own_ca(struct diagnosis *diagnosis)
 }
 
 /*
- * Reports servers whose loaded certificate is not signed by the new CA. It reports nothing if a CA has expired, because
- * that cause has its own finding.
+ * Reports servers whose loaded certificate is not signed by the new CA. It reports nothing if a certificate or CA has
+ * expired, or if the new certificate is unusable, because those causes have their own findings.
  */
 static void check_untrusted(struct diagnosis *diagnosis)
 {

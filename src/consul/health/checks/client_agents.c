@@ -101,7 +101,7 @@ static bool has_successor(const struct diagnosis *diagnosis, const struct client
 	return alive && (str_equal(alive->address, member->address) || str_equal(alive->address, pod->pod.ip));
 }
 
-/* Returns an agent pod outside the inventory that has the member's name, or NULL. */
+/* Returns an inspected agent pod that has the member's name and whose node is not lost, or NULL if there is none. */
 static const struct client_pod *namesake_of(const struct diagnosis *diagnosis, const struct member *member)
 {
 	const struct client_pods *pods = &diagnosis->state->inventory.inspected;

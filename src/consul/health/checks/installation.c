@@ -87,8 +87,8 @@ static void add_event(const struct diagnosis *diagnosis, const struct inventory_
 }
 
 /*
- * Looks up the quoted error in the pod's spec, and adds the result to the finding. A workload of a Helm release gets no
- * fix command, because the next upgrade would undo a direct change.
+ * Searches the pod's spec for facts that explain the quoted error, and adds the result to the finding. A workload of a
+ * Helm release gets no fix command, because the next upgrade would undo a direct change.
  */
 static void look_up_quote(const struct inventory_workload *workload, const struct client_pod *pod,
                           struct finding *finding)

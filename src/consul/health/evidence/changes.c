@@ -178,8 +178,8 @@ static int64_t fault_began_at(const struct comparison *comparison, int64_t chang
 }
 
 /*
- * If the fault is older than the change, adds that fact as evidence and returns true. what is "the pod template" or the
- * name of an object.
+ * If the fault is older than the change, adds that fact as evidence and returns true. The parameter `what` is "the pod
+ * template" or the name of an object, and `made` is the result of when_and_who.
  */
 static bool rule_out(const struct comparison *comparison, const char *what, const char *made, int64_t changed_at)
 {

@@ -39,7 +39,10 @@ static void propose(const struct search *search, enum spec_fix fix)
 
 /* ----------------------------------------------------------------------------------------------- paths */
 
-/* Adds the absolute paths in words to paths. The path of a URL is ignored, because it follows a host or "url=". */
+/*
+ * Finds the absolute paths in the error text `words`, and adds up to PATHS_MAX of them to `paths`. The path of a URL is
+ * ignored, because it follows a host or "url=".
+ */
 static void find_paths(const char *words, struct strv *paths)
 {
 	for (const char *at = words; paths->count < PATHS_MAX && (at = strchr(at, '/')); at += strcspn(at, PATH_ENDS)) {
@@ -161,8 +164,8 @@ static void look_up_paths(const struct search *search, const struct strv *paths)
 /* ------------------------------------------------------------------------------------- the entry point */
 
 /*
- * Returns whether the official image's entry point runs and manages permissions. It also does so if the arguments begin
- * with "consul agent".
+ * Returns whether the official image's entry point runs and manages permissions. The entry point also manages
+ * permissions if the container's arguments begin with "consul agent".
  */
 static bool manages_permissions(const struct search *search)
 {

@@ -148,8 +148,8 @@ static void add_events(const struct diagnosis *diagnosis, const struct server_in
 }
 
 /*
- * Looks up an error that one of the server's containers has printed in the pod's spec, and adds the result to the
- * finding.
+ * Searches the pod's spec for facts that explain an error that one of the server's containers has printed, and adds the
+ * result to the finding.
  */
 static void look_up(const struct diagnosis *diagnosis, const struct server *server,
                     const struct kube_container *container, const char *words, struct finding *finding)

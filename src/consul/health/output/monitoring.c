@@ -331,7 +331,10 @@ static void log_error_samples(const struct metrics *metrics, const struct family
 	}
 }
 
-/* Writes one sample for each use of certificates, with the expiry time of the CA that expires first. */
+/*
+ * Writes one sample for each purpose of a certificate (enum cert_use). The value is the earliest expiry time among the
+ * CAs for that purpose.
+ */
 static void authority_samples(const struct metrics *metrics, const struct family *family)
 {
 	const struct certificates *certs = &metrics->state->diagnostics.certs;
