@@ -201,8 +201,8 @@ static void check_dead_instances(struct diagnosis *diagnosis)
 		                        PLURAL(dead), names);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_DEAD_INSTANCES, NULL,
-		                        "the catalog has %zu dead service instance%s, none of them passing: %s", dead,
-		                        PLURAL(dead), names);
+		                        "the catalog has %zu dead service instance%s, %s passing: %s", dead,
+		                        PLURAL(dead), dead == 1 ? "which is not" : "none of them", names);
 	finding_set_cause(
 	    finding,
 	    "their pods were deleted, have terminated or were replaced, but the instances were not deregistered");

@@ -334,7 +334,7 @@ static const struct member **sorted_servers(const struct agent_view *view, size_
 
 static const char *seen_as(const struct member *member)
 {
-	return member ? member_status_name(member->status) : "not at all";
+	return member ? member_status_name(member->status) : "absent";
 }
 
 /*
@@ -368,12 +368,13 @@ static void compare_one(struct comparison *comparison, const struct member *here
 	if (comparison->viewer->explained || !is_worth_telling(diagnosis, member->name, here, there))
 		return;
 	if (here && there && here->status == there->status)
-		strv_addf(&comparison->differences, "%s sees %s at %s, %s at %s", server_name(comparison->viewer),
-		          member->name, here->address, diagnosis->members_of->name, there->address);
+		strv_addf(&comparison->differences, "%s sees %s at %s, but %s sees it at %s",
+		          server_name(comparison->viewer), member->name, here->address, diagnosis->members_of->name,
+		          there->address);
 	else
-		strv_addf(&comparison->differences, "%s sees %s %s%s, %s %s%s", server_name(comparison->viewer),
-		          member->name, here ? "as " : "", seen_as(here), diagnosis->members_of->name,
-		          there ? "as " : "", seen_as(there));
+		strv_addf(&comparison->differences, "%s sees %s as %s, but %s sees it as %s",
+		          server_name(comparison->viewer), member->name, seen_as(here), diagnosis->members_of->name,
+		          seen_as(there));
 }
 
 static void compare_view(struct comparison *comparison, const struct member **reference, size_t reference_count)

@@ -131,7 +131,9 @@ static void guess_barrier(const struct diagnosis *diagnosis, struct finding *fin
 		remedy_policies(diagnosis, &denied.policies, "servers", finding);
 	} else if (selecting.count > 0) {
 		text = list_names(&selecting);
-		finding_guess(finding, "NetworkPolicy %s, which selects these pods; or a firewall", text);
+		finding_guess(finding, "%s %s, which select%s these pods; or a firewall",
+		              selecting.count == 1 ? "NetworkPolicy" : "NetworkPolicies", text,
+		              selecting.count == 1 ? "s" : "");
 		remedy_policies(diagnosis, &selecting, NULL, finding);
 	} else if (policies->items) {
 		finding_guess(finding,

@@ -504,7 +504,7 @@ Test(assess, disagreeing_views_have_names)
 	cr_expect_not(assessment.views_agree);
 	cr_expect_eq(assessment.servers[1].seen_alive_by, 2);
 	cr_expect_str_eq(sample_finding(&assessment, "views-disagree")->message,
-	                 "consul-2 sees consul-1 as failed, consul-0 as alive");
+	                 "consul-2 sees consul-1 as failed, but consul-0 sees it as alive");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED views-disagree");
 }
