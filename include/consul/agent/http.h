@@ -46,7 +46,7 @@ struct agent_call {
 	long http_status;  /* 0 if the response is missing or incomplete. */
 	struct buf answer; /* The response body (secret). */
 	bool is_filtered;  /* Whether ACLs hide part of the list. Reported since Consul 1.11, and only if a token was sent. */
-	int64_t answered_at; /* The agent's time of the response, in seconds since 1970, or 0 if unknown. */
+	int64_t answered_at; /* When the agent responded, by its own clock, in seconds since 1970. 0 if unknown. */
 	char *certificate;
 	struct err err;    /* Set by agent_call_all if no complete response arrived. */
 };

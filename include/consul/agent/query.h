@@ -27,7 +27,10 @@ struct query_target {
 	const struct kube_pod *pod;
 	const struct kube_container *container;
 	const struct agent_settings *agent;
-	/* A plain HTTP port on the loopback address of an HTTPS agent that is not listed in `agent`, or 0. */
+	/*
+	 * The plain HTTP port that an HTTPS agent also has on its loopback address, or 0. `agent` does not list this
+	 * port.
+	 */
 	uint16_t plain_port;
 	bool wants_mesh;     /* Whether to fill view.mesh for a leader that has the service mesh enabled. */
 	bool expects_mesh;   /* Whether the mesh is likely enough to be queried before the server confirms it. */

@@ -25,7 +25,7 @@ struct query_question {
 	const char *command[6];    /* The CLI command, NULL-terminated. */
 	query_decode_fn *decode_json;
 	query_decode_fn *decode_text;
-	bool needs_leader;         /* Without a leader, Consul responds only after seconds, so `self` is used instead. */
+	bool needs_leader;         /* Without a leader, the query blocks for seconds, so `self` is used instead. */
 	size_t err_offset;         /* The offset of the query's err in struct agent_view. */
 	size_t known_offset;       /* The offset of the query's "known" flag in struct agent_view. */
 };
@@ -34,15 +34,16 @@ enum { QUERY_MEMBERS, QUERY_RAFT, QUERY_SELF, QUERY_QUESTIONS };
 extern const struct query_question query_questions[QUERY_QUESTIONS];
 
 /*
- * This query is sent only to the leader, through a tunnel, and only if the leader's version supports it
- * (query_has_autopilot).
+ * This query uses only a tunnel. Its result is used only if the server is the leader and its version supports the query
+ * (query_has_autopilot). With in_one_trip, the query is sent to every server, before the leader is known.
  */
 extern const struct query_question query_autopilot;
 bool query_has_autopilot(const struct agent_view *view);
 
 /*
- * This query is sent only to a leader that has the service mesh enabled, through a tunnel. Without the mesh, the query
- * makes Consul log an error.
+ * This query uses only a tunnel. Its result is used only if the server is the leader and has the service mesh enabled
+ * (query_has_mesh). Without the mesh, the query makes Consul log an error, so it is sent in advance only if
+ * expects_mesh is set.
  */
 extern const struct query_question query_mesh;
 bool query_has_mesh(const struct agent_view *view);

@@ -170,7 +170,10 @@ enum {
 	SLOW_TIMES = 4,      /* Each limit is at least this multiple of the slowest response time. */
 	ROOM_TICKS = 10,
 	AT_ONCE = 64,
-	/* With more servers than this, queries are not sent in one round trip, which adds load to each server. */
+	/*
+	 * Sending all queries in one round trip adds load to each server, so it is done only for up to this many
+	 * servers.
+	 */
 	FEW = 9,
 };
 
@@ -243,7 +246,10 @@ static void finish(struct query_run *run)
 	start_waiting(round->all);
 }
 
-/* Drops the answers of a client agent that runs in the pod, or that the container's environment points to. */
+/*
+ * Discards the responses if they came from a client agent instead of the server. This happens if a client agent runs in
+ * the same pod, or if the container's environment points to a client agent.
+ */
 static void drop_client(const struct query_target *target)
 {
 	struct agent_view *view = target->view;

@@ -2,8 +2,9 @@
  * This file queries a server through a tunnel to the agent's HTTP API.
  *
  * Clients use the HTTPS port, whose certificate can expire. If the queries use plain HTTP, a separate TLS handshake
- * runs in parallel to fetch that certificate. This saves a round trip, so HTTPS servers that have a plain port on their
- * loopback address are also queried like this. The code calls that case the "shortcut".
+ * runs in parallel to fetch that certificate. Plain HTTP with a parallel handshake takes one round trip less than
+ * HTTPS. For that reason, an HTTPS server that also has a plain port on its loopback address is queried through the
+ * plain port. The code calls this the "shortcut".
  */
 #include "consul/agent/query_transport.h"
 
