@@ -19,8 +19,8 @@
 int app_find(const struct consul_cluster *cluster, struct app *app, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Observes everything that app_find did not read. state must have been read with OBSERVE_INVENTORY. Records in app what
- * cannot be read, and fails only when interrupted.
+ * Observes everything that app_find did not read. state must have been read with OBSERVE_INVENTORY. If a request fails,
+ * the error is stored in app. The function fails only when interrupted.
  */
 int app_observe(const struct consul_cluster *cluster, const struct cluster_state *state, struct app *app, struct err *err)
 	__attribute__((warn_unused_result));

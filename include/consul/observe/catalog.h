@@ -25,9 +25,10 @@ struct catalog_request {
 	int64_t deadline_ms;
 
 	/*
-	 * This optional sorted list contains pods that are known to be deleted. If such a pod is missing from the pod
-	 * list, it is not requested again. The list must therefore be empty, or come from a read that has just
-	 * finished. catalog_read replaces the list with the pods that are confirmed to be deleted.
+	 * gone_pods is an optional sorted list of pods that are known to be deleted. If such a pod is missing from
+	 * Kubernetes' pod list, its deletion is not confirmed again. gone_pods must therefore be empty, or come from a
+	 * read that has just finished. catalog_read replaces its contents with the pods that are confirmed to be
+	 * deleted.
 	 */
 	struct strv *gone_pods;
 };

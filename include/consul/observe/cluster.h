@@ -35,9 +35,9 @@ struct consul_cluster {
 	struct access access;       /* Shared by the whole command, so that the token is read only once. */
 	struct kube_lease *lease;   /* NULL if the cluster is not locked. */
 	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
-	int64_t idle_ms;            /* A data transfer fails after stalling for this long. If 0, its deadline applies. */
+	int64_t idle_ms;            /* A data transfer fails if it stalls for this long. 0 disables this limit. */
 	bool is_changing;           /* Whether the command has started to stop or add servers. */
-	bool adds_servers;          /* Whether the goal is a number of servers, which may exceed the current number. */
+	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
 	bool has_failing_store;     /* Whether a voter failed to store Raft entries in the last observation. */
 	cJSON *registrations;       /* The file copies (secret) from consul/run/registration_files.h, or NULL. */
 };

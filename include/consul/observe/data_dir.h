@@ -48,7 +48,7 @@ struct data_dir {
 	 * STARTUP_OTHER.
 	 */
 	enum startup_error startup_error;
-	char *exit_message;    /* The escaped log line with the reason, or NULL if there is none or the server is running. */
+	char *exit_message;    /* The escaped log line that reports startup_error, or NULL if there is none. */
 };
 
 #define DATA_DIR_INIT { 0 }

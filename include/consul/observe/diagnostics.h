@@ -18,7 +18,7 @@
 
 /* Logs and resource usage are read from at most this many servers. */
 #define DIAGNOSTICS_SERVERS_MAX ((size_t)15)
-/* The diagnostics read the log of this many most recent seconds. */
+/* The diagnostics read this many seconds from the end of each log. */
 #define DIAGNOSTICS_LOG_S 300
 /*
  * Writes are considered stalled if the commit index does not advance for this long. Even a slow disk takes less time.
@@ -81,8 +81,9 @@ bool diagnostics_may_stall(const struct cluster_state *state);
 bool diagnostics_is_behind(const struct cluster_state *state, const struct server *server);
 
 /*
- * These functions parse the responses to /v1/agent/members?wan=1, /v1/acl/replication and /v1/connect/ca/roots,
- * respectively. Errors are stored in the err fields of the result.
+ * diagnostics_take_wan parses the response to /v1/agent/members?wan=1. diagnostics_take_replication parses the response
+ * to /v1/acl/replication. diagnostics_take_mesh parses the response to /v1/connect/ca/roots. Each function stores its
+ * errors in the err fields of its result.
  */
 void diagnostics_take_wan(const struct agent_view *view, const char *text, size_t length, struct federation *federation);
 void diagnostics_take_replication(const char *text, size_t length, struct federation *federation);

@@ -43,8 +43,9 @@ int inventory_read_machines(struct kube_client *client, struct cluster_state *st
 	__attribute__((warn_unused_result));
 
 /*
- * These two functions split inventory_read_machines into two parts for `health`, which already lists the ConfigMap and
- * needs no extra request. Call the second function after the agents have been added to the inventory.
+ * `health` already lists the ConfigMap, so it calls these two functions instead of inventory_read_machines.
+ * inventory_take_machines decodes the ConfigMap from that list. inventory_note_unread_machines records the gap if the
+ * ConfigMap could not be read, and must be called after the agents have been added to the inventory.
  */
 void inventory_take_machines(struct cluster_state *state, const struct kube_call *list);
 void inventory_note_unread_machines(struct cluster_state *state);
@@ -68,8 +69,9 @@ int inventory_investigate(struct kube_client *client, struct cluster_state *stat
 bool inventory_has_questions(const struct cluster_state *state);
 
 /*
- * Inspects the pods that have one of the first few addresses in the list, or that have the name of a failed member with
- * such an address. Searches all namespaces, and reads the logs of the pods' agents.
+ * Searches all namespaces for the pods that have these IP addresses, and reads the logs of the agents in those pods.
+ * Only the first few addresses are used. If an address belongs to a failed member, the function also inspects the pods
+ * that have the member's name.
  */
 int inventory_search(struct kube_client *client, const struct strv *addresses, struct cluster_state *state,
 		     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

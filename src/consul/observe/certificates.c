@@ -44,8 +44,10 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 }
 
 /*
- * The check is skipped in two cases. The certificate from the TLS handshake does not include intermediates, so chains
- * are not checked. The handshake also shows the RPC certificate only if HTTPS uses the same files.
+ * The check uses the certificate from the TLS handshake with the HTTPS port, so it is skipped in two cases. It is
+ * skipped if the file contains a chain, because the certificate from the handshake does not include the intermediates.
+ * It is also skipped if RPC and HTTPS use different files, because the handshake then does not show the RPC
+ * certificate.
  */
 void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
                               const char *authorities_pem)
@@ -204,8 +206,9 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 }
 
 /*
- * Returns the call for the ConfigMap that publishes the CA. The ConfigMap is also requested for the default Secret,
- * because waiting to learn which tool renews the Secret would add a round trip.
+ * Returns the call for the ConfigMap that publishes the CA, or NULL unless `deploy` created the servers with TLS. The
+ * ConfigMap is requested even if the servers use the default Secret, because reading the Secret first to learn whether
+ * another tool renews it would add a round trip.
  */
 static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
 {

@@ -24,7 +24,7 @@
 #define RENEW_MS ((int64_t)10 * 1000)
 /* This timeout applies to requests that may decide the verdict. An exec takes several seconds on a busy node. */
 #define DIAGNOSTICS_MS ((int64_t)12 * 1000)
-/* A DNS lookup that gets no response uses 4 s of this timeout. */
+/* This timeout applies to the investigation of a problem. A DNS lookup that gets no response takes 4 s of it. */
 #define INVESTIGATION_MS ((int64_t)9 * 1000)
 /* This timeout is long because the consul command starts three times, in an overloaded container. */
 #define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)

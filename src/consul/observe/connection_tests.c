@@ -14,7 +14,7 @@
 #include "consul/observe/diagnostics.h"
 #include "util/mem.h"
 
-#define SERVERS_MAX ((size_t)9) /* Each server tests all other servers in parallel. */
+#define SERVERS_MAX ((size_t)9) /* Limited because each server tests all other servers in parallel. */
 #define NAMES_MAX   ((size_t)9)
 /* The number of machines is limited because each test starts a process in the server's container. */
 #define MACHINES_MAX ((size_t)16)

@@ -16,7 +16,7 @@
 
 /* Many log lines are needed because, after a panic, the reason is followed by the stack traces of all goroutines. */
 #define LOG_LINES 2000
-/* A container that fails at every start may not have logged the reason yet if it is younger than this. */
+/* If a container is younger than this, it may not have logged yet why it fails at every start. */
 #define JUST_STARTED_S ((int64_t)10)
 
 struct investigation_run {

@@ -41,8 +41,9 @@
 #include "util/str.h"
 
 /*
- * This many connections are opened before the number of servers is known. Most clusters have three servers, and few
- * have more than seven.
+ * Connections to the API server are opened in advance, before the number of servers is known. WARM_CONNECTIONS is their
+ * usual number, because most clusters have three servers. FAR_CONNECTIONS is used if the latency is high, because few
+ * clusters have more than seven servers.
  */
 #define WARM_CONNECTIONS 3
 #define FAR_CONNECTIONS  7
@@ -206,8 +207,8 @@ static struct server *add_server(struct cluster_state *state)
 }
 
 /*
- * Adds a server for each pod of `other`, which is another StatefulSet of the cluster, or of state->set if `other` is
- * NULL.
+ * Adds a server for each pod of a workload. The workload is `other`, which is another StatefulSet of the cluster. If
+ * `other` is NULL, the workload is state->set.
  */
 static int take_pods(const cJSON *list, struct cluster_state *state, const struct kube_statefulset *other,
                      struct err *err)
@@ -790,8 +791,8 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 }
 
 /*
- * Starts reading the inventory. `health` can use its list of Services to decide whether to search for clients. A plan
- * cannot rely on such signs, so it always searches.
+ * Starts reading the inventory. `health` lists the Services, and searches for clients only if there is a sign of a
+ * client. Commands that plan a change cannot rely on such signs, so they always search.
  */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {

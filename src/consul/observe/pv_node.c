@@ -6,7 +6,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define NODES_AT_ONCE "50" /* A zone may have more nodes, but a cordoned node among the first 50 is enough. */
+#define NODES_AT_ONCE "50" /* A zone may have more nodes, but only the first 50 are searched for a cordoned node. */
 
 static bool add_expression(struct buf *selector, const cJSON *expression)
 {

@@ -64,8 +64,8 @@ static void take_instances(const struct agent_call *call, const char *name, stru
 }
 
 /*
- * Reads the instances of the failing services. The servers' own checks are also read, because only a check's agent has
- * the latest output as long as the check's status does not change.
+ * Reads the instances of the failing services, and the checks that are registered on the servers. The checks are read
+ * from the servers' agents because the catalog may not have a check's latest output until the check's status changes.
  */
 static int ask_services(struct kube_client *client, const struct access *access, struct cluster_state *state,
                         const cJSON *critical, int64_t deadline_ms, struct err *err)

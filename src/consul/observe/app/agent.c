@@ -20,7 +20,10 @@ int app_check_tunnels(const struct app_observer *observer, struct err *reason)
 	return 0;
 }
 
-/* Stores a response, and moves failure into it. Fails only if failure is an interruption. */
+/*
+ * Stores an HTTP response in `response`, and moves the request's error from `failure` to response->err. Fails only if
+ * the request was interrupted.
+ */
 static int take_response(long status, const struct buf *body, struct err *failure, struct app_response *response,
                          struct err *err)
 {

@@ -28,8 +28,8 @@ int app_read_log(const struct app_observer *observer, struct err *err) __attribu
 char *app_selector_text(const cJSON *labels) __attribute__((warn_unused_result));
 
 /*
- * These functions are in network.c. The first lists the Services, the second follows a route whose host and port are
- * set, and the third reads a namespace and its NetworkPolicies.
+ * The following functions are defined in network.c. app_read_services lists the Services. app_follow_route finds the
+ * pod behind a route whose host and port are set. app_read_namespace reads a namespace and its NetworkPolicies.
  */
 int app_read_services(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_follow_route(const struct app_observer *observer, struct app_route *route, struct err *err)

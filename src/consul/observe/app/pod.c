@@ -10,8 +10,9 @@
 enum { LOG_SINCE_S = 10 * 60, LOG_TAIL_LINES = 500, LOG_BYTES_MAX = 1024 * 1024, LOG_LINES_KEPT = 20 };
 
 /*
- * Returns whether an event's object is the application's workload, or its ReplicaSet or Job. The events of a ReplicaSet
- * or Job explain why the Deployment or CronJob has no pod. Its name is the workload's name with one suffix.
+ * Returns whether an event's object is the application's workload, or a ReplicaSet or Job of that workload. The events
+ * of a ReplicaSet or Job explain why the Deployment or CronJob has no pod. A ReplicaSet or Job is named after its
+ * workload, with one suffix added.
  */
 static bool is_about_workload(const struct app *app, const char *kind, const char *name)
 {
