@@ -37,15 +37,16 @@ struct recovery_apply_options {
 };
 
 /*
- * This is how long to wait for a possibly temporary objection to the recovery to clear, even if --force overrides that
- * objection.
+ * Some reasons to refuse a recovery are temporary, such as a server that is still starting. This is how long to wait
+ * for such a reason to disappear. The wait also applies with --force.
  */
 #define RECOVERY_GRACE_MS ((int64_t)20 * 1000)
 
 /*
- * Observes the cluster every second until the plan is stable. Waits for at most RECOVERY_GRACE_MS, and not beyond
- * options->deadline_ms. Reports what it is waiting for to options->notify. Returns 0 even if the plan is a refusal.
- * ret_observation must be initialized with RECOVERY_OBSERVATION_INIT, and the caller releases it even after a failure.
+ * Observes the cluster every second until the plan is stable. Waits for at most RECOVERY_GRACE_MS, but starts that wait
+ * again if the unfinished steps of an earlier recovery change. Never waits beyond options->deadline_ms. Reports what it
+ * is waiting for to options->notify. Returns 0 even if the plan is a refusal. ret_observation must be initialized with
+ * RECOVERY_OBSERVATION_INIT, and the caller releases it even after a failure.
  */
 int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_options *options,
 		     struct recovery_observation *ret_observation, struct err *err) __attribute__((warn_unused_result));

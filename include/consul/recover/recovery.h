@@ -17,7 +17,7 @@
  *
  * Each server has a role. Raft has no names for servers that are no longer in gossip, so the role is derived from the
  * server's pod, its ordinal in the StatefulSet, or its leftover PVC:
- *   - remains: The server is running and responds, and the ID in its data directory belongs to a Raft peer.
+ *   - remains: The server is running with data, and the ID in its data directory belongs to a Raft peer.
  *   - empty: The server is running without Raft data or with a different ID, and joins automatically. The server
  *     that it replaced is gone.
  *   - may return: The server has no pod, is not running or does not respond, but its PVC may hold its data. This
@@ -50,7 +50,7 @@ enum recovery_role {
 	ROLE_EMPTY,    /* Is running without data, and joins automatically. */
 	ROLE_RETURNS,  /* May return with its data, so the user should wait for it. */
 	ROLE_BROKEN,   /* Has data with which Consul fails to start. */
-	ROLE_GONE,     /* Is a voter that cannot return. */
+	ROLE_GONE,     /* Cannot return with its data. */
 	ROLE_STRANGER, /* Has the data of another cluster, or is not a Raft peer. */
 };
 
@@ -60,13 +60,13 @@ const char *role_name(enum recovery_role role); /* "remains", "empty", "may retu
 struct recovery_server {
 	const struct server *server;   /* Borrowed from the state, or NULL if there is no such server. */
 	const struct data_dir *dir;    /* Borrowed. NULL if server is NULL. */
-	char *name;                    /* The first known of: pod name, node name, address and ID. */
+	char *name;                    /* The pod name if known, or else the node name, or else the address. */
 	char *id;                      /* The Raft ID, or NULL if there is none or it is unknown. */
 	char *address;                 /* HOST:PORT or NULL. The current address for ROLE_REMAINS, else the one in Raft. */
 	enum recovery_role role;
 	char *why;                     /* One line that explains the role. */
 	bool peer;                     /* Whether it is in the best server's peer set, or could be an unidentified peer. */
-	bool voter;                    /* Like peer, but as a voter. */
+	bool voter;                    /* Whether it is a voter in that peer set, or could be an unidentified voter. */
 	bool differs;                  /* For RECOVERY_TIDY: whether the server did not get the leader's peers. */
 	bool log_known;
 	uint64_t last_index, last_term;
@@ -100,13 +100,16 @@ struct recovery {
 
 	struct quorum quorum;              /* The quorum of the best server's peer set. */
 	const struct recovery_server *best; /* The server with the newest data, or NULL. */
-	/* Sorted by role, and survivors by newest data. With a leader, empty unless there is work to do. */
+	/*
+	 * The rows are sorted by role. Among the surviving servers, the one with the newest data comes first. If the
+	 * cluster has a leader, there are rows only if a server must be repaired or an earlier recovery is incomplete.
+	 */
 	struct recovery_server *servers;
 	size_t count;
 	size_t remaining;                  /* The number of servers with ROLE_REMAINS. */
 
 	char *peers_json;      /* One line. Set for RECOVERY_GO, and for RECOVERY_TIDY if a server needs it. */
-	struct strv notes;     /* For RECOVERY_GO: warnings about what is lost, and what --force overrides. */
+	struct strv notes;     /* Warnings to show with the plan, for example about the data that will be lost. */
 	struct strv commands;  /* Commands for the user to paste, in this order. Comment lines start with "# ". */
 };
 

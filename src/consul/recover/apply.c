@@ -226,8 +226,8 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 }
 
 /*
- * Reports the servers for which the order failed. Fails only for the best server, because the recovery can succeed
- * without the others.
+ * Reports the servers for which the order failed. Fails only if the order for the best server failed with an error that
+ * is not temporary, because the recovery can succeed without the other servers.
  */
 static int check_orders(const struct recovery_run *run, const struct recovery *recovery, struct crash_order *orders,
                         size_t count, struct err *err)

@@ -113,8 +113,8 @@ void recovery_choose_best(struct recovery_planner *planner)
 }
 
 /*
- * The last contact alone is not enough, because Raft also counts granting a vote as contact. Only a leader raises the
- * commit index.
+ * A recent last contact does not prove that the server has had a leader, because Raft also counts granting a vote as
+ * contact. The commit index is therefore checked too, because only a leader raises it.
  */
 bool recovery_may_have_restarted(const struct recovery_planner *planner)
 {

@@ -178,8 +178,8 @@ static bool refuse_without_data(struct recovery_planner *planner)
 }
 
 /*
- * Returns whether the cluster uses a Raft protocol older than version 3, which was the default before Consul 1.0. Those
- * protocols need a different format of peers.json.
+ * Returns whether the cluster uses a Raft protocol older than version 3. Consul versions before 1.0 use such a protocol
+ * by default. The older protocols need a different format of peers.json.
  */
 static bool speaks_old_raft(const struct recovery_planner *planner)
 {
@@ -249,8 +249,8 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 	if (!server || !cluster_state_wants(state, server))
 		return false;
 	/*
-	 * With OrderedReady, the recovery lets missing pods start one at a time. A pod can then elect itself only if it
-	 * is the only voter.
+	 * With OrderedReady, missing pods start one at a time after the recovery. A server that starts alone can elect
+	 * itself only if it is the only voter.
 	 */
 	if (!server->has_pod)
 		return planner->recovery->quorum.voters == 1 && state->claims_known &&
@@ -383,9 +383,9 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 }
 
 /*
- * Returns whether the server merely has an earlier version of the best server's peer set. This is true if its log is
- * behind and is missing the last change of the peer set, and all additional peers that it knows respond. No absent
- * server can then have continued with the old peer set.
+ * Returns whether the server only has an earlier version of the best server's peer set. This requires that the server's
+ * log is behind, and is missing the last change of the peer set. Also, every peer that the server lists but the best
+ * server does not list must respond. In that case, no absent server can have continued with the old peer set.
  */
 static bool is_earlier_set(const struct recovery_planner *planner, const struct recovery_server *row)
 {
@@ -446,9 +446,10 @@ static bool has_unknown_log(const struct recovery *recovery, const struct recove
 }
 
 /*
- * A non-voter may have entries that the surviving voters are missing. If its log is the only unknown log, this server
- * and the best server become the two voters, and the newer log wins the election. With several unknown logs, non-voters
- * that are far behind could outvote the best server.
+ * A server that does not report its log may have the newest data. This includes a non-voter, which may have entries
+ * that the surviving voters are missing. If it is the only server with an unknown log, the non-voter and the best
+ * server become the two voters, and the newer log wins the election. If several logs are unknown, non-voters are
+ * excluded, because non-voters that are far behind could outvote the best server.
  */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row)
 {
@@ -462,9 +463,9 @@ bool recovery_may_be_newest(const struct recovery *recovery, const struct recove
 }
 
 /*
- * Returns whether the server is a voter in peers.json. A server with a shorter log than the best server is promoted
- * later. If another server's log is unknown, a server with the same log as the best server is also promoted later. The
- * election then compares the best log with the unknown log, and two servers must not outvote a server with newer data.
+ * Returns whether the server is a voter in peers.json. A server with a shorter log than the best server starts as a
+ * non-voter, and is promoted later. If any server with an unknown log is a voter, even the servers whose log equals the
+ * best server's log start as non-voters. Otherwise, they could outvote that server although it has newer data.
  */
 static bool votes_at_once(const struct recovery *recovery, const struct recovery_server *row)
 {
