@@ -578,7 +578,7 @@ static int check_argument(const struct operation_row *row, const char *argument,
 	if (row->edit && (str_to_int64(argument, &number) < 0 || number < 0))
 		return err_set(err, ERR_INVALID, "cannot %s a value that is not a whole number", row->what);
 	if (row->flag && !row->any_server && !*argument)
-		return err_set(err, ERR_INVALID, "cannot %s an empty name", row->what);
+		return err_set(err, ERR_INVALID, "cannot %s \"\": the argument is empty", row->what);
 	if (str_equal(row->before, "/") && !is_plain_path(argument)) {
 		_cleanup_free_ char *shown = str_visible(argument, AGENT_SHOWN_BYTES);
 

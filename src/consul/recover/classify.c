@@ -240,8 +240,7 @@ static enum recovery_role judge_speaker(struct recovery_planner *planner, const 
 	}
 	if (recovery_peer(planner->peers, recovery_id(planner, server))) {
 		if (server->view.status.known)
-			buf_adds(why,
-			         "is running with data, but does not report how recent the data is without a token");
+			buf_adds(why, "is running with data, but needs an ACL token to report how recent the data is");
 		else
 			buf_adds(why,
 			         server == planner->best ? "is running with the newest data" : "is running with data");

@@ -364,7 +364,7 @@ static void object_to_scaled_away(struct recovery_planner *planner)
 	object(planner, "cannot determine whether the %s of %s (removed by a scale-down) %s newer data, because %s %s",
 	       servers->count == 1 ? "PVC" : "PVCs", names, servers->count == 1 ? "has" : "have", planner->best->name,
 	       planner->peers->self_known ? "has restarted since it last had a leader"
-	                                  : "does not report what was committed without a token");
+	                                  : "needs an ACL token to report what was committed");
 	recovery_hint_scale_back(planner);
 }
 
@@ -617,7 +617,8 @@ static void tidy(struct recovery_planner *planner, const struct server *leader, 
 	recovery->peers_json = peers_of(&leader->view);
 	strv_addf(&recovery->notes, "%s did not get the raft peers of the leader %s", differing, leader->name);
 	if (!stands_without(planner, leader))
-		strv_addf(&recovery->notes, "while %s restarts, there will be no leader for a few seconds", differing);
+		strv_addf(&recovery->notes, "restarting %s will leave the cluster without a leader for a few seconds",
+		          differing);
 }
 
 /*
@@ -645,7 +646,7 @@ static void refuse_for_broken(struct recovery_planner *planner, const struct ass
 	planner->recovery->hint =
 	    xasprintf("repair %s with the commands above; to watch the progress: %s", broken, watch);
 	refuse(planner, false, ERR_REFUSED,
-	       "the cluster has a leader, %s, and needs no recovery: only %s cannot use its data",
+	       "the cluster has a leader, %s, and needs no recovery: only the data of %s is unusable",
 	       assessment->leader_name, broken);
 }
 

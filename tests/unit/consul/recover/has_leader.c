@@ -95,7 +95,7 @@ Test(recovery_led, a_server_with_damaged_data_gets_its_commands)
 	recovery_scene_stop(&scene, 2, STARTUP_CORRUPT);
 	free(recovery_scene_judge(&scene));
 	recovery_scene_text(
-	    &scene, "the cluster has a leader, consul-0, and needs no recovery: only consul-2 cannot use its data");
+	    &scene, "the cluster has a leader, consul-0, and needs no recovery: only the data of consul-2 is unusable");
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");
 	cr_expect(strstr(commands, "\nkubectl consul replace consul-2 -n ns"), "%s", commands);
 	cr_expect_str_eq(
@@ -118,7 +118,7 @@ Test(recovery_led, the_others_must_be_a_quorum_meanwhile)
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_TIDY);
-	cr_expect(
-	    recovery_scene_is_noted(&scene, "while consul-2 restarts, there will be no leader for a few seconds"));
+	cr_expect(recovery_scene_is_noted(
+	    &scene, "restarting consul-2 will leave the cluster without a leader for a few seconds"));
 	recovery_scene_end(&scene);
 }
