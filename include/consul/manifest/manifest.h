@@ -161,6 +161,7 @@ int manifest_check(const struct manifest_settings *settings, struct err *err) __
 /*
  * Returns true if the image's repository and tag indicate Consul Enterprise 1.10 or later, which does not start without
  * a license (Consul's documentation, "Consul Enterprise license").
+ * An Enterprise image whose tag has no version is assumed to need a license.
  */
 bool manifest_needs_license(const char *image);
 
