@@ -65,6 +65,8 @@ static bool read_part(const struct field *field, const char *text, uint64_t *bit
 	}
 	if (dash && !read_value(field, dash + 1, &last))
 		return false;
+	/* Any step beyond the range selects only the first value. Limiting the step prevents an overflow. */
+	step = step > field->last ? field->last + 1 : step;
 	for (int64_t value = first; value <= last; value += step)
 		*bits |= (uint64_t)1 << value;
 	return first <= last;
