@@ -14,7 +14,7 @@
 #include "util/err.h"
 
 struct deploy_wait_options {
-	int64_t deadline_ms; /* Extended to the cluster's idle_ms from now whenever the servers make progress. */
+	int64_t deadline_ms; /* Whenever the servers make progress, it is extended to now + cluster->idle_ms. */
 	bool acls;           /* Set up ACLs once there is a leader (consul/security/acl.h). */
 	bool reset_acls;     /* Reset the ACL bootstrap if the bootstrap token was lost. */
 	bool exists;         /* The cluster already existed, so a failed ACL setup can be just a warning. */

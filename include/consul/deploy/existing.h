@@ -73,7 +73,7 @@ struct deploy_existing {
 	const char *unpublished;  /* Why deploy does not write the ConfigMap NAME-ca (static). */
 	struct strv certified_names;
 	char *certified_datacenter, *certified_domain; /* Derived from certified_names. */
-	char *cluster_domain; /* From the request, else from the certificate, else from an earlier request. */
+	char *cluster_domain; /* The DNS domain, from the request, the certificate, or an earlier request. */
 
 	/* The following members are set only if there is no live StatefulSet. */
 	struct deploy_data data;

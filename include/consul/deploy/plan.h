@@ -68,7 +68,7 @@ enum deploy_stage_kind {
 struct deploy_stage {
 	enum deploy_stage_kind kind;
 	char *title;            /* "restart the servers to require TLS (step 3 of 3)" */
-	bool is_routine;        /* Every deploy has this stage, and it is not expected to change anything. */
+	bool is_routine;        /* The stage is not expected to change anything, so it is not shown. */
 	bool is_final;          /* The final objects are applied by this stage or earlier, so no new plan follows. */
 	struct strv writes;     /* The objects that it creates, changes or deletes: "statefulset.apps/consul" */
 	struct strv restarts;   /* The servers that it restarts. */

@@ -20,7 +20,7 @@
  */
 struct deploy_renewal {
 	struct strv added, dropped;
-	bool is_due; /* The names change before the apply, so that a resumed run still detects the change. */
+	bool is_due; /* The names change while servers use the certificate, so it is reissued before the apply. */
 	bool is_old, agents_are_old; /* The certificate is due for renewal, or (for agents) is from a former CA. */
 	bool authority_ends;         /* The CA expires soon. */
 	bool has_failed;             /* The renewal failed. The run sets this member. */
@@ -66,7 +66,7 @@ struct deploy_step {
 struct deploy_changeover {
 	cJSON *ports_during;     /* The former ports while the servers are replaced, or NULL. */
 	cJSON *ports_after;      /* The former ports in the final objects, or NULL. */
-	bool needs_cleanup;      /* The two differ, so the objects are applied again after the rollout. */
+	bool needs_cleanup;      /* The two lists differ, so the objects are applied again after the rollout. */
 	bool agents_must_follow; /* The client agents still use a manifest for different values. */
 };
 
@@ -88,9 +88,9 @@ struct deploy_wanted {
 
 	/* The following lists contain text for the user. */
 	struct strv warnings;
-	struct strv losses;  /* Settings made by others that the deploy removes or overwrites. */
+	struct strv losses;  /* Settings that the deploy removes, overwrites or weakens. They need confirmation. */
 	struct strv kept;    /* Settings that differ from the request or the defaults, and are kept. */
-	struct strv unsaid;  /* Settings that the cluster keeps although its file omits them: "mesh: true" */
+	struct strv unsaid;  /* Settings that are kept although the values file omits them: "mesh: true" */
 	struct strv changes; /* The changes, using the keys of a values file: "replicas: 3 -> 5". */
 	bool affects_jobs;   /* The image, TLS or ACLs change, so the snapshot jobs must be updated. */
 

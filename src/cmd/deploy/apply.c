@@ -10,7 +10,7 @@
 #include "kube/rest/resource.h"
 #include "util/format.h"
 
-/* Without --timeout, the apply of each object may take at least this long. */
+/* Without --timeout, the deadline is extended so that the apply of each object gets at least this much time. */
 #define OBJECT_MS ((int64_t)60 * 1000)
 
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects,

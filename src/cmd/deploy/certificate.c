@@ -10,7 +10,7 @@
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
 
-/* The kubelet may take two minutes to update the files in a pod. */
+/* The timeout for a renewal is long, because the kubelet may take two minutes to update the files in a pod. */
 #define RENEW_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
 #define ISSUE_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS      ((int64_t)1000)

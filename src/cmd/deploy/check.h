@@ -6,8 +6,8 @@
 #include "run.h"
 
 /*
- * Prints the warnings of the round, and the user settings that the deploy would overwrite. Warnings that were already
- * printed are not repeated.
+ * deploy_print_warnings prints the warnings of the round, and then calls deploy_print_losses. deploy_print_losses lists
+ * the user settings that the deploy would remove or overwrite. Neither function repeats its output in the same run.
  */
 void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *round);
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses);

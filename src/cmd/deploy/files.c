@@ -31,7 +31,10 @@ static void pass_release(struct pass *pass)
 	strv_release(&pass->steps);
 }
 
-/* Several files may contain the same StatefulSet, and each occurrence is checked. */
+/*
+ * Returns whether the object is a StatefulSet of Consul servers. The callers check every such object, because several
+ * files may contain the same StatefulSet.
+ */
 static bool has_servers(const struct apply_object *object)
 {
 	return apply_is_kind(object, "StatefulSet") && manifest_runs_consul(object->json);

@@ -1,8 +1,8 @@
 /*
  * This module disables Consul Enterprise's upgrade migration during a rollout. With migration enabled, servers of a
- * newer version do not become voters until they are as many as the servers of the older version. That never happens if
- * servers are replaced one at a time. An annotation on the StatefulSet records that migration must be enabled again,
- * even if the run is interrupted.
+ * newer version do not become voters until there are as many new servers as old servers. That never happens if servers
+ * are replaced one at a time. An annotation on the StatefulSet records that migration must be enabled again, even if
+ * the run is interrupted.
  */
 #ifndef CMD_DEPLOY_MIGRATION_H
 #define CMD_DEPLOY_MIGRATION_H

@@ -124,8 +124,8 @@ static bool has_later_change(const struct deploy_plan *plan, const struct deploy
 }
 
 /*
- * Returns the objects of the first stage that has any. Running servers cannot skip a stage, so another tool may apply
- * only these objects.
+ * Returns the objects of the first stage that applies objects. Running servers cannot skip a stage, so the tool that
+ * applies the output must not get the objects of later stages.
  */
 static struct deploy_objects *first_objects(struct deploy_round *round)
 {

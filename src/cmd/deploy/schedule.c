@@ -61,7 +61,7 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 
 /*
  * Compares one object of the schedule with its live version. The values file defines the jobs, so manual edits to
- * fields from the file are reported as losses, while fields that others have added are kept.
+ * fields from the file are overwritten, and are listed in wanted->losses. Fields that others have added are kept.
  */
 static void compare(struct deploy_run *run, const struct apply_object *object, struct deploy_wanted *wanted)
 {

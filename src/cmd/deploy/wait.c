@@ -150,8 +150,9 @@ static int give_up(struct set_wait *wait, const struct deploy_progress *progress
 /* ---------------------------------------------------------------------------------------- repairing */
 
 /*
- * Sets wait->by_hand to a command with which the user can delete the blocking pods. These are outdated pods that will
- * not run again, and pods that deploy itself must not or cannot delete.
+ * Sets wait->by_hand to a command with which the user can delete the pods that block the update. The command includes
+ * outdated pods whose container cannot run. It also includes the pods that deploy tries to delete itself, in case the
+ * user lacks permission to delete pods.
  */
 static void note_by_hand(struct set_wait *wait, const struct observation *observation)
 {
@@ -312,7 +313,7 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 
 	note_progress(wait, observation);
 	wait->stuck_since_ms = since(wait->stuck_since_ms, progress->stuck);
-	/* If the servers have responded before, an observation in which no server responds does not count as done. */
+	/* Once a server has reported a leader, an observation in which no server responds does not count as done. */
 	wait->answered |= observation->assessment.leader_name != NULL;
 	wait->done_since_ms = since(wait->done_since_ms, progress->done && !(is_unknown && wait->answered));
 	wait->acls_changed = false;

@@ -41,8 +41,9 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 }
 
 /*
- * Names can be removed from a certificate only while the servers are running, and only the former values show which
- * names to remove.
+ * A stopped cluster must first start unchanged if the request needs running servers, for a snapshot, for
+ * --via-versions, or to change the names in the certificate. The former values must be kept until then, because only
+ * they show which names to remove.
  */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {

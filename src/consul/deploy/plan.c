@@ -127,7 +127,10 @@ static void plan_certificate(struct stage_planner *planner)
 	                  renewal->is_due ? "change the names in" : "renew");
 	stage_writes(planner, stage, "secret", "-tls");
 	stage->needs = renewal->is_due ? NEED_CERTIFICATE : 0u;
-	/* The prediction does not know that this stage repairs an expired certificate. */
+	/*
+	 * Later stages cannot be predicted if the certificate has expired, because the prediction does not know that
+	 * this stage renews it.
+	 */
 	planner->can_predict &= renewal->stored_ends_s > planner->request->now_s;
 }
 
@@ -147,8 +150,9 @@ static void refuse_size(struct stage_planner *planner, const struct deploy_stage
 }
 
 /*
- * Adds a note for each PVC that a new server reuses with its old size or class. Only the PVCs of running servers are
- * changed, and a second change in the same run would need a second confirmation.
+ * Adds a note for each PVC that a new server reuses with its old size or class. The volume stages change only the PVCs
+ * of existing servers. Changing a reused PVC after the scaling would need a second confirmation, so that change is left
+ * to the next deploy.
  */
 static void note_kept_claims(const struct deploy_observed *observed, const struct strv *added,
                              struct deploy_stage *stage)

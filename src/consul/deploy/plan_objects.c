@@ -76,7 +76,10 @@ static void list_writes(struct stage_planner *planner, struct deploy_stage *stag
 	ARRAY_FOR_EACH (object, stage->objects.removed.items, stage->objects.removed.count)
 		if (!was_written(planner->plan, object->resource))
 			strv_add(&stage->writes, object->resource);
-	/* The first ConfigMap, NAME-ca, can be rendered only when the issuer has written the Secret. */
+	/*
+	 * published is NAME-ca, the first ConfigMap among the objects. It cannot be rendered until the issuer has
+	 * written the Secret, so it is listed here explicitly.
+	 */
 	if (wanted->awaits_issuer && wanted->publishes && stage->step.tls != MANIFEST_TLS_OFF && !published->live &&
 	    !was_written(planner->plan, published->resource))
 		strv_add(&stage->writes, published->resource);

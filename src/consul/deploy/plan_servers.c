@@ -1,6 +1,6 @@
 /*
- * This file applies the observed state of the servers to the stages. It checks the safety rules and the versions, and
- * predicts the order of restarts.
+ * This file checks the stages against the observed state of the servers. It checks the safety rules and the Consul
+ * versions, and predicts the order of restarts.
  */
 #include "consul/health/assess.h"
 #include "consul/plan/applications.h"

@@ -153,7 +153,10 @@ void plan_volume_stages(struct stage_planner *planner)
 		plan_replacement(planner, stage);
 	else
 		strv_add_all(&stage->restarts, &volumes->sealed);
-	/* The prediction does not know that an expansion repairs a full volume. */
+	/*
+	 * Later stages cannot be predicted if a volume is or was full, because the prediction does not know that an
+	 * expansion repairs the server.
+	 */
 	ARRAY_FOR_EACH (server, state->servers, volumes->replaced.count == 0 ? state->server_count : 0)
 		planner->can_predict &= !condition_is_full(state, server) && !condition_is_sealed(state, server);
 }

@@ -10,8 +10,8 @@
 #include "util/mem.h"
 
 /*
- * Returns whether the server is a voter. If the servers do not respond, a ready pod that deploy created is treated as a
- * voter, because its readiness probe checks that.
+ * Returns whether the server is a voter, or is a non-voter by design in Consul Enterprise. If the servers do not
+ * respond, a ready pod that deploy created is treated as a voter, because its readiness probe checks that.
  */
 static bool votes(const struct cluster_state *state, const struct assessment *assessment,
                   const struct server_status *status)

@@ -47,7 +47,7 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 {
 	struct manifest_settings *settings = &wanted->settings;
 	_cleanup_json_ cJSON *values_then = NULL;
-	/* Ignored, because the user wants exactly the earlier template. */
+	/* The list of overwritten settings is discarded, because the user wants exactly the earlier template. */
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 	struct apply_object *set;
 

@@ -139,7 +139,7 @@ static int make_tokens(const struct deploy_request *request, const struct deploy
 	struct manifest_tokens *tokens = &secrets->tokens;
 
 	/*
-	 * The servers already use the Secret NAME-acl. No tokens are created, even though the user may have deleted the
+	 * If the servers already use the Secret NAME-acl, no tokens are created, even if the user has deleted the
 	 * management token.
 	 */
 	if (existing->set && manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF && !request->reset_acls &&

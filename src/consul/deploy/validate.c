@@ -149,8 +149,8 @@ static char *script(const char *const *programs)
 }
 
 /*
- * Returns the pod's command. Servers that deploy did not create have their configuration elsewhere, so the command only
- * checks that their image can run Consul.
+ * Returns the pod's command, which runs `consul validate`. has_config is false for servers that deploy did not create,
+ * because their configuration is stored elsewhere. In that case, the command only runs `consul version`.
  */
 static cJSON *command(const cJSON *set, bool has_config)
 {
@@ -228,7 +228,9 @@ static cJSON *metadata(const struct validate_pod_options *options, const char *n
  */
 static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
 {
-	/* The table of settings has no rows for these fields, but other tools can set them. */
+	/*
+	 * These fields are copied explicitly, because a values file has no keys for them, but other tools can set them.
+	 */
 	static const char *const kept[] = { "schedulerName", "os", "enableServiceLinks" };
 	const cJSON *of_servers = json_at(options->set, "spec.template.spec");
 	cJSON *spec = json_object("restartPolicy", json_string("Never"), "activeDeadlineSeconds",

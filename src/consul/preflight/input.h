@@ -91,7 +91,10 @@ void check_hint(struct preflight_check *check, enum preflight_outcome outcome, c
     __attribute__((format(printf, 3, 4)));
 void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *text);
 
-/* Reports that the check could not read what, with the outcome PREFLIGHT_UNKNOWN and the reason from err. */
+/*
+ * Reports the outcome PREFLIGHT_UNKNOWN because a read has failed with err. The argument what describes the data, for
+ * example "nodes".
+ */
 void check_unknown(struct preflight_check *check, const char *what, const struct err *err);
 
 /* ------------------------------------------------------------------------------------------- checks */

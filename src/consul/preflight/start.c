@@ -227,7 +227,10 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 	return NULL;
 }
 
-/* An apply keeps the labels that other field managers have added, and webhooks select pods by their labels. */
+/*
+ * Adds the labels from the live pod template to the test pod. An apply keeps the labels that other field managers have
+ * added, and webhooks select pods by their labels.
+ */
 static void add_live_labels(const struct apply_object *object, cJSON *pod)
 {
 	_cleanup_json_ cJSON *applied = merge_predict(object->json, object->live);
@@ -243,8 +246,8 @@ static cJSON *pod_of(const struct trial *trial)
 {
 	const struct apply_object *object = trial->object;
 	/*
-	 * deploy does not change an object of another tool, so that object's PVC templates, which would not match these
-	 * pods, are not used.
+	 * The pod gets its PVC templates from the live object only if deploy changes that object. If the object belongs
+	 * to another tool, its PVC templates would not match this pod.
 	 */
 	bool changes_live = object->live && (object->source || manifest_is_ours(object->live));
 	cJSON *pod = kube_template_pod(preflight_template(object), changes_live ? object->live : object->json,
@@ -310,7 +313,7 @@ int preflight_pods(struct kube_client *client, const char *namespace_name, const
 	return status;
 }
 
-/* Returns false if no webhook has rejected the pod. */
+/* Adds a hint if an admission webhook has rejected the pod. Returns whether a hint was added. */
 static bool hint_webhook(const struct trial *trial, struct preflight_check *check)
 {
 	const struct apply_object *object = trial->object;
@@ -339,7 +342,10 @@ static void hint_host_ports(const struct preflight_input *input, struct prefligh
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
-/* Returns the Pod Security level that the namespace's label enforces, if that level forbids the pod's host ports. */
+/*
+ * Returns the Pod Security level that the namespace's label enforces, if that level forbids the pod's host ports.
+ * Otherwise, returns NULL.
+ */
 static const char *level_against_host_ports(const struct preflight_input *input, const struct trial *trial)
 {
 	static const char *const forbidding[] = { "baseline", "restricted", NULL };

@@ -100,7 +100,9 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 		                             text, witness->name);
 	else
 		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK, "%s; " TRAFFIC_NOT_CHECKED, text);
-	/* Without UDP, gossip falls back to TCP. Without DNS, a server still knows the addresses of its former peers.
+	/*
+	 * The blocker is not permanent if only UDP or DNS is denied. Without UDP, gossip falls back to TCP. Without
+	 * DNS, a server still knows the addresses of its former peers.
 	 */
 	blocker->is_transient = witness || !denied.has_tcp;
 	if (lacks_own)

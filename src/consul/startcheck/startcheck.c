@@ -41,7 +41,10 @@ static const char *node_of(const struct server *server)
 	return server->has_pod && !server->other ? server->pod.node : NULL;
 }
 
-/* Returns the request for the PersistentVolume of a PVC, or NULL if the server does not mount that PVC. */
+/*
+ * Returns the request for the PersistentVolume of a PVC, or NULL if the PVC has no volume or the server does not mount
+ * it.
+ */
 static const struct kube_call *volume_of(const struct start_input *input, const struct server *server,
                                          const struct kube_claim *claim)
 {
@@ -95,7 +98,10 @@ static bool is_local(const struct start_input *input, struct cluster_state *stat
 	return !reaches_data(input, state, server, twin);
 }
 
-/* Returns another server on the same node, if the next pods have host ports. */
+/*
+ * Returns another server on the same node, which would compete for the host ports. Returns NULL if there is no such
+ * server, or if the next pods have no host ports.
+ */
 static const struct server *find_rival(const struct start_input *input, const struct cluster_state *state,
                                        const struct server *server)
 {
