@@ -202,7 +202,7 @@ static const struct {
 	  NULL,
 	  { CLAIM, CLASSES(MANUAL_CLASS), GET("/api/v1/persistentvolumes", "{\"items\":[]}") },
 	  4,
-	  "volumes of class \"local\" are created manually, and only 0 of the 1 required volumes are available" },
+	  "volumes of class \"local\" are created manually, and there are too few (0 available, 1 required)" },
 	{ DRY("replace", "consul-1"),
 	  NULL,
 	  { CLAIM, QUOTA("\"persistentvolumeclaims\":\"2\"", "\"persistentvolumeclaims\":\"3\"") },

@@ -53,7 +53,7 @@ plugin deploy -n "$namespace" --values "$scratch/shown.yaml" --timeout 6m
 expect 'what is printed can be given back' 0 'statefulset.apps/consul unchanged'
 
 plugin deploy -n "$namespace" --values - --yes <<<'nodeSelector: {no: such}'
-expect 'values that no node meets are refused' 4 'none of the [0-9]+ can run a server'
+expect 'values that no node meets are refused' 4 'no node can run a server'
 plugin deploy -n "$namespace" --values - <<<'nodeSelektor: {a: b}'
 expect 'a misspelt key is an error with the right one' 1 'unknown key "nodeSelektor": did you mean "nodeSelector"'
 

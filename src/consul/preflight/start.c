@@ -85,8 +85,8 @@ static void say_class(const struct preflight_input *input, const struct wanted *
 
 	if (supply->kind == SUPPLY_TOO_FEW) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "%s: \"%s\"%s does not create volumes, and only %" PRId64 " of the %" PRId64
-		          " required volumes are available",
+		          "%s: \"%s\"%s does not create volumes, and there are too few (%" PRId64
+		          " available, %" PRId64 " required)",
 		          wanted->name, supply->name, which, supply->free_count, wanted->count);
 	} else if (!str_equal(json_string_at(supply->class, "volumeBindingMode"), "WaitForFirstConsumer") &&
 	           cJSON_GetArraySize(start_facts_list(&input->facts, START_NODES).items) > 1) {
@@ -151,12 +151,12 @@ static void judge_class(const struct preflight_input *input, const struct wanted
 	else if (supply.class)
 		say_class(input, wanted, &supply, check);
 	else if (supply.kind == SUPPLY_FREE)
-		check_say(check, PREFLIGHT_FINE, "%s: %" PRId64 " manually created volumes are free", wanted->name,
-		          supply.free_count);
+		check_say(check, PREFLIGHT_FINE, "%s: %" PRId64 " manually created volume%s free", wanted->name,
+		          supply.free_count, supply.free_count == 1 ? " is" : "s are");
 	else
 		check_say(check, PREFLIGHT_NOTE,
-		          "%s: volumes are created manually, and only %" PRId64 " of the %" PRId64
-		          " required volumes are available",
+		          "%s: volumes are created manually, and there are too few (%" PRId64 " available, %" PRId64
+		          " required)",
 		          wanted->name, supply.free_count, wanted->count);
 	if (supply.kind == SUPPLY_TOO_FEW)
 		check_hint(check, PREFLIGHT_NOTE, "servers without a volume wait until you create one");
@@ -482,8 +482,8 @@ static void judge_set(const struct preflight_input *input, const struct apply_ob
 	} else if (pods == 0) {
 		check_say(check, PREFLIGHT_FINE, "no servers are requested");
 	} else if (places == 0) {
-		check_say(check, PREFLIGHT_PROBLEM, "none of the %d can run a server of %s", cJSON_GetArraySize(nodes),
-		          preflight_name(set));
+		check_say(check, PREFLIGHT_PROBLEM, "no node can run a server of %s (%d checked)", preflight_name(set),
+		          cJSON_GetArraySize(nodes));
 		check_hint(check, PREFLIGHT_PROBLEM,
 		           "they are cordoned or too small, have taints that the pods do not tolerate, or do not match "
 		           "nodeSelector "

@@ -108,8 +108,8 @@ static void check_supply(const struct start_facts *facts, const struct volume_su
 		start_facts_require(facts, START_VOLUMES, blockers);
 	else if (supply->kind == SUPPLY_TOO_FEW)
 		blocker = start_blockers_add(blockers, BLOCKER_VOLUME,
-		                             "volumes of class \"%s\" are created manually, and only %" PRId64
-		                             " of the %zu required volumes are available",
+		                             "volumes of class \"%s\" are created manually, and there are too few "
+		                             "(%" PRId64 " available, %zu required)",
 		                             supply->name, supply->free_count, count);
 	else if (supply->kind == SUPPLY_NO_CLASS && supply->name)
 		blocker =
