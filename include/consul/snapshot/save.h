@@ -1,11 +1,13 @@
 /*
- * consul/snapshot/save.h - saves a snapshot of Consul's data (`consul snapshot save`) to a local file, complete or not at all.
+ * consul/snapshot/save.h - saves a snapshot of Consul's data to a local file, like `consul snapshot save`. An
+ * incomplete file is never left behind.
  *
- * Streamed, never held in memory: GET /v1/snapshot in a tunnel; or by exec `consul snapshot save` to a temporary file in
- * the container, which is read and removed. Both give the same archive, which is checked before the file gets its name.
+ * The snapshot is streamed, and is never held in memory. Through a tunnel, the plugin requests GET /v1/snapshot.
+ * Through exec, it runs `consul snapshot save` with a temporary file in the container, and then reads and removes that
+ * file. Both transports produce the same archive, which is verified before the local file gets its final name.
  *
- * The archive is a gzip'ed tar of meta.json, state.bin and SHA256SUMS (the hex SHA-256 of the other two, as sha256sum
- * prints them). Source: Consul's snapshot/archive.go.
+ * The archive is a gzip-compressed tar file that contains meta.json, state.bin and SHA256SUMS. SHA256SUMS has the
+ * checksums of the other two files, in the format of sha256sum. See Consul's snapshot/archive.go.
  */
 #ifndef CONSUL_SNAPSHOT_SAVE_H
 #define CONSUL_SNAPSHOT_SAVE_H
@@ -23,7 +25,7 @@
 #include "util/err.h"
 #include "util/msgpack.h"
 
-/* What people have in Consul. A service counts once for each instance. */
+/* Lists the kinds of user data that are counted. A service is counted once for each instance. */
 enum snapshot_kind {
 	SNAPSHOT_KEYS,
 	SNAPSHOT_SERVICES,
@@ -39,114 +41,138 @@ enum snapshot_kind {
 	SNAPSHOT_KINDS
 };
 
-/* "keys", "ACL tokens"; in JSON "keys", "aclTokens". */
+/*
+ * snapshot_kind_name returns a label for users, such as "ACL tokens". snapshot_kind_key returns the JSON key, such as
+ * "aclTokens".
+ */
 const char *snapshot_kind_name(enum snapshot_kind kind);
 const char *snapshot_kind_key(enum snapshot_kind kind);
 
 #define SNAPSHOT_DATACENTER_BYTES 64
 
-/* What the archive says about itself. */
+/* Describes a snapshot, using the information in its archive. */
 struct snapshot_info {
-	uint64_t index;     /* of its last log entry */
+	uint64_t index;     /* The Raft index of the snapshot's last log entry. */
 	uint64_t term;
-	uint64_t bytes;     /* of the file */
-	uint64_t data_bytes; /* of state.bin, which is the uncompressed data */
-	bool is_bare;       /* the file is a state.bin without an archive, so it has no checksum, index or time */
-	int64_t version;    /* of the archive's format; 0: not known */
-	int64_t saved_at;   /* seconds since 1970, by the server's clock; 0: not known */
-	bool counted;       /* all of its data could be read */
+	uint64_t bytes;     /* The size of the file. */
+	uint64_t data_bytes; /* The size of state.bin, which is the uncompressed data. */
+	bool is_bare;       /* True for a state.bin without an archive. It has no checksum, index or time. */
+	int64_t version;    /* The version of the archive format, or 0 if it is unknown. */
+	int64_t saved_at;   /* The Unix time by the server's clock, or 0 if it is unknown. */
+	bool counted;       /* Whether all records could be parsed, so that `counts` is complete. */
 	uint64_t counts[SNAPSHOT_KINDS];
-	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* of its first node, as the file has it; empty: not known */
+	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, unescaped. Empty if unknown. */
 };
 
-/* The names of its services, each once in a list. A service may be in both. */
+/* Holds the names of a snapshot's services. Neither list has duplicates, but a service may be in both lists. */
 struct snapshot_services {
-	struct strv of_agents; /* on nodes with an agent, which removes from the catalog what it does not have itself */
+	struct strv of_agents; /* Services on nodes that run an agent. Services on other nodes are `external`. */
 	struct strv external;
-	bool is_cut;           /* a name is too long, or there are too many */
+	bool is_cut;           /* Whether names are missing, because a name is too long or there are too many. */
 };
 
-/* Gets each record of one kind, borrowed and secret, before the archive's sums are checked. -1 ends the reading. */
+/*
+ * Receives each record of one kind, before the archive's checksums are verified. The record is borrowed, and may
+ * contain secrets. Returning -1 stops the reading.
+ */
 typedef int snapshot_visit_fn(void *context, struct msgpack record, struct err *err);
 
-/* The type of the header, which precedes the records. */
+/* This value is used as the record type of the header, which precedes the records. */
 #define SNAPSHOT_TYPE_HEADER (-1)
 
 struct snapshot_record {
-	int type;                /* Consul's structs.MessageType, or SNAPSHOT_TYPE_HEADER */
-	enum snapshot_kind kind; /* SNAPSHOT_KINDS if the record has none of the counted kinds */
-	uint64_t bytes;          /* including the byte with the type */
-	struct msgpack value;    /* borrowed and secret; only for keys, nodes, services, checks and tokens */
+	int type;                /* A value of Consul's structs.MessageType, or SNAPSHOT_TYPE_HEADER. */
+	enum snapshot_kind kind; /* SNAPSHOT_KINDS if records of this type are not counted. */
+	uint64_t bytes;          /* The size of the record, including its type byte. */
+	struct msgpack value;    /* Borrowed and secret. Valid only for keys, nodes, services, checks and tokens. */
 };
 
 /* Receives every record of every kind, before the archive's checksums are verified. */
 typedef void snapshot_measure_fn(void *context, const struct snapshot_record *record);
 
-/* Both functions are optional, and receive the same context. */
+/* Holds the functions that receive a snapshot's records. Both are optional, and receive the same context. */
 struct snapshot_visitor {
-	enum snapshot_kind kind; /* of the records that visit receives */
+	enum snapshot_kind kind; /* The kind of records that `visit` receives. */
 	snapshot_visit_fn *visit;
 	snapshot_measure_fn *measure;
 	void *context;
 };
 
-/* Where a snapshot goes. All is borrowed. */
+/*
+ * Describes where a snapshot is written. All pointers are borrowed. If both `path` and `sink` are NULL, the snapshot is
+ * only verified and counted.
+ */
 struct snapshot_target {
-	const char *path;   /* a file; NULL: sink */
-	bool replaces_file; /* a regular file that exists is replaced at the end, if all went well */
-	kube_sink *sink;    /* gets the bytes as they arrive: they are checked at the end only. NULL: they are only counted */
+	const char *path;   /* The output file, or NULL to use `sink`. */
+	bool replaces_file; /* Whether an existing regular file is replaced once the snapshot is verified. */
+	kube_sink *sink;    /* Receives the bytes as they arrive, before the snapshot is verified. */
 	void *sink_context;
-	void (*on_bytes)(void *context, uint64_t total); /* after each piece; may be NULL */
+	void (*on_bytes)(void *context, uint64_t total); /* Called after each chunk. May be NULL. */
 	void *on_bytes_context;
-	struct snapshot_visitor visitor; /* receives the records while they arrive */
-	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
+	struct snapshot_visitor visitor; /* Receives the records as they arrive. */
+	int64_t idle_ms; /* If not 0, each chunk extends the deadline to this far in the future. */
 };
 
 /*
- * Saves the data of server (best: the leader) to target. A file must not exist yet, its directory must; it gets mode 0600,
- * since it contains all secrets of the cluster. It is written under another name, and renamed when it is complete; a
- * failed run leaves no file. With --via auto (or access NULL) exec follows if there is no tunnel or Consul wants a token, and
- * comes first for a server that answered by exec before; it needs a shell in the image.
- * After a sink or a visitor has received data, the other transport is not tried.
+ * Saves a snapshot from `server` to `target`. The server should be the leader. Any other server returns its own data,
+ * which may be stale. Blocks until deadline_ms, which target->idle_ms can extend.
  *
- * A server that is not the leader gives its own data (a stale read).
+ * The file's directory must exist. The file itself must not exist, unless target->replaces_file is set. The file gets
+ * mode 0600, because it contains all secrets of the cluster. It is written under a temporary name and renamed when it
+ * is complete, so a failure leaves no new file.
  *
- * Blocks until deadline_ms at most. ERR_INVALID: the archive is incomplete, and why. ERR_FORBIDDEN: with ACLs it needs a
- * management token. ERR_CONFIG: path cannot be written, or exists. ret_info is untouched then.
+ * With --via auto, or if `access` is NULL, the function falls back to exec if no tunnel can be opened, or if Consul
+ * requires a token and `access` has none. There is no fallback after a sink or a visitor has received data. If the
+ * server was observed through exec, only exec is used. Exec requires a shell in the image.
+ *
+ * Fails with ERR_INVALID if the archive is incomplete, with ERR_FORBIDDEN if ACLs are enabled and the token is not a
+ * management token, and with ERR_CONFIG if the file already exists or cannot be written. *ret_info is unchanged after a
+ * failure.
  */
 int snapshot_download(struct kube_client *client, const struct server *server, const struct access *access,
 		      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* Copies the snapshot that a command prints, and checks it. */
+/* Runs a command that prints a snapshot, copies that snapshot to `target`, and verifies it. */
 int snapshot_copy(struct kube_client *client, struct pod_command *command, const struct snapshot_target *target,
 		  int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- pure */
 
 /*
- * Adds a hint to the error of a transfer that ended after so many bytes and milliseconds. Consul's HTTP server ends an answer
- * after http_config.write_timeout: 30 s by default in 1.22.4, 15 minutes from 1.22.5 on (agent/config/builder.go). The
- * consul command calls that an EOF, and has no bytes to show then.
+ * Adds a hint to err if a transfer appears to have hit a timeout. `bytes` and elapsed_ms describe the failed transfer.
+ *
+ * Consul's HTTP server aborts a response after http_config.write_timeout. The default is 30 seconds in 1.22.4, and 15
+ * minutes since 1.22.5 (agent/config/builder.go). Through exec, the consul CLI reports this as "EOF", and the plugin
+ * receives no bytes.
  */
 void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
 
 /*
- * Checks an archive while it arrives, in pieces of any size, in about 100 KiB of memory (meta.json: up to 1 MiB). It is
- * complete if gzip and tar have their ends and nothing follows, the three files are there, and each has its sum in
- * SHA256SUMS. After a failure (ERR_INVALID, to be read after "… is incomplete: ") only snapshot_check_free may follow.
+ * Verifies an archive that arrives in chunks of any size. The check uses about 100 KiB of memory, plus up to 1 MiB for
+ * meta.json. An archive is complete if the gzip and tar streams end properly, no data follows them, all three files are
+ * present, and the checksums in SHA256SUMS match.
+ *
+ * An invalid archive causes ERR_INVALID, with a message that is meant to follow a prefix such as "the snapshot is
+ * incomplete: ". After a failure, only snapshot_check_free may be called.
  */
 struct snapshot_check;
 struct snapshot_check *snapshot_check_new(void);
-/* Call these before the first piece. The check borrows and fills the second argument, which may be NULL. */
+/*
+ * These functions select what is extracted from the snapshot. Call them before the first chunk. The check borrows and
+ * fills `services` and `credentials`, which may be NULL.
+ */
 void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services);
 void snapshot_check_list_credentials(struct snapshot_check *check, struct snapshot_credentials *credentials);
 void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor);
-/* Also accepts a state.bin without an archive, as Raft stores it on a server's volume. Only its structure is checked. */
+/*
+ * Makes the check also accept a state.bin without an archive, as Raft stores it on a server's volume. Only the
+ * structure of such a file is verified.
+ */
 void snapshot_check_accept_bare(struct snapshot_check *check);
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
-/* After the last piece. */
+/* Completes the verification, and fills *ret_info. Call it after the last chunk. */
 int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *ret_info, struct err *err)
 	__attribute__((warn_unused_result));
 void snapshot_check_free(struct snapshot_check *check);

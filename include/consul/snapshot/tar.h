@@ -1,5 +1,6 @@
 /*
- * tar.h - reads tar archives in pieces, as Go's archive/tar writes them. Pure.
+ * tar.h - parses a tar archive that arrives in chunks, in the formats that Go's archive/tar writes. This code sends no
+ * requests.
  */
 #ifndef CONSUL_SNAPSHOT_TAR_H
 #define CONSUL_SNAPSHOT_TAR_H
@@ -12,34 +13,37 @@
 #include "util/err.h"
 
 #define TAR_BLOCK ((size_t)512)
-/* Most bytes of one extended header: names and sizes that do not fit into a plain one. */
+/* Limits the size of an extended header, which holds a name or a size that does not fit into a regular header. */
 #define TAR_EXTENDED_MAX ((size_t)16 * 1024)
 
-/* All may be called many times; -1 ends the reading. The name is valid during on_entry only. */
+/*
+ * Holds the callbacks for the archive's entries. Each callback may be called many times, and returns -1 to stop the
+ * parser. `name` is valid only during the call to on_entry.
+ */
 struct tar_events {
-	int (*on_entry)(void *context, const char *name, uint64_t size, struct err *err); /* a plain file begins */
-	int (*on_data)(void *context, const void *data, size_t length, struct err *err);  /* never empty */
+	int (*on_entry)(void *context, const char *name, uint64_t size, struct err *err); /* Called when an entry starts. */
+	int (*on_data)(void *context, const void *data, size_t length, struct err *err);  /* `length` is never 0. */
 	int (*on_entry_end)(void *context, struct err *err);
 };
 
 enum tar_state { TAR_HEADER, TAR_BODY, TAR_PADDING, TAR_END };
 
-/* What the body belongs to. */
+/* Identifies the type of the current entry: a file, a PAX extended header, or a GNU long name. */
 enum tar_kind { TAR_FILE, TAR_PAX, TAR_LONG_NAME };
 
 struct tar {
 	const struct tar_events *events;
 	void *context;
-	bool has_directories; /* they are entries without data; else they are an error */
-	enum tar_state state; /* TAR_END: the archive is whole */
+	bool has_directories; /* If true, a directory is reported as an entry without data. Otherwise, it is an error. */
+	enum tar_state state; /* TAR_END once the archive is complete. */
 	enum tar_kind kind;
 	bool had_zero_block;
 	unsigned char block[TAR_BLOCK];
-	size_t filled;  /* of block */
-	uint64_t left;  /* bytes of the body still to come */
-	size_t padding; /* after it */
+	size_t filled;  /* The number of bytes in `block`. */
+	uint64_t left;  /* The number of unread bytes in the entry's body. */
+	size_t padding; /* The number of padding bytes after the body. */
 	struct buf extended;
-	char *next_name; /* of the next entry, from its extended header; NULL: in the plain one */
+	char *next_name; /* The next entry's name from an extended header, or NULL if there is none. */
 	bool has_next_size;
 	uint64_t next_size;
 };
@@ -49,7 +53,10 @@ struct tar {
 		.events = (events_), .context = (context_), .extended = BUF_INIT(TAR_EXTENDED_MAX)                     \
 	}
 
-/* ERR_INVALID: no such archive, and why. Not to be called again after a failure. */
+/*
+ * Parses the next chunk. Fails if a callback fails, or with ERR_INVALID if the data is not a valid tar archive. Must
+ * not be called again after a failure.
+ */
 int tar_feed(struct tar *tar, const unsigned char *data, size_t length, struct err *err)
     __attribute__((warn_unused_result));
 

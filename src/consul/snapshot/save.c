@@ -1,4 +1,4 @@
-/* A snapshot by tunnel or by exec, into a file. */
+/* Downloads a snapshot through a tunnel or through exec, and writes it to a file or a sink. */
 #include "consul/snapshot/save.h"
 
 #include <inttypes.h>
@@ -14,20 +14,20 @@
 #include "util/private_file.h"
 #include "util/str.h"
 
-/* How long a snapshot that raft cannot take yet is asked for again, and how often. */
+/* If Raft cannot take a snapshot yet, the request is repeated every AGAIN_MS, for up to GRACE_MS. */
 #define GRACE_MS    ((int64_t)60 * 1000)
 #define AGAIN_MS    ((int64_t)500)
 #define PATH        "/v1/snapshot"
-#define PATH_STALE  PATH "?stale" /* what this server has, with or without a leader */
-#define SHOWN_BYTES 200           /* how much of Consul's words an err quotes */
+#define PATH_STALE  PATH "?stale" /* Returns this server's own data, even without a leader. */
+#define SHOWN_BYTES 200           /* The maximum length of Consul's response in an error message. */
 
-/* Of the script: it could not create a directory for the snapshot (sysexits: EX_CANTCREAT). */
+/* The script exits with this code (EX_CANTCREAT) if it cannot create a temporary directory. */
 #define EXIT_NO_DIRECTORY 73
 #define EXIT_NOT_FOUND    127
 
 /*
- * The CLI writes only to a file, and checks it; its stdout is not the archive. The script removes the file's name
- * before it reads the file, so that nothing is left in the container, however the reading ends.
+ * The consul CLI cannot write a snapshot to standard output, so this script uses a temporary file. The script opens and
+ * unlinks the file before reading it, so that nothing is left in the container even if the transfer is interrupted.
  */
 static const char script[] =
     POD_SCRIPT_TO_ITS_END("if [ \"$1\" = token ]; then\n"
@@ -51,15 +51,15 @@ struct save_run {
 	const struct access *access;
 	int64_t deadline_ms;
 	const struct snapshot_target *target;
-	struct private_file *file; /* of target->path */
+	struct private_file *file; /* The open file for target->path. */
 	struct snapshot_check *check;
-	uint64_t bytes;       /* that came */
-	int64_t began_ms;     /* the present way */
-	bool has_failed_here; /* the disk, or the archive: the other way would not help */
-	bool has_poured;      /* the target's sink has got something, which cannot be taken back */
+	uint64_t bytes;       /* The number of bytes received in the current attempt. */
+	int64_t began_ms;     /* The start time of the current attempt. */
+	bool has_failed_here; /* Writing or verifying failed, so the other transport would not help. */
+	bool has_poured;      /* A sink or visitor has received data, so the transfer cannot be restarted. */
 };
 
-/* A kube_sink. */
+/* Implements a kube_sink that writes each chunk to the target and verifies it. */
 static int take(void *context, const void *data, size_t length, struct err *err)
 {
 	struct save_run *run = context;
@@ -101,7 +101,10 @@ static int fail_as_denied(const struct server *server, const char *words, struct
 	return err_hint(err, "pass such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
 }
 
-/* A follower is asked only if no leader answers. It may still name one that is dead. */
+/*
+ * Returns true if the server is known not to be the leader. Such a server is used only if no leader responds. It may
+ * still know a dead leader, so it must not forward the request.
+ */
 static bool needs_stale_read(const struct server *server)
 {
 	return server->view.self_known && server->view.self.role != RAFT_LEADER;
@@ -122,7 +125,7 @@ static int take_status(const struct server *server, const struct agent_call *cal
 	               call->http_status, shown);
 }
 
-/* *ret_status is 0 when Consul did not answer. */
+/* Downloads the snapshot through a tunnel. *ret_status is the HTTP status, or 0 if Consul did not respond. */
 static int save_by_tunnel(struct save_run *run, long *ret_status, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call =
@@ -182,7 +185,10 @@ static int run_command(struct save_run *run, struct pod_command *command, struct
 	return pod_run(run->client, command, run->deadline_ms, err);
 }
 
-/* Arguments: "token" if there is one, "stale" without a leader; then the variables that the container lacks. */
+/*
+ * Downloads the snapshot through exec. The script's arguments are "token" if a token is sent on standard input, "stale"
+ * for a stale read, and then the environment variables that the container is missing.
+ */
 static int save_by_exec(struct save_run *run, struct err *err)
 {
 	const struct server *server = run->server;
@@ -202,8 +208,9 @@ static int save_by_exec(struct save_run *run, struct err *err)
 /* ------------------------------------------------------------------------------------------- both */
 
 /*
- * As for other questions: exec follows if there is no tunnel or the answer is not Consul's; also if Consul wants a
- * token that was not given, since the container may have one. Not if the time is up, and not if Consul itself refuses.
+ * Returns true if exec may succeed after the tunnel has failed. This is the case if no tunnel could be opened, or if
+ * the response did not come from Consul. It is also the case if Consul requires a token and none was sent, because the
+ * container may have its own token. Exec does not help after a timeout, or after any other error response from Consul.
  */
 static bool exec_may_do_better(const struct save_run *run, const struct err *err, long http_status)
 {
@@ -213,7 +220,10 @@ static bool exec_may_do_better(const struct save_run *run, const struct err *err
 	return http_status < (access_token(run->access) ? 400 : 404);
 }
 
-/* A server that answered by exec before had no tunnel. */
+/*
+ * Downloads the snapshot using the selected transport. With --via auto, a server that was observed through exec is
+ * known to have no working tunnel.
+ */
 static int fetch(struct save_run *run, struct err *err)
 {
 	enum agent_via via = access_via(run->access);
@@ -232,13 +242,13 @@ static int fetch(struct save_run *run, struct err *err)
 		return -1;
 	if (save_by_exec(run, err) == 0)
 		return 0;
-	/* One refusal by Consul is enough. */
+	/* If Consul denied permission through both transports, report the denial only once. */
 	if (run->has_failed_here || err->kind == ERR_INTERRUPTED || (http_status == 403 && err->kind == ERR_FORBIDDEN))
 		return -1;
 	return agent_errors_join_after_tunnel(err, &tunnel_err);
 }
 
-/* The default of http_config.write_timeout that fits this duration; NULL: none. */
+/* Returns the default value of http_config.write_timeout that is close to elapsed_ms, or NULL if there is none. */
 static const char *write_timeout(int64_t elapsed_ms)
 {
 	static const struct {
@@ -310,8 +320,9 @@ static int save_once(struct kube_client *client, const struct server *server, co
 }
 
 /*
- * When the servers have changed, raft takes no snapshot until it has applied another entry. One comes within seconds,
- * since agents report their coordinates. Source: hashicorp/raft, takeSnapshot.
+ * Returns true if Raft cannot take a snapshot yet. After a change of the Raft peers, Raft must first apply another log
+ * entry. That happens within seconds, because agents regularly report their network coordinates. See takeSnapshot in
+ * hashicorp/raft.
  */
 static bool is_too_early(const struct err *err)
 {

@@ -5,7 +5,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Of structs.MessageType. Others are Consul's own bookkeeping. */
+/* Maps values of Consul's structs.MessageType to the kinds of data. Records of other types are not counted. */
 static const struct {
 	unsigned char type;
 	enum snapshot_kind kind;
@@ -37,7 +37,10 @@ void state_bin_end_node(struct state_bin *state)
 	state->node_has_agent = false;
 }
 
-/* Returns its kind. The leader gives the check serfHealth to each node that is a member of gossip. */
+/*
+ * Reads a catalog registration, and returns whether it is a node, a service or a check. A node runs an agent if it has
+ * the check serfHealth, which the leader adds to every gossip member.
+ */
 static enum snapshot_kind read_registration(struct state_bin *state, struct msgpack record)
 {
 	const struct msgpack service = msgpack_member(record, "Service"), check = msgpack_member(record, "Check");
@@ -113,7 +116,7 @@ static int end_record(struct state_bin *state, struct msgpack value, struct err 
 	return is_visited(state) ? visitor->visit(visitor->context, value, err) : 0;
 }
 
-/* Returns how many of the bytes belong to the present head or payload. */
+/* Consumes one byte of a MessagePack head, or a part of the current payload. Returns the number of bytes consumed. */
 static size_t take_bytes(struct state_bin *state, const unsigned char *data, size_t length)
 {
 	struct msgpack_head head;
@@ -134,7 +137,7 @@ static size_t take_bytes(struct state_bin *state, const unsigned char *data, siz
 	return 1;
 }
 
-/* Continues a record that spans several pieces. Returns how many of the bytes belong to the record. */
+/* Reads the next part of a record that spans several chunks. Returns the number of bytes that belong to the record. */
 static size_t collect(struct state_bin *state, const unsigned char *data, size_t length)
 {
 	size_t taken = 0;
@@ -152,7 +155,7 @@ int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t le
 		struct msgpack value = { 0 };
 		size_t taken = 0;
 
-		/* Most records lie within one piece, and are read in place. */
+		/* Most records are contained in one chunk, and are parsed without a copy. */
 		if (state_bin_is_whole(state)) {
 			begin_record(state, data[at++]);
 			taken = msgpack_size((struct msgpack){ data + at, length - at });

@@ -1,11 +1,12 @@
 /*
- * state_bin.h - reads the records of a snapshot's state.bin, while it arrives in pieces. Pure.
+ * state_bin.h - parses the records of a snapshot's state.bin as the file arrives in chunks. This code sends no
+ * requests.
  *
- * state.bin is a header, then records until the end: one byte with the type, then one MessagePack value, most often a map.
- * Only registrations, credentials and the records that a visitor wants are held in memory, one at a time. The records of services and
- * checks follow that of their node.
+ * state.bin consists of a header, followed by records until the end of the file. Each record is a type byte followed by
+ * one MessagePack value, usually a map. Only catalog registrations, credentials and the records that a visitor needs
+ * are held in memory, one at a time. The records of a node's services and checks follow the node's own record.
  *
- * Sources: Consul's agent/consul/fsm/snapshot_ce.go and agent/structs/structs.go (types are never renumbered).
+ * See Consul's agent/consul/fsm/snapshot_ce.go and agent/structs/structs.go. Consul never renumbers the record types.
  */
 #ifndef CONSUL_SNAPSHOT_STATE_BIN_H
 #define CONSUL_SNAPSHOT_STATE_BIN_H
@@ -13,40 +14,46 @@
 #include "consul/snapshot/credentials.h"
 #include "consul/snapshot/save.h"
 
-/* Of a record that is held. A key has 512 KiB at most, unless the servers' settings allow more. */
+/*
+ * Limits the size of a record that is held in memory. By default, Consul limits a key's value to 512 KiB, but the
+ * servers' settings can raise that limit.
+ */
 #define STATE_BIN_RECORD_MAX ((size_t)64 * 1024 * 1024)
 
 struct state_bin {
-	struct snapshot_services *services; /* borrowed; NULL: not wanted */
-	struct snapshot_credentials *credentials; /* borrowed; NULL if they are not wanted */
+	struct snapshot_services *services; /* Borrowed. NULL if the service names are not needed. */
+	struct snapshot_credentials *credentials; /* Borrowed. NULL if the credentials are not needed. */
 	struct snapshot_visitor visitor;
 	char datacenter[SNAPSHOT_DATACENTER_BYTES];
 	uint64_t counts[SNAPSHOT_KINDS];
 
-	/* internal */
+	/*
+	 * The following members are internal. is_lost is set if a record is invalid or too large, which stops the
+	 * parser.
+	 */
 	bool is_lost;
-	int type;                /* of the current record */
-	uint64_t bytes;          /* of the current record so far */
-	enum snapshot_kind kind; /* of the present record; SNAPSHOT_NODES: any registration; SNAPSHOT_KINDS: not counted */
-	uint64_t values;         /* of the record, whose heads are still to come */
-	uint64_t payload;        /* bytes of the present value, still to come */
+	int type;                /* The type of the current record. */
+	uint64_t bytes;          /* The number of bytes read so far in the current record. */
+	enum snapshot_kind kind; /* SNAPSHOT_NODES for any catalog registration, or SNAPSHOT_KINDS if not counted. */
+	uint64_t values;         /* The number of MessagePack values in the record that have not started yet. */
+	uint64_t payload;        /* The number of unread payload bytes in the current value. */
 	unsigned char head[MSGPACK_HEAD_MAX];
 	size_t head_length;
 	struct buf record;
-	struct strv node_services; /* of the present node */
+	struct strv node_services; /* The names of the current node's services. */
 	bool node_has_agent;
 };
 
 #define STATE_BIN_INIT { .type = SNAPSHOT_TYPE_HEADER, .kind = SNAPSHOT_KINDS, .values = 1, .record = { .max = STATE_BIN_RECORD_MAX, .secret = true } }
 
-/* Fails only if the visitor does. */
+/* Parses the next chunk. Fails only if the visitor fails. Use state_bin_is_whole to detect invalid data. */
 int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds the services of the present node to the lists. Needed after the last piece. */
+/* Adds the services of the current node to state->services. The caller must call this function after the last chunk. */
 void state_bin_end_node(struct state_bin *state);
 
-/* After the last piece: whether all of it could be read. */
+/* Returns true if all data so far was parsed, and ends with a complete record. */
 bool state_bin_is_whole(const struct state_bin *state);
 
 void state_bin_release(struct state_bin *state);

@@ -1,9 +1,9 @@
 /*
- * Reads a tar archive in pieces.
+ * Parses a tar archive that arrives in chunks.
  *
- * A header is a block of 512 bytes: name at 0 (100 bytes), size at 124 (12), checksum at 148 (8), type at 156, magic at
- * 257, prefix of the name at 345 (155, ustar only). Then the body, filled up to whole blocks; at the end two blocks of
- * zeros. Sources: POSIX pax, GNU tar's manual ("Basic Tar Format").
+ * Each entry starts with a header block of 512 bytes. The constants below give the offsets and sizes of its fields.
+ * Only the ustar format has the name prefix. The entry's body follows, padded to whole blocks. The archive ends with
+ * two blocks of zeros. See POSIX pax, and "Basic Tar Format" in the manual of GNU tar.
  */
 #include <assert.h>
 #include <string.h>
@@ -23,11 +23,11 @@
 #define PREFIX_AT     345
 #define PREFIX_BYTES  155
 
-#define SHOWN_MAX 100 /* bytes of a name that an error shows */
+#define SHOWN_MAX 100 /* The maximum length of a name in an error message. */
 
 /* ----------------------------------------------------------------------------------------- numbers */
 
-/* Octal digits, with spaces around them, up to a NUL. */
+/* Parses an octal number, which may have leading spaces, and trailing spaces or NUL bytes. */
 static int read_octal(const unsigned char *field, size_t length, uint64_t *ret_value)
 {
 	uint64_t value = 0;
@@ -46,7 +46,10 @@ static int read_octal(const unsigned char *field, size_t length, uint64_t *ret_v
 	return i == length ? 0 : -1;
 }
 
-/* GNU's: the first bit set, then a big-endian number; a negative one has the second bit set. */
+/*
+ * Parses GNU tar's base-256 format, which is a big-endian number whose first bit is set as a marker. Fails for a
+ * negative number, which also has its second bit set.
+ */
 static int read_base_256(const unsigned char *field, size_t length, uint64_t *ret_value)
 {
 	uint64_t value = field[0] & 0x7f;
@@ -62,7 +65,7 @@ static int read_base_256(const unsigned char *field, size_t length, uint64_t *re
 	return 0;
 }
 
-/* No file is larger than an off_t can say. */
+/* Reads the entry's size from a header. Fails if the size does not fit into an off_t. */
 static int read_size(const unsigned char *block, uint64_t *ret_size)
 {
 	const unsigned char *field = block + SIZE_AT;
@@ -72,7 +75,7 @@ static int read_size(const unsigned char *block, uint64_t *ret_size)
 	return status == 0 && *ret_size <= INT64_MAX ? 0 : -1;
 }
 
-/* The sum of all bytes, where the checksum itself counts as spaces. */
+/* Verifies the header's checksum, which is the sum of all its bytes. The checksum field itself is treated as spaces. */
 static bool has_right_checksum(const unsigned char *block)
 {
 	uint64_t told, sum = 0;
@@ -101,7 +104,7 @@ static char *read_name(const unsigned char *block)
 	return xasprintf("%s/%s", prefix, name);
 }
 
-/* "path=…" or "size=…", of which only these two matter here. */
+/* Applies one record of a PAX header. Only the keys "path" and "size" are used. */
 static int take_record(struct tar *tar, const char *record, struct err *err)
 {
 	if (str_starts_with(record, "path=")) {
@@ -114,7 +117,7 @@ static int take_record(struct tar *tar, const char *record, struct err *err)
 	return 0;
 }
 
-/* PAX: lines "LENGTH KEY=VALUE\n"; LENGTH is that of the whole line. */
+/* Parses a PAX header, which consists of lines "LENGTH KEY=VALUE\n". LENGTH is the length of the whole line. */
 static int take_records(struct tar *tar, struct err *err)
 {
 	const char *at = buf_text(&tar->extended), *end = at + tar->extended.len;
@@ -237,7 +240,7 @@ static size_t smaller(uint64_t wanted, size_t there)
 	return wanted < there ? (size_t)wanted : there;
 }
 
-/* Takes *ret_taken bytes, at least one. */
+/* Consumes at least one byte of `data`, and stores the number of consumed bytes in *ret_taken. */
 static int take_some(struct tar *tar, const unsigned char *data, size_t length, size_t *ret_taken, struct err *err)
 {
 	size_t taken = length;
@@ -262,7 +265,9 @@ static int take_some(struct tar *tar, const unsigned char *data, size_t length, 
 			tar->state = TAR_HEADER;
 		break;
 	case TAR_END:
-		/* Other writers than Go's pad the archive to 10 KiB. */
+		/*
+		 * Accept trailing zeros, because tar writers other than Go's pad the archive to a multiple of 10 KiB.
+		 */
 		for (size_t i = 0; i < length; i++)
 			if (data[i])
 				return err_set(err, ERR_INVALID, "there is data after the end of its tar");

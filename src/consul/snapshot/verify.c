@@ -1,4 +1,4 @@
-/* Checks whether an archive is complete, while it arrives. */
+/* Verifies that a snapshot archive is complete, while the archive is being received. */
 #include "consul/snapshot/save.h"
 
 #include <assert.h>
@@ -19,9 +19,9 @@
 #define STATE "state.bin"
 #define SUMS  "SHA256SUMS"
 
-/* Consul writes three files. */
+/* Limits the number of files in an archive. Consul writes only three. */
 #define ENTRIES_MAX 16
-/* Some hundred bytes for each server. */
+/* Limits the size of meta.json, which normally has a few hundred bytes for each server. */
 #define META_MAX ((size_t)1024 * 1024)
 #define SUMS_MAX ((size_t)16 * 1024)
 
@@ -29,8 +29,8 @@
 #define HEADER_FIRST_BYTE 0x81
 
 #define SUM_BYTES 32
-#define SHOWN_MAX 100 /* bytes of a name that an error shows */
-/* zlib is given, and gives, so many bytes at a time. */
+#define SHOWN_MAX 100 /* The maximum length of a name in an error message. */
+/* This is the size of zlib's input and output chunks. */
 #define PIECE ((size_t)32 * 1024)
 
 struct entry {
@@ -44,12 +44,12 @@ struct snapshot_check {
 	z_stream gzip;
 	bool gzip_ended;
 	struct tar tar;
-	EVP_MD_CTX *digest; /* of the entry under way */
+	EVP_MD_CTX *digest; /* The checksum state of the current entry. */
 	struct entry entries[ENTRIES_MAX];
 	size_t entry_count;
 	struct buf meta, sums;
-	struct buf *kept; /* of these, the entry under way; NULL: another one */
-	bool is_state;    /* the entry under way */
+	struct buf *kept; /* Points to `meta` or `sums` while that entry is read, and is NULL for other entries. */
+	bool is_state;    /* Whether the current entry is state.bin. */
 	struct state_bin state;
 	uint64_t bytes;
 	bool accepts_bare, is_bare;
@@ -152,7 +152,9 @@ struct snapshot_check *snapshot_check_new(void)
 	check->meta = (struct buf)BUF_INIT(META_MAX);
 	check->sums = (struct buf)BUF_INIT(SUMS_MAX);
 	check->digest = EVP_MD_CTX_new();
-	/* 16: only gzip; 15: windows of any size. These fail only if there is no memory. */
+	/*
+	 * 16 accepts only the gzip format, and 15 accepts any window size. Both calls fail only if memory is exhausted.
+	 */
 	if (!check->digest || inflateInit2(&check->gzip, 16 + 15) != Z_OK)
 		abort();
 	return check;
@@ -204,7 +206,7 @@ static int fail_for_gzip(const struct snapshot_check *check, struct err *err)
 	return err_set(err, ERR_INVALID, "the archive is damaged (%s)", why);
 }
 
-/* Unpacks the input of zlib, up to its end or that of the archive. */
+/* Decompresses zlib's pending input, until that input is used up or the gzip stream ends. */
 static int unpack(struct snapshot_check *check, struct err *err)
 {
 	z_stream *gzip = &check->gzip;
@@ -216,7 +218,7 @@ static int unpack(struct snapshot_check *check, struct err *err)
 		status = inflate(gzip, Z_NO_FLUSH);
 		if (status == Z_MEM_ERROR)
 			abort();
-		/* Z_BUF_ERROR: all input was used, and all output was returned. */
+		/* Z_BUF_ERROR only means that all input was consumed and all output was returned. */
 		if (status != Z_OK && status != Z_STREAM_END && status != Z_BUF_ERROR)
 			return fail_for_gzip(check, err);
 		if (tar_feed(&check->tar, check->out, PIECE - gzip->avail_out, err) < 0)
@@ -268,7 +270,9 @@ static int hex_digit(char digit)
 	return at ? (int)(at - digits) % 16 : -1;
 }
 
-/* "HEX  NAME" or "HEX *NAME"; returns the name, or NULL. */
+/*
+ * Parses a line of SHA256SUMS, which is "HEX  NAME" or "HEX *NAME". Returns the name, or NULL if the line is invalid.
+ */
 static const char *read_line(const char *line, unsigned char *ret_sum)
 {
 	for (size_t i = 0; i < SUM_BYTES; i++) {
@@ -331,7 +335,10 @@ static int check_sums(struct snapshot_check *check, struct err *err)
 
 /* ------------------------------------------------------------------------------------------ finish */
 
-/* Raft names a snapshot TERM-INDEX-MILLISECONDS, by the time when it was taken (hashicorp/raft, snapshotName). */
+/*
+ * Returns the Unix time at which the snapshot was taken, or 0 if it is unknown. The time comes from the snapshot's ID,
+ * which is TERM-INDEX-MILLISECONDS (see snapshotName in hashicorp/raft).
+ */
 static int64_t saved_at(const cJSON *meta)
 {
 	const char *id = json_string_at(meta, "ID"), *last = id ? strrchr(id, '-') : NULL;
