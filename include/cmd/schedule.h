@@ -42,8 +42,8 @@ void schedule_note_given(struct schedule_request *request, const struct option_w
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Tests access to the remote and to the servers, using temporary pods created from the template. If there is no remote,
- * missing permissions for the test cause only a warning.
+ * Tests access to the remote and to the servers, using temporary pods created from the template. If permission to test
+ * the servers is denied, only prints a warning. Any failure of the remote's test is an error.
  */
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));
@@ -56,7 +56,10 @@ void schedule_notify_no_backup(const struct cmd_context *context, const struct c
 
 /* ------------------------------------------------------------ schedule_present.c: no server needs to run */
 
-/* Calls schedule_read_last. If the user did not specify the cluster's name, also looks up that name. */
+/*
+ * Reads the schedule, like schedule_read_last. If there is none and the user did not specify the cluster's name, looks
+ * up that name and reads again.
+ */
 int schedule_find(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -151,8 +151,8 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
 		return -1;
 	/*
-	 * Skip the closer examination with --watch and --wait, because it would start processes in the containers every
-	 * second.
+	 * With --watch and --wait, skip the additional diagnostics of examine(), because they would start processes in
+	 * the containers every second.
 	 */
 	if (health->options->watch || health->options->wait)
 		assess(&ret_check->state, &ret_check->assessment);

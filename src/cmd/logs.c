@@ -172,8 +172,8 @@ static char *log_path(const struct logs *logs, const struct source *source)
 }
 
 /*
- * Adds the new lines of one server to `lines`. If the server has no log yet, prints the error without failing, so that
- * the logs of the other servers are still shown.
+ * Adds the new lines of one server to `lines`. A failed request does not stop the command, so the logs of the other
+ * servers are still shown. The error is printed only if no line of this server has been read yet.
  */
 static void take_log(struct logs *logs, size_t index, const struct kube_call *call, struct log_lines *lines)
 {

@@ -22,7 +22,7 @@
 #define SETTLES_MS          ((int64_t)30 * 1000)
 #define OBSERVE_INTERVAL_MS ((int64_t)1000)
 #define TIMEOUT_MS          ((int64_t)15 * 60 * 1000)
-/* These are the intervals between progress updates during a copy, on a terminal and otherwise. */
+/* During a copy, progress is shown every REDRAW_MS on a terminal, and every LINE_MS otherwise. */
 #define REDRAW_MS ((int64_t)100)
 #define LINE_MS   ((int64_t)5000)
 

@@ -116,8 +116,8 @@ static bool changes_ca(const struct rotate_run *run)
 typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, struct err *err);
 
 /*
- * Runs `rotate` with the in-progress annotation set. The annotation is removed only if the rotation finishes, or is
- * refused before it changes anything.
+ * Calls the function `rotate` with the in-progress annotation set. The annotation is removed only if the rotation
+ * finishes, or is refused before it changes anything. If a CA rotation pauses, the annotation records the pause.
  */
 static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
 {

@@ -1,4 +1,6 @@
-/* `kubectl consul top` shows how full the servers are, what takes the space, and who is writing. */
+/*
+ * Implements `kubectl consul top`, which shows how full the servers are, which data uses the space, and who is writing.
+ */
 #include "cmd/cmd.h"
 #include "snapshot/file.h"
 #include "top/report.h"

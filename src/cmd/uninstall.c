@@ -31,7 +31,7 @@ enum how {
 	BY_LABEL,    /* Found by the plugin's managed-by label. */
 	OF_SERVERS,  /* Created by the StatefulSet without that label. Found by the servers' labels and by name. */
 	IF_SERVED,   /* Like BY_LABEL, but some Kubernetes versions do not serve this API version. */
-	IF_POSSIBLE, /* Like IF_SERVED, and users with older roles may not be allowed to list it. */
+	IF_POSSIBLE, /* Like IF_SERVED, but an outdated RBAC role may also forbid listing the kind. */
 };
 
 /*
@@ -443,8 +443,8 @@ static int save(struct uninstall *uninstall, struct err *err)
 }
 
 /*
- * Saves the cluster's settings in the record ConfigMap. Users with older roles may not be allowed to write it. In that
- * case, an outdated record is deleted, so that the next deploy does not rely on it.
+ * Saves the cluster's settings in the record ConfigMap. A user with an outdated RBAC role may not be allowed to write
+ * it. In that case, the previous record is deleted, so that the next deploy does not rely on it.
  */
 static int save_record(struct uninstall *uninstall, struct err *err)
 {
@@ -545,8 +545,7 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 /*
  * Deletes the orphaned ControllerRevisions, because a later cluster with the same name would adopt them as its own
  * history. If the data is kept and there is no current record, the caller skips this step, because the revisions are
- * then the best description of the cluster. It is not an error if a user with an older role is not allowed to delete
- * them.
+ * then the best description of the cluster. It is not an error if the user's RBAC role does not allow deleting them.
  */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {

@@ -41,8 +41,8 @@ int schedule_read_object(const struct consul_cluster *cluster, const char *path,
 			 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Reads the snapshot CronJob or, if it does not exist, the copy that `uninstall` kept. *ret_json is NULL if neither
- * exists, or if the CronJob with that name was not created by the plugin.
+ * Reads the snapshot CronJob or, if it does not exist, the copy that `uninstall` kept. Objects that the plugin did not
+ * create are ignored. *ret_json is NULL if neither is found.
  */
 int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
@@ -77,7 +77,10 @@ int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s,
 /* Returns the time up to which held snapshots are released according to a job's pod template, or 0 if none are. */
 int64_t schedule_released_until(const cJSON *template);
 
-/* Calls snapshot_resources with the data of the cluster's namespace. Fails only when interrupted. */
+/*
+ * Computes the CPU and memory resources for snapshot pods, using snapshot_resources with the namespace's ResourceQuotas
+ * and LimitRanges. Fails only when interrupted.
+ */
 int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 

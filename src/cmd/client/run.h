@@ -67,8 +67,8 @@ void client_release(struct client_run *run);
 int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Prints `rights`, a sentence that describes a token's permissions. If ACLs are disabled or allow by default, reports
- * that instead or in addition.
+ * Prints `rights`, a sentence that describes a token's permissions. If ACLs are disabled, prints a notice about that
+ * instead. If the default ACL policy is "allow", adds that the permissions apply only once the policy is "deny".
  */
 void client_tell_rights(const struct client_run *run, const char *rights);
 

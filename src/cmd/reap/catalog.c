@@ -16,7 +16,7 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* After entries have been removed for this long, Consul and the pods are read again. */
+/* Limits how long one read of Consul and the pods is relied on. If the removal takes longer, they are read again. */
 #define FRESH_MS ((int64_t)30 * 1000)
 /* This is the interval between progress lines if the output is not a terminal. */
 #define LINE_EVERY_MS ((int64_t)5 * 1000)

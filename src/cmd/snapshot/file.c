@@ -203,7 +203,7 @@ char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s)
 	if (info->saved_at <= 0)
 		return xstrdup("?");
 	time = clock_format_rfc3339(info->saved_at);
-	/* now_s may have been read before the snapshot was taken, so the age is limited to zero. */
+	/* now_s may have been read before the snapshot was taken, so a negative age is shown as zero. */
 	age = clock_format_age(now_s > info->saved_at ? now_s - info->saved_at : 0);
 	return xasprintf("%s (%s ago)", time, age);
 }

@@ -97,9 +97,9 @@ static bool knows_token_of_file(const struct restore_run *run)
 }
 
 /*
- * Finds the leader and counts the cluster's current data. Counting uses the same connection and nearly the same
- * permissions as the restore, so problems that would stop the restore appear before the plan is shown. Servers that
- * reject the token may not report which server is the leader.
+ * Finds the leader and counts the cluster's current data. Like the restore, counting needs a tunnel, and it needs
+ * nearly the same permissions. Problems that would stop the restore therefore appear before the plan is shown. Servers
+ * that reject the token may not report which server is the leader.
  */
 static int read_present(struct restore_run *run, struct err *err)
 {

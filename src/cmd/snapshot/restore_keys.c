@@ -13,7 +13,10 @@
 #include "util/clock.h"
 #include "util/format.h"
 
-/* The plan lists at most this many keys for each status. A dry run lists all keys. */
+/*
+ * The plan lists at most this many keys for each status, except for keys that were locked in the snapshot. A dry run
+ * lists all keys.
+ */
 #define NAMES_SHOWN ((size_t)10)
 
 struct keys_run {
