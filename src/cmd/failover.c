@@ -264,8 +264,8 @@ static int check_nothing_lost(const struct failover *failover, struct err *err)
 	}
 	if (lost > 0)
 		return err_set(err, ERR_FAILED,
-		               "DATA WAS LOST: %" PRId64 " of %" PRId64 " acknowledged writes are missing", lost,
-		               acknowledged);
+		               "DATA WAS LOST: %" PRId64 " of %" PRId64 " acknowledged writes %s missing", lost,
+		               acknowledged, lost == 1 ? "is" : "are");
 	if (unchecked > 0)
 		return err_set(err, ERR_FAILED,
 		               "could not check in %zu of %zu rounds whether acknowledged writes were lost", unchecked,

@@ -32,17 +32,19 @@ static void warn(const struct client_run *run, const cJSON *policies, const stru
 	const char *peers = run->secret.uses_agent ? "client agents" : "servers";
 	_cleanup_strv_ struct strv names = STRV_INIT, commands = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *advice = NULL;
+	const char *kind;
 	bool is_for_some;
 
 	if (!is_denied(policies, *flow, direction, &names, &is_for_some))
 		return;
+	kind = names.count == 1 ? "NetworkPolicy" : "NetworkPolicies";
 	list = list_names(&names);
 	if (is_for_some) {
 		cmd_notify(
 		    run->context,
-		    "Note: because of the NetworkPolicy %s in namespace %s, a pod in namespace %s can connect to the "
+		    "Note: because of the %s %s in namespace %s, a pod in namespace %s can connect to the "
 		    "%s only if a policy allows its labels. To check the application, run:",
-		    list, direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name,
+		    kind, list, direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name,
 		    flow->from.namespace_name, peers);
 		strv_take(&commands, printed_text(cluster_target(run->cluster),
 		                                  "kubectl consul health --from %s/deployment/NAME {set}",
@@ -51,8 +53,8 @@ static void warn(const struct client_run *run, const cJSON *policies, const stru
 		advice =
 		    policy_advice(&(struct policy_denial){ flow, direction, &names, selector }, &run->state, &commands);
 		cmd_notify(run->context,
-		           "Warning: the NetworkPolicy %s denies every connection from namespace %s to the %s. %s",
-		           list, flow->from.namespace_name, peers, advice);
+		           "Warning: the %s %s %s every connection from namespace %s to the %s. %s", kind, list,
+		           names.count == 1 ? "denies" : "deny", flow->from.namespace_name, peers, advice);
 	}
 	ARRAY_FOR_EACH (command, commands.items, commands.count)
 		cmd_notify(run->context, "  %s", *command);

@@ -95,7 +95,8 @@ static int begin(struct save_run *run, struct err *err)
 
 static int fail_as_denied(const struct server *server, const char *words, struct err *err)
 {
-	err_set(err, ERR_FORBIDDEN, "pod %s: Consul refuses the snapshot (%s): it needs a token with acl = \"write\"",
+	err_set(err, ERR_FORBIDDEN,
+	        "pod %s: Consul refused to take a snapshot (%s): a token with acl = \"write\" is required",
 	        server->name, words);
 	err->cause = ERR_CAUSE_ACL;
 	return err_hint(err, "pass such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
@@ -121,7 +122,7 @@ static int take_status(const struct server *server, const struct agent_call *cal
 		return 0;
 	if (call->http_status == 403)
 		return fail_as_denied(server, *shown ? shown : "403", err);
-	return err_set(err, ERR_UNAVAILABLE, "pod %s: Consul answered %s with %ld: %s", server->name, PATH,
+	return err_set(err, ERR_UNAVAILABLE, "pod %s: Consul responded to %s with HTTP %ld: %s", server->name, PATH,
 	               call->http_status, shown);
 }
 
@@ -148,15 +149,17 @@ static int take_exit(const struct server *server, const struct pod_command *comm
 	if (command->exit_code == EXIT_NO_DIRECTORY) {
 		err_set(err, ERR_FAILED, "pod %s: cannot create a temporary directory in the container: %s",
 		        server->name, words);
-		return err_hint(err, "make its /tmp writable (an emptyDir), or use a tunnel: --via tunnel");
+		return err_hint(err, "make /tmp writable in the container, for example with an emptyDir volume, or use "
+		                     "a tunnel: --via tunnel");
 	}
 	if (strcasestr(text, "no space left on device")) {
-		err_set(err, ERR_FAILED, "pod %s: the disk of the container's temporary directory is full: %s",
+		err_set(err, ERR_FAILED, "pod %s: no space is left in the container's temporary directory: %s",
 		        server->name, words);
-		return err_hint(err, "free some space there, or use a tunnel: --via tunnel");
+		return err_hint(err, "free some space in that directory, or use a tunnel: --via tunnel");
 	}
 	if (command->exit_code == EXIT_NOT_FOUND && strstr(text, "Usage: consul"))
-		return err_set(err, ERR_UNAVAILABLE, "pod %s: this Consul has no snapshots (they need 0.7.1 or later)",
+		return err_set(err, ERR_UNAVAILABLE,
+		               "pod %s: this Consul version does not support snapshots (0.7.1 or later is required)",
 		               server->name);
 	if (command->exit_code == EXIT_NOT_FOUND)
 		return err_set(err, ERR_FAILED, "pod %s: the container has no consul command: %s", server->name, words);
@@ -171,9 +174,9 @@ static int explain_exec(const struct save_run *run, struct err *err)
 	if (run->has_failed_here || !exec_error_is_no_shell(err))
 		return -1;
 	err_release(err);
-	err_set(err, ERR_FAILED, "pod %s: a snapshot by exec needs a shell, which the container does not have",
+	err_set(err, ERR_FAILED, "pod %s: cannot save a snapshot through exec: the container has no shell",
 	        run->server->name);
-	return err_hint(err, "use a tunnel: --via tunnel; it needs permission to create pods/portforward");
+	return err_hint(err, "pass --via tunnel, which requires permission to create pods/portforward");
 }
 
 /* Runs a command whose output is the snapshot. */

@@ -112,7 +112,7 @@ static int take_record(struct tar *tar, const char *record, struct err *err)
 	} else if (str_starts_with(record, "size=")) {
 		tar->has_next_size = true;
 		if (str_to_uint64(record + 5, &tar->next_size) < 0 || tar->next_size > INT64_MAX)
-			return err_set(err, ERR_INVALID, "its tar has an extended header with an unreadable size");
+			return err_set(err, ERR_INVALID, "the tar archive has an extended header with an invalid size");
 	}
 	return 0;
 }
@@ -130,7 +130,7 @@ static int take_records(struct tar *tar, struct err *err)
 
 		if (!space || str_to_uint64(digits, &length) < 0 || length > (uint64_t)(end - at) ||
 		    length < (uint64_t)(space - at) + 2 || at[length - 1] != '\n')
-			return err_set(err, ERR_INVALID, "its tar has an unreadable extended header");
+			return err_set(err, ERR_INVALID, "the tar archive has an invalid extended header");
 		record = xstrndup(space + 1, length - 2 - (size_t)(space - at));
 		if (take_record(tar, record, err) < 0)
 			return -1;
@@ -148,7 +148,7 @@ static int begin_file(struct tar *tar, uint64_t size, struct err *err)
 	tar->kind = TAR_FILE;
 	if (tar->block[TYPE_AT] != '0' && tar->block[TYPE_AT] != '\0' &&
 	    !(tar->has_directories && tar->block[TYPE_AT] == '5'))
-		return err_set(err, ERR_INVALID, "its tar contains \"%s\", which is not a plain file", name);
+		return err_set(err, ERR_INVALID, "the tar archive contains \"%s\", which is not a regular file", name);
 	if (tar->has_next_size)
 		size = tar->next_size;
 	tar->has_next_size = false;
@@ -162,7 +162,7 @@ static int begin_extended(struct tar *tar, enum tar_kind kind, uint64_t size, st
 	tar->left = size;
 	buf_clear(&tar->extended);
 	if (size > TAR_EXTENDED_MAX)
-		return err_set(err, ERR_INVALID, "its tar has an extended header of more than %zu bytes",
+		return err_set(err, ERR_INVALID, "the tar archive has an extended header of more than %zu bytes",
 		               TAR_EXTENDED_MAX);
 	return 0;
 }
@@ -189,7 +189,7 @@ static int take_header(struct tar *tar, struct err *err)
 	}
 	if (tar->had_zero_block || memcmp(tar->block + MAGIC_AT, "ustar", 5) != 0 || !has_right_checksum(tar->block) ||
 	    read_size(tar->block, &size) < 0)
-		return err_set(err, ERR_INVALID, "its tar is damaged, or it is not a tar archive");
+		return err_set(err, ERR_INVALID, "the data is not a valid tar archive");
 	if (tar->block[TYPE_AT] == 'x')
 		status = begin_extended(tar, TAR_PAX, size, err);
 	else if (tar->block[TYPE_AT] == 'L')
@@ -270,7 +270,7 @@ static int take_some(struct tar *tar, const unsigned char *data, size_t length, 
 		 */
 		for (size_t i = 0; i < length; i++)
 			if (data[i])
-				return err_set(err, ERR_INVALID, "there is data after the end of its tar");
+				return err_set(err, ERR_INVALID, "there is data after the end of the tar archive");
 		break;
 	}
 	*ret_taken = taken;

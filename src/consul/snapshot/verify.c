@@ -109,7 +109,7 @@ static int on_entry(void *context, const char *name, uint64_t size, struct err *
 	check->kept = str_equal(name, META) ? &check->meta : str_equal(name, SUMS) ? &check->sums : NULL;
 	check->is_state = str_equal(name, STATE);
 	if (EVP_DigestInit_ex(check->digest, EVP_sha256(), NULL) != 1)
-		return err_set(err, ERR_FAILED, "OpenSSL has no SHA-256");
+		return err_set(err, ERR_FAILED, "OpenSSL does not support SHA-256");
 	return 0;
 }
 
@@ -123,7 +123,7 @@ static int on_data(void *context, const void *data, size_t length, struct err *e
 	if (check->is_state && state_bin_feed(&check->state, data, length, err) < 0)
 		return -1;
 	if (EVP_DigestUpdate(check->digest, data, length) != 1)
-		return err_set(err, ERR_FAILED, "OpenSSL cannot make a SHA-256 sum");
+		return err_set(err, ERR_FAILED, "OpenSSL cannot compute a SHA-256 checksum");
 	return 0;
 }
 
@@ -134,7 +134,7 @@ static int on_entry_end(void *context, struct err *err)
 
 	if (EVP_DigestFinal_ex(check->digest, check->entries[check->entry_count - 1].sum, &length) != 1 ||
 	    length != SUM_BYTES)
-		return err_set(err, ERR_FAILED, "OpenSSL cannot make a SHA-256 sum");
+		return err_set(err, ERR_FAILED, "OpenSSL cannot compute a SHA-256 checksum");
 	return 0;
 }
 
@@ -299,7 +299,7 @@ static int check_line(struct snapshot_check *check, const char *line, struct err
 	if (!entry)
 		return err_set(err, ERR_INVALID, "the archive has no %s, which " SUMS " lists", shown);
 	if (memcmp(entry->sum, sum, SUM_BYTES) != 0)
-		return err_set(err, ERR_INVALID, "%s in the archive does not match its sum in " SUMS "", shown);
+		return err_set(err, ERR_INVALID, "%s in the archive does not match its checksum in " SUMS, shown);
 	entry->is_listed = true;
 	return 0;
 }
@@ -405,7 +405,7 @@ int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *re
 	if (!check->gzip_ended)
 		return err_set(err, ERR_INVALID, "the archive ends after %" PRIu64 " bytes", check->bytes);
 	if (check->tar.state != TAR_END)
-		return err_set(err, ERR_INVALID, "the archive ends too early: its tar has no end");
+		return err_set(err, ERR_INVALID, "the archive is truncated: the tar end marker is missing");
 	for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
 		if (!find_entry(check, needed[i]))
 			return err_set(err, ERR_INVALID, "the archive has no %s", needed[i]);

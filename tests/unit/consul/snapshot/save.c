@@ -279,12 +279,12 @@ Test(backup, is_denied_by_both_ways)
 	};
 
 	apiserver_add(world.server, denied, exec_denied, NULL);
-	expect_failure(
-	    save(VIA_TUNNEL), ERR_FORBIDDEN,
-	    "pod consul-0: Consul refuses the snapshot (Permission denied): it needs a token with acl = \"write\"");
-	expect_failure(save(VIA_EXEC), ERR_FORBIDDEN, "it needs a token with acl = \"write\"");
+	expect_failure(save(VIA_TUNNEL), ERR_FORBIDDEN,
+	               "pod consul-0: Consul refused to take a snapshot (Permission denied): a token with acl = "
+	               "\"write\" is required");
+	expect_failure(save(VIA_EXEC), ERR_FORBIDDEN, "a token with acl = \"write\" is required");
 	expect_hint("CONSUL_HTTP_TOKEN");
-	expect_failure(save(VIA_NONE), ERR_FORBIDDEN, "it needs a token with acl = \"write\"");
+	expect_failure(save(VIA_NONE), ERR_FORBIDDEN, "a token with acl = \"write\" is required");
 	cr_assert_eq(strncmp(world.err.message, "pod consul-0: Consul refuses", 28), 0, "%s", world.err.message);
 	expect_hint("CONSUL_HTTP_TOKEN");
 }
@@ -300,7 +300,7 @@ Test(backup, is_not_tried_again_when_consul_cannot)
 
 	apiserver_add(world.server, error, exec_whole, NULL);
 	expect_failure(save(VIA_NONE), ERR_UNAVAILABLE,
-	               "pod consul-0: Consul answered /v1/snapshot with 500: No cluster ^[[2Jleader");
+	               "pod consul-0: Consul responded to /v1/snapshot with HTTP 500: No cluster ^[[2Jleader");
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0);
 }
 
@@ -318,15 +318,15 @@ Test(backup, exits_are_told_apart)
 		{ { .exit_code = 1,
 		    .error_output = "Error writing snapshot file: write /tmp/x: no space left on device\n\n" },
 		  ERR_FAILED,
-		  "the disk of the container's temporary directory is full",
-		  "free some space there" },
+		  "no space is left in the container's temporary directory",
+		  "free some space in that directory" },
 		{ { .exit_code = 127, .error_output = "sh: consul: not found\n" },
 		  ERR_FAILED,
 		  "the container has no consul command: sh: consul: not found",
 		  NULL },
 		{ { .exit_code = 127, .error_output = "Usage: consul [--version] [--help] <command> [<args>]\n" },
 		  ERR_UNAVAILABLE,
-		  "this Consul has no snapshots",
+		  "this Consul version does not support snapshots",
 		  NULL },
 		{ { .exit_code = 1, .error_output = "Error saving snapshot: 500 (No cluster leader)\n" },
 		  ERR_UNAVAILABLE,
@@ -334,8 +334,8 @@ Test(backup, exits_are_told_apart)
 		  NULL },
 		{ { .end = EXEC_FAILURE, .text = "exec: \\\"sh\\\": executable file not found in $PATH" },
 		  ERR_FAILED,
-		  "pod consul-0: a snapshot by exec needs a shell",
-		  "use a tunnel: --via tunnel" },
+		  "pod consul-0: cannot save a snapshot through exec: the container has no shell",
+		  "pass --via tunnel" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -359,8 +359,8 @@ Test(backup, reports_why_both_ways_fail)
 	apiserver_add(world.server, NULL, no_shell, no_tunnel);
 	expect_failure(save(VIA_NONE), ERR_UNREACHABLE,
 	               "by tunnel: pod consul-0 port 8500: nothing listens on that port (connection refused); "
-	               "by exec: pod consul-0: a snapshot by exec needs a shell");
-	expect_hint("use a tunnel: --via tunnel; it needs permission to create pods/portforward");
+	               "by exec: pod consul-0: cannot save a snapshot through exec: the container has no shell");
+	expect_hint("pass --via tunnel, which requires permission to create pods/portforward");
 }
 
 /* ---------------------------------------------------------------------------------------- not whole */

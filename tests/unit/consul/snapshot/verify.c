@@ -360,10 +360,10 @@ Test(snapshot_check, wrong_sums_are_told_by_name)
 	archive_add_sum(&sums, "state.bin", good_state, sizeof(good_state));
 	files.sums = sums.data;
 	good_state[600] ^= 1;
-	expect_files(&files, "state.bin in the archive does not match its sum in SHA256SUMS");
+	expect_files(&files, "state.bin in the archive does not match its checksum in SHA256SUMS");
 	good_state[600] ^= 1;
 	sums.data[0] = sums.data[0] == '0' ? '1' : '0';
-	expect_files(&files, "meta.json in the archive does not match its sum in SHA256SUMS");
+	expect_files(&files, "meta.json in the archive does not match its checksum in SHA256SUMS");
 	sums.data[0] = 'x';
 	expect_files(&files, "SHA256SUMS in the archive has an unreadable line: x");
 	files.sums = "\n";
@@ -397,7 +397,7 @@ Test(snapshot_check, files_that_do_not_belong_there)
 
 	begin(&tar);
 	archive_add_header(&tar, &(struct archive_header){ .name = "state.bin", .type = '2' });
-	end(&tar, "its tar contains \"state.bin\", which is not a plain file");
+	end(&tar, "the tar archive contains \"state.bin\", which is not a regular file");
 
 	begin(&tar);
 	for (size_t i = 0; i < 20; i++) {
@@ -425,7 +425,7 @@ Test(snapshot_check, limits)
 	archive_add_header(
 	    &tar, &(struct archive_header){ .name = "x", .type = 'x', .size = UINT64_C(1) << 40, .base_256 = true });
 	archive_append(&tar, long_text, 20000);
-	end(&tar, "its tar has an extended header of more than 16384 bytes");
+	end(&tar, "the tar archive has an extended header of more than 16384 bytes");
 }
 
 Test(snapshot_check, what_meta_json_must_say)
@@ -459,31 +459,31 @@ Test(snapshot_check, damaged_tars)
 	for (size_t i = 0; i < ARRAY_SIZE(records); i++) {
 		begin(&tar);
 		add_pax(&tar, records[i]);
-		end(&tar, "its tar has an unreadable extended header");
+		end(&tar, "the tar archive has an invalid extended header");
 	}
 	begin(&tar);
 	add_pax(&tar, "15 size=-000001\n");
-	end(&tar, "unreadable extended header");
+	end(&tar, "invalid extended header");
 	begin(&tar);
 	add_pax(&tar, "9 size=x\n");
-	end(&tar, "its tar has an extended header with an unreadable size");
+	end(&tar, "the tar archive has an extended header with an invalid size");
 
 	begin(&tar);
 	archive_append(&tar, "something else, of one block at least", 38);
 	archive_pad(&tar);
-	end(&tar, "its tar is damaged, or it is not a tar archive");
+	end(&tar, "the data is not a valid tar archive");
 
 	begin(&tar);
 	archive_end(&tar);
-	end(&tar, "there is data after the end of its tar");
+	end(&tar, "there is data after the end of the tar archive");
 
 	tar = (struct buf)BUF_INIT(ARCHIVE_MAX);
 	add_files(&tar, &files);
-	expect_tar(&tar, "the archive ends too early: its tar has no end");
+	expect_tar(&tar, "the archive is truncated: the tar end marker is missing");
 	add_files(&tar, &files);
 	archive_end(&tar);
 	tar.len -= ARCHIVE_BLOCK;
-	expect_tar(&tar, "the archive ends too early: its tar has no end");
+	expect_tar(&tar, "the archive is truncated: the tar end marker is missing");
 }
 
 Test(snapshot_check, what_is_no_archive)
