@@ -57,8 +57,9 @@ bool clients_keep_registrations(const struct manifest_settings *settings, cJSON 
 const cJSON *clients_http_port(const cJSON *daemon_set);
 
 /*
- * Changes the DaemonSet of clients_agent so that the HTTP port is also published on this port of the node. Port 0 removes an
- * existing host port, whichever tool added it. host_ip limits the port to one address of the node, or is NULL.
+ * Changes the DaemonSet from clients_agent so that the HTTP port is also published on this port of the node. Port 0
+ * removes an existing host port, whichever tool added it. host_ip limits the port to one address of the node, or is
+ * NULL.
  */
 void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip);
 

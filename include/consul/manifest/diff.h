@@ -22,8 +22,7 @@
  *  - The values of a Secret are shown as "***", or "*** (changed)" if they differ. No part of a value is written to
  *    out.
  *  - A string that contains a JSON object or array is shown with one setting on each line, unless the two strings
- *    differ
- *    only in whitespace, or only one of them is JSON.
+ *    differ only in whitespace, or only one of them is JSON.
  */
 bool difference_add(const char *resource, const cJSON *live, const cJSON *wanted, struct buf *out);
 

@@ -20,14 +20,11 @@
  *
  * The objects have these properties:
  *  - They use only fields that exist in Kubernetes 1.20 and later. Every port has a protocol, and every PVC template
- *    has
- *    an apiVersion and a kind, because server-side apply requires these fields on old API servers.
+ *    has an apiVersion and a kind, because server-side apply requires these fields on old API servers.
  *  - The pod template does not depend on the number of servers, so scaling restarts no server. bootstrap_expect is in
- *    the
- *    ConfigMap, and deploy keeps its value. The rest of the configuration is in annotations of the pod template, which
- *    the downward API mounts as files. A configuration change therefore creates a new revision, and a server of an
- *    older
- *    revision restarts with the configuration of that older revision.
+ *    the ConfigMap, and deploy keeps its value. The rest of the configuration is in annotations of the pod template,
+ *    which the downward API mounts as files. A configuration change therefore creates a new revision, and a server of
+ *    an older revision restarts with the configuration of that older revision.
  *  - Fields that users have set on pods and objects are preserved (see consul/manifest/merge.h). For `deploy --values`,
  *    see consul/manifest/values.h.
  *  - The pod template does not contain the contents of Secrets, so certificates and keys are renewed without a restart.

@@ -30,7 +30,10 @@
 
 struct merge {
 	const cJSON *before;
-	/* wanted, but without the values passed in this run (which override live); NULL if none were passed */
+	/*
+	 * This is the object `wanted`, rendered without the values that the user passed in this run. Fields that those
+	 * values set override the live fields. It is NULL if no values were passed.
+	 */
 	const cJSON *plain;
 	bool overwrites;    /* wanted overrides every live value, and only added fields are kept */
 

@@ -1,9 +1,9 @@
 /*
  * consul/manifest/settings.h - the table of settings: one row for each key of a values file. Pure.
  *
- * The options of `deploy`, the validation of the file, its JSON schema, the rendered objects and --rollback are all derived
- * from the table. To add a setting that sets a Kubernetes field, add a row. tests/unit/consul/manifest/settings.c checks every row against the
- * rendered objects.
+ * The options of `deploy`, the validation of the file, its JSON schema, the rendered objects and --rollback are all
+ * derived from the table. To add a setting that sets a Kubernetes field, add a row. The tests in
+ * tests/unit/consul/manifest/settings.c check every row against the rendered objects.
  */
 #ifndef CONSUL_MANIFEST_SETTINGS_H
 #define CONSUL_MANIFEST_SETTINGS_H

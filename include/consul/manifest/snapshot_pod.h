@@ -60,7 +60,8 @@ struct schedule_settings {
 	 */
 	int64_t max_holds;
 	bool spares_remote;        /* the jobs never delete files from the remote storage */
-	bool judges_by_size;       /* set only by snapshot_pod_settings: the jobs compare sizes, not record counts */
+	/* set only by snapshot_pod_settings: the jobs detect data loss by file size, not by record counts */
+	bool judges_by_size;
 	const cJSON *resources;    /* the resources of each container (consul/manifest/snapshot_resources.h), or NULL */
 	bool verifies;             /* each job performs a test restore */
 	bool is_of_earlier_release; /* set only by snapshot_pod_settings: the template predates test restores */

@@ -264,11 +264,7 @@ void plan_predict_template(struct cluster_state *state);
 /* Like plan_predict, but predicts the end of a wait: all servers have finished starting or stopping. */
 void plan_predict_settled(struct cluster_state *state);
 
-/*
- * plan_forward computes all steps to the goal, as shown by --dry-run. It modifies the state using plan_predict.
- * *ret_last receives the decision after the last step: DECISION_DONE, a wait or a refusal. The caller releases the
- * steps with steps_release.
- */
+/* This struct holds the steps that plan_forward computes, and owns its members. */
 struct steps {
 	char *waits_for; /* what the plan waits for before the first step, or NULL */
 	struct step *items;
@@ -277,6 +273,11 @@ struct steps {
 
 #define STEPS_INIT { 0 }
 
+/*
+ * Computes all steps to the goal, as shown by --dry-run. This function modifies the state using plan_predict. *ret_last
+ * receives the decision after the last step: DECISION_DONE, a wait or a refusal. The caller releases the steps with
+ * steps_release.
+ */
 void plan_forward(struct cluster_state *state, const struct goal *goal, struct steps *ret_steps,
 		  struct decision *ret_last);
 void steps_release(struct steps *steps);

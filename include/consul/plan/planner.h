@@ -175,8 +175,9 @@ const char *plan_through(const struct planner *planner, const struct server_info
 const struct kube_claim *plan_claim(const struct cluster_state *state, int64_t ordinal, size_t index);
 
 /*
- * Returns a hint that explains how to scale to this number of replicas although bootstrap_expect is 1. `adds` is true
- * if the user did not request more servers. The caller frees the string.
+ * Returns a hint that explains how to scale to this number of replicas although bootstrap_expect is 1. If `adds` is
+ * true, the hint also tells the user to add servers, because the user's command needs more servers but does not add
+ * them itself. The caller frees the string.
  */
 char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds);
 

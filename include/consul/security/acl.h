@@ -11,8 +11,8 @@
  *                       recovery         the recovery token, which is the same on every server
  * The UUIDs are generated before Consul knows them. Each token is then created in Consul with the UUID from the Secret,
  * so that no server has to restart. Before 1.15, Consul generates the management token itself. The plugin uses that
- * token to create the Secret's token, and then deletes it. The Secret therefore does not change, and its rendered
- * manifest can be applied again.
+ * token to create the Secret's token, and then deletes the generated token. The Secret therefore does not change, and
+ * its rendered manifest can be applied again.
  *
  * Consul rejects an unknown token under any default policy. With the policy "deny", only the leader is ready until
  * Consul knows the probe's token. ACLs are therefore set up as soon as there is a leader, without waiting for all
@@ -60,9 +60,9 @@
  * true, the Secret must exist, and the management token is checked even if Consul knows the servers' tokens.
  *
  * The function sets *reset if Consul's response to the bootstrap request is lost, for example because the leader
- * changed. Consul might then have created a token that was never saved, so the next call must reset the bootstrap. Before
- * 1.15, Consul returns the management token only once, so a reset is also needed if the plugin is killed before it
- * saves the token.
+ * changed. Consul might then have created a token that was never saved, so the next call must reset the bootstrap.
+ * Before 1.15, Consul returns the management token only once, so a reset is also needed if the plugin is killed before
+ * it saves the token.
  *
  * The Lease in `progress` is checked before each write, with one exception: a management token that Consul has just
  * generated is always saved, because Consul does not return it again.

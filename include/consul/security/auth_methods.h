@@ -16,7 +16,10 @@
 
 struct auth_methods {
 	struct strv names;          /* the names of all methods that are tested after the restore */
-	/* the current Config of each method that differs in the snapshot, by name; contains secrets */
+	/*
+	 * This object maps the name of each method that differs in the snapshot to the method's current Config. It
+	 * contains secrets.
+	 */
 	cJSON *configs;
 	struct acl_objects missing; /* the objects that logins need, but that are missing from the snapshot */
 

@@ -42,7 +42,10 @@ struct client_credentials_request {
 int client_credentials_issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Checks that the servers would trust a certificate signed by the request's CA. Returns ERR_REFUSED if not. Sends no request. */
+/*
+ * Checks that the servers would trust a certificate signed by the request's CA, and fails with ERR_REFUSED if they
+ * would not. Sends no request.
+ */
 int client_credentials_check_authority(const struct client_credentials_request *request, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -31,7 +31,7 @@ int machine_token_check_services(const struct acl_caller *caller, const char *na
 int machine_token_create(const struct acl_caller *caller, const char *name, const char *datacenter, const char *token,
 			 struct err *err) __attribute__((warn_unused_result));
 
-/* Deletes all tokens of the machine, and returns their number. A dry run only counts them. */
+/* Deletes all tokens of the machine, and stores their number in *ret_count. A dry run only counts the tokens. */
 int machine_token_revoke(const struct acl_caller *caller, const char *name, bool dry_run, size_t *ret_count, struct err *err)
 	__attribute__((warn_unused_result));
 

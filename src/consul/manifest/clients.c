@@ -315,8 +315,9 @@ void clients_set_host_port(cJSON *daemon_set, int64_t port, const char *host_ip)
 /* --------------------------------------------------------------------------------------- machines */
 
 /*
- * Without bind_addr, an agent refuses to start on a machine that has several private addresses. With rejoin_after_leave, a
- * restarted agent also tries the members that it last knew, in case the servers have moved to other nodes.
+ * Without bind_addr, an agent refuses to start on a machine that has several private addresses. With
+ * rejoin_after_leave, a restarted agent also tries to join the members that it last knew, in case the servers have
+ * moved to other nodes.
  */
 cJSON *clients_machine(const struct manifest_settings *settings, const char *name, const struct strv *join_addresses,
 		       const struct clients_tls_files *tls)

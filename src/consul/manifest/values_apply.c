@@ -96,7 +96,11 @@ static void add_to_servers(const cJSON *values, cJSON *set)
 	select_servers(json_member(spec, "topologySpreadConstraints"), json_at(set, "spec.selector"));
 }
 
-/* The pod's own entries take precedence. An injected sidecar would prevent a job from completing. */
+/*
+ * Returns a new object with the entries that a pod should get, or NULL if there are none. Entries that the pod already
+ * has (own) are skipped. Entries that request sidecar injection are also skipped, because a sidecar would prevent a job
+ * from completing.
+ */
 static cJSON *entries_to_add(const cJSON *entries, const cJSON *own)
 {
 	_cleanup_json_ cJSON *added = cJSON_CreateObject();

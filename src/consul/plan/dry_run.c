@@ -201,7 +201,10 @@ static char *predicted_ip(const struct cluster_state *state, const struct server
 	return xasprintf(PREDICTED_OTHER_NET "%td", server - state->servers);
 }
 
-/* Returns a time that is not before goal.created_before, which is at most one second after the state was read. */
+/*
+ * Returns the creation time of a predicted pod. goal.created_before is at most one second after the state was read, so
+ * a pod with this time is not selected for another restart.
+ */
 static int64_t creation_of_next_pod(const struct cluster_state *state)
 {
 	return state->taken_at + 1;

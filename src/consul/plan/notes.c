@@ -228,7 +228,10 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 	condition_failed_clients(diagnosis->assessment, &names);
 	if (names.count == 0)
 		return;
-	/* Only `health` knows whether a running pod has the name of such an agent, which must then not be removed. */
+	/*
+	 * Refer the user to `health`. A failed agent must not be removed if a running pod has its name, and only
+	 * `health` checks for such pods.
+	 */
 	command = printed_command(cluster_state_target(diagnosis->state), "health");
 	strv_addf(list,
 	          "%zu client agent%s failed; without --agents, reap removes only servers; to see the cause and "

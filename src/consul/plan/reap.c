@@ -220,8 +220,9 @@ static bool has_live_leftover(struct planner *planner)
 }
 
 /*
- * Returns a server whose Raft peer is unknown, and which is within the desired replicas or still has a pod. Returns
- * NULL if there is none. A peer without a name might belong to that server.
+ * Returns a server that might own a Raft peer without a name, or NULL if there is none. This is a server within the
+ * desired replicas that does not respond or has no known peer, or any other server that still has a pod but no known
+ * peer.
  */
 static const struct server_info *find_peerless(const struct planner *planner)
 {

@@ -366,8 +366,8 @@ static bool restarts_sealed(struct planner *planner)
 	if (!sealed)
 		return false;
 	/*
-	 * Restart the server anyway if its volume is being expanded, because some drivers expand the file system only
-	 * for a new pod.
+	 * A restart does not help while the volume has too little free space. However, if the volume is being expanded,
+	 * restart the server anyway, because some drivers expand the file system only for a new pod.
 	 */
 	if (condition_lacks_segment(planner->state, sealed->server) && !(claim && volumes_is_growing(claim))) {
 		plan_refuse(planner, RULE_STORES, false, sealed,

@@ -86,8 +86,8 @@ static bool deletes_claims(struct planner *planner)
 		_cleanup_free_ char *server = NULL;
 
 		/*
-		 * No server pod uses a remaining PVC, because plan_check_in_progress has waited for the pods beyond the
-		 * desired replicas to be removed.
+		 * The PVCs beyond the desired replicas are no longer used by server pods, because
+		 * plan_check_in_progress has waited for those pods to be removed.
 		 */
 		if (ordinal < 0 || cluster_state_wants_ordinal(state, ordinal))
 			continue;

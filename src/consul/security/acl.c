@@ -46,7 +46,7 @@ struct acl_setup {
 	char *chosen_path; /* the API path of the token that the bootstrap created */
 	int64_t reset_index;
 	int resets;
-	bool *reset; /* the argument of acl_setup, or NULL if this run does not bootstrap */
+	bool *reset; /* the argument `reset` of acl_setup, or NULL if this run does not bootstrap */
 	struct acl_state acls;
 	int which; /* the policy or token that the current step applies to */
 };
@@ -493,10 +493,12 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 }
 
 /*
- * Creates the Secret's token in Consul, because a rendered manifest or a user might have a copy of that token. If this
- * fails, the token that Consul generated is stored instead, so that it is not lost. However, a run that is allowed to
- * reset the bootstrap fails and can be retried, unless Consul rejects the token itself, for example because it is not a
- * UUID.
+ * Creates the Secret's token in Consul, because a rendered manifest or a user might have a copy of that token. Then
+ * deletes the token that Consul generated.
+ *
+ * If the Secret's token cannot be created, the next step stores the generated token in the Secret, so that it is not
+ * lost. There is one exception: if the run is allowed to reset the bootstrap, this function fails so that it can be
+ * retried. The exception does not apply if Consul rejects the token as invalid, for example because it is not a UUID.
  */
 static int recreate_token(struct acl_setup *setup, struct err *err)
 {

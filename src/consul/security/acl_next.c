@@ -10,7 +10,7 @@
 
 #define RESET_INDEX  "reset index: "
 #define PROBE_HEADER "X-Consul-Token:"
-/* the ID of the policy global-management, which can be renamed */
+/* This is the ID of the policy global-management. The ID is used because the policy can be renamed. */
 #define GLOBAL_ID   "00000000-0000-0000-0000-000000000001"
 #define AGENT_RULES "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }"
 

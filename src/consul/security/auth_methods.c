@@ -29,8 +29,9 @@ void auth_methods_release(struct auth_methods *methods)
 /* ---------------------------------------------------------------------------------- before the restore */
 
 /*
- * The pod template is also searched, because the injector logs in with one method, but its arguments contain the name
- * of another method that the mesh pods use.
+ * Returns true if a login token or a workload uses the auth method with this name. The pod templates of Helm releases
+ * are also searched for the name, because the injector logs in with one method, but its arguments name another method
+ * that the mesh pods use.
  */
 static bool is_in_use(const struct auth_methods_request *request, const char *name)
 {

@@ -71,7 +71,10 @@ static int find(const struct client_secret *secret, struct found *found, struct 
 	return secret->has_token ? acl_token_list(caller, found->description, &found->accessors, err) : 0;
 }
 
-/* Returns the token in the Secret if it is still this client's token in Consul. Otherwise generates a new token. */
+/*
+ * Sets *ret_token to the token in the Secret if that token is still this client's token in Consul. Otherwise generates
+ * a new token, and sets *ret_is_new.
+ */
 static int choose_token(const struct client_secret *secret, const struct found *found, char **ret_token,
                         bool *ret_is_new, struct err *err)
 {

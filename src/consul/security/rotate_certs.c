@@ -57,7 +57,7 @@ void renew_step_release(struct renew_step *step)
 /* This struct holds the decoded contents of the Secrets. */
 struct facts {
 	struct certificate server, authority, next, given;
-	/* the bundle contains all certificates of the current CA, or of the next CA */
+	/* These are true if the bundle contains all certificates of the current CA or of the next CA, respectively. */
 	bool trusts_authority, trusts_next;
 	const char *domain;  /* the cluster domain in the server certificate, or NULL */
 	bool changes_domain; /* the request specifies a different domain */
