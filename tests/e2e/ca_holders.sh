@@ -157,7 +157,7 @@ check 'a cluster with another issuer, agents and an application' set_up_issuer
 
 check 'the issuer renews the CA with the same key' reissue 901
 ours deploy --secrets=only
-expect "deploy updates the application's Secret" 0 'consul-app-web .* was updated with the same CAs'
+expect "deploy updates the application's Secret" 0 'consul-app-web .* was updated with the CA bundle of the servers'
 check 'and prints no step' fails grep 'follow these steps' <<<"$out"
 check 'the application connects without a restart' connects web
 check 'health is quiet after a renewal with the same key' is_quiet

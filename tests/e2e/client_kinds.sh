@@ -149,7 +149,7 @@ healthy_again
 
 # ------------------------------------------------------------------------------------------------- another authority
 plugin rotate ca -n "$namespace" --timeout 12m
-expect 'rotate ca updates both Secrets' 0 'consul-app-web .* was updated with the same CAs' 'prometheus .* was updated with the same CAs' \
+expect 'rotate ca updates both Secrets' 0 'consul-app-web .* was updated with the CA bundle of the servers' 'prometheus .* was updated with the CA bundle of the servers' \
 	'follow these steps now'
 check 'the token stays' test "$(their_key consul-app-web CONSUL_HTTP_TOKEN)" = "$web_token"
 check 'the application restarts' start_app "$scratch/app.yaml"

@@ -67,7 +67,7 @@ ours rotate ca --pause --dry-run
 expect 'a dry run names the Secret' 0 'would get both CAs' 'secret/early'
 check 'and changes nothing' publishes 1
 ours rotate ca --pause
-expect 'rotate ca pauses' 0 'secret/early .* was updated with the same CAs' '^  kubectl consul rotate ca -n'
+expect 'rotate ca pauses' 0 'secret/early .* was updated with the CA bundle of the servers' '^  kubectl consul rotate ca -n'
 check 'the ConfigMap has both authorities' publishes 2
 check 'a client with only the old one still works' verifies "$scratch/early.crt" second.example.com 0
 ours rotate certs

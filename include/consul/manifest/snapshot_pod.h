@@ -60,7 +60,7 @@ struct schedule_settings {
 	 */
 	int64_t max_holds;
 	bool spares_remote;        /* the jobs never delete files from the remote storage */
-	/* set only by snapshot_pod_settings: the jobs detect data loss by file size, not by record counts */
+	/* Only snapshot_pod_settings sets this. If true, the jobs detect data loss by size, not by record counts. */
 	bool judges_by_size;
 	const cJSON *resources;    /* the resources of each container (consul/manifest/snapshot_resources.h), or NULL */
 	bool verifies;             /* each job performs a test restore */

@@ -149,8 +149,8 @@ static bool refuse_lost_quorum(struct planner *planner)
 	const struct quorum *quorum = &planner->assessment.quorum;
 	struct silence silence = find_silence(planner);
 	_cleanup_free_ char *text =
-	    xasprintf("%" PRId64 " of %" PRId64 " voters are known to be alive, but the quorum is %" PRId64,
-	              quorum->live_voters, quorum->voters, quorum->quorum);
+	    xasprintf("%" PRId64 " of %" PRId64 " voters %s known to be alive, but the quorum is %" PRId64,
+	              quorum->live_voters, quorum->voters, quorum->live_voters == 1 ? "is" : "are", quorum->quorum);
 	int64_t others = 0;
 
 	for (size_t i = 0; i < diagnosis->peers_of->view.peer_count; i++)

@@ -138,7 +138,7 @@ static void note_size(const struct cluster_state *state, const struct goal *goal
 	if (size < 3)
 		strv_addf(list, "a cluster of %" PRId64 " server%s tolerates no failure", size, PLURAL(size));
 	else if (size % 2 == 0)
-		strv_addf(list, "%" PRId64 " servers tolerate no more failures than %" PRId64, size, size - 1);
+		strv_addf(list, "%" PRId64 " servers tolerate no more failures than %" PRId64 " would", size, size - 1);
 }
 
 /* Members that have left are only mentioned in a note, because they do no harm and Consul eventually removes them. */

@@ -233,7 +233,7 @@ static bool is_wrong_size(struct planner *planner)
 		            PLURAL(size));
 	else
 		plan_refuse(planner, RULE_SIZE, false, NULL,
-		            "%" PRId64 " servers tolerate no more failures than %" PRId64, size, size - 1);
+		            "%" PRId64 " servers tolerate no more failures than %" PRId64 " would", size, size - 1);
 	if (others > 0)
 		planner->decision->hint = xasprintf("the other StatefulSets have %" PRId64
 		                                    " of these servers: choose %s number here, or add --force",

@@ -274,7 +274,7 @@ static int acl_store_recovery(struct acl_setup *setup, struct err *err)
 		return 0;
 	if (cause.kind == ERR_INTERRUPTED)
 		return err_move(err, &cause);
-	progress_notify(&setup->progress, "the servers have no recovery token: %s", cause.message);
+	progress_notify(&setup->progress, "could not store the recovery token: %s", cause.message);
 	return 0;
 }
 

@@ -38,7 +38,7 @@ static int publish(struct kube_client *client, const cJSON *secret, const char *
 	if (secret_patch(client, is_edited ? MANIFEST_MANAGED_BY "-rotate" : MANIFEST_MANAGED_BY, &object, &change, 1,
 	                 false, request_deadline(), err) < 0)
 		return -1;
-	progress_notify(progress, "%s was updated with the same CAs%s", name,
+	progress_notify(progress, "%s was updated with the CA bundle of the servers%s", name,
 	                is_edited ? "; it had been edited, so the old CA will remain in it" : "");
 	return 0;
 }

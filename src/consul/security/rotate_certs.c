@@ -770,7 +770,7 @@ static int publish_config_map(struct kube_ops *ops, const char *bundle, const ch
 		json_set(body, "metadata", json_object("annotations", marks, NULL));
 	if (kube_patch(ops->client, &patch, body, NULL, err) < 0)
 		return err_wrap(err, "cannot update configmap/%s", name);
-	progress_notify(ops->progress, "configmap/%s was updated with the same CAs, for clients", name);
+	progress_notify(ops->progress, "configmap/%s was updated with the CA bundle of the servers", name);
 	return 0;
 }
 

@@ -114,8 +114,8 @@ Test(several_sets, the_size_is_that_of_the_cluster)
 		const char *expected;
 	} cases[] = {
 		{ 1, "done" },
-		{ 2, "refuse -: 4 servers tolerate no more failures than 3 (*); the other StatefulSets have 2 of these "
-		     "servers: choose an odd number here, or add --force" },
+		{ 2, "refuse -: 4 servers tolerate no more failures than 3 would (*); the other StatefulSets have "
+		     "2 of these servers: choose an odd number here, or add --force" },
 		{ 3, "step replicas 2: replicas 1 -> 2: consul-1 joins; 3/3 -> 4/4" },
 	};
 

@@ -167,7 +167,7 @@ Test(plan, nothing_is_changed_without_a_quorum)
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 1);
 	sample_lose_pod(&snapshot, 2);
-	expect_both(&snapshot, "refuse -: 1 of 3 voters are known to be alive, but the quorum is 2 (every step must "
+	expect_both(&snapshot, "refuse -: 1 of 3 voters is known to be alive, but the quorum is 2 (every step must "
 	                       "preserve the quorum) (may pass)" QUORUM_FIRST);
 }
 

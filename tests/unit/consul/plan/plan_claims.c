@@ -205,7 +205,8 @@ Test(plan_claims, notes_on_claims_that_are_neither_used_nor_kept)
 	sample_add_claim(&snapshot, "data-consul-2", 3600);
 	plan_check_notes(
 	    &snapshot, SCALE(4, .force = true),
-	    "4 servers tolerate no more failures than 3\nPVC kept: data-consul-1; delete it with --delete-claims");
+	    "4 servers tolerate no more failures than 3 would\n"
+	    "PVC kept: data-consul-1; delete it with --delete-claims");
 	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "wait -: PVC data-consul-5: being deleted");
 }
 
@@ -240,7 +241,7 @@ Test(plan_claims, notes_on_the_size)
 	sample_init(&snapshot, 3);
 	plan_check_notes(&snapshot, SCALE(1, .force = true), "a cluster of 1 server tolerates no failure");
 	plan_check_notes(&snapshot, SCALE(2, .force = true), "a cluster of 2 servers tolerates no failure");
-	plan_check_notes(&snapshot, SCALE(4, .force = true), "4 servers tolerate no more failures than 3");
+	plan_check_notes(&snapshot, SCALE(4, .force = true), "4 servers tolerate no more failures than 3 would");
 	plan_check_notes(&snapshot, SCALE(5), "");
 	cluster_state_release(&snapshot);
 }

@@ -87,11 +87,11 @@ Test(plan_silence, a_quorum_that_may_not_be_asked_is_not_lost)
 	for (size_t i = 1; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_FORBIDDEN, "you may not");
 	plan_check(&snapshot, REAP,
-	           "refuse -: 1 of 3 voters are known to be alive, but the quorum is 2; 2 running servers did not "
+	           "refuse -: 1 of 3 voters is known to be alive, but the quorum is 2; 2 running servers did not "
 	           "respond: you may "
 	           "not (a server that does not respond is treated as dead)" ASK_FIRST);
 	sample_silence(&snapshot, 2, ERR_UNREACHABLE, "connection refused");
-	expect_both(&snapshot, "refuse -: 1 of 3 voters are known to be alive, but the quorum is 2; 2 running servers "
+	expect_both(&snapshot, "refuse -: 1 of 3 voters is known to be alive, but the quorum is 2; 2 running servers "
 	                       "did not respond: you may not (*) (may pass)" ASK_FIRST);
 	/* One is dead, one may not be asked. */
 	sample_init(&snapshot, 3);

@@ -22,9 +22,10 @@ Test(plan_scale, even_and_small_sizes_need_force)
 		  "refuse -: a cluster of 2 servers stops working when one server fails (*); choose 3, or add "
 		  "--force" },
 		{ 3, 4,
-		  "refuse -: 4 servers tolerate no more failures than 3 (*); choose an odd number, or add --force" },
-		{ 5, 4, "refuse -: 4 servers tolerate no more failures than 3 (*)*" },
-		{ 7, 6, "refuse -: 6 servers tolerate no more failures than 5 (*)*" },
+		  "refuse -: 4 servers tolerate no more failures than 3 would (*); "
+		  "choose an odd number, or add --force" },
+		{ 5, 4, "refuse -: 4 servers tolerate no more failures than 3 would (*)*" },
+		{ 7, 6, "refuse -: 6 servers tolerate no more failures than 5 would (*)*" },
 		{ 1, 2, "refuse -: a cluster of 2 servers stops *" },
 		{ 4, 4, "done" },
 		{ 2, 2, "done" },
@@ -264,7 +265,7 @@ Test(plan_scale, two_become_one_by_a_graceful_leave_only)
 	sample_init(&snapshot, 2);
 	sample_lose_pod(&snapshot, 1);
 	plan_expect(&snapshot, SCALE(1, .force = true),
-	            "refuse -: 1 of 2 voters are known to be alive, but the quorum is 2 (*) (may pass); a quorum of "
+	            "refuse -: 1 of 2 voters is known to be alive, but the quorum is 2 (*) (may pass); a quorum of "
 	            "the voters must *");
 }
 

@@ -522,7 +522,7 @@ Test(acl, a_killed_setup_of_the_recovery_token_is_continued)
 		start_earlier(&fixture, &(struct cluster_secrets){ .fail_at = i / 2 + 1, .fail_after = i & 1 });
 		cr_assert_eq(run(&fixture, false), 0, "it hinders nothing: %s", fixture.scene.err.message);
 		cr_expect_not_null(
-		    strstr(buf_text(&fixture.told), "the servers have no recovery token: secret/consul"));
+		    strstr(buf_text(&fixture.told), "could not store the recovery token: secret/consul"));
 		cr_assert_eq(run(&fixture, false), 0, "%s", fixture.scene.err.message);
 		free(expect_recovery(&fixture));
 		stop(&fixture);
