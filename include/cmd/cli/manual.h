@@ -73,9 +73,11 @@ bool manual_next(const char **text, struct manual_part *ret_part);
 void manual_part_release(struct manual_part *part);
 
 /*
- * Returns the page's text as a new string, with each link to a page replaced by `before`, the page's name, and `after`.
- * This reference follows the link's text in parentheses. It replaces the text if the link points to a whole page, and
- * follows "see" or starts a table cell. Other links are replaced by their text.
+ * Returns the page's text as a new string, with its Markdown links replaced by plain text.
+ *
+ * A link to a page becomes the link's text, followed by a reference in parentheses. The reference consists of `before`,
+ * the page's name, and `after`. If a link to a whole page follows "see" or starts a table cell, only the reference
+ * remains. For all other links, only the link's text remains.
  */
 char *manual_linked(const struct manual_page *page, const char *before, const char *after)
     __attribute__((warn_unused_result));

@@ -33,7 +33,7 @@ struct change {
 	struct goal goal;
 	const char *label;         /* For example "scale 5". Other users see it in the Lease. */
 	const char *again;         /* The arguments that resume the command, or NULL to derive them. */
-	int64_t older_than_s;      /* The --older-than time for resuming, or 0. It skips finished servers. */
+	int64_t older_than_s;      /* The --older-than time in the resume command, or 0 for none. */
 	const char *snapshot_path; /* The file for the snapshot, or NULL to save no snapshot. */
 	bool yes;                  /* Do not ask for confirmation. */
 	bool dry_run;
@@ -45,7 +45,7 @@ struct change {
 
 	bool continues;                 /* The command may already have changed something. */
 	bool brief;                     /* Omit the final verdict, because the caller prints it. */
-	bool omits_step_numbers;        /* The plan that was shown numbers its steps differently. */
+	bool omits_step_numbers;        /* Omit step numbers, which would not match the plan shown. */
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };
 

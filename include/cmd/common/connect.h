@@ -26,7 +26,7 @@ int connect_open(const struct cmd_context *context, struct consul_cluster **ret_
 struct consul_cluster *connect_set(const struct cmd_context *context, const char *set_name);
 
 /*
- * Prints the workload's name on context->messages if the workload was discovered without --name and is not the default
+ * Without --name, prints the discovered workload's name on context->messages, unless all servers belong to the default
  * StatefulSet. Also prints the name of a Helm chart's Secret if the ACL token comes from that Secret. Only the first
  * call in a run prints anything.
  */

@@ -42,8 +42,8 @@ int forward_open(struct forward *forward, uint16_t local_port, struct err *err) 
 char *forward_address(const struct forward *forward) __attribute__((warn_unused_result));
 
 /*
- * Forwards connections until the event loop or a login is interrupted, and then returns with the reason in `err`. It
- * can be called again afterward. Each switch to another server is reported on context->messages.
+ * Forwards connections until the event loop, or a login to the API server, is interrupted. Then returns with the reason
+ * in `err`. The function can be called again afterward. Each switch to another server is reported on context->messages.
  */
 void forward_serve(struct forward *forward, struct err *err);
 

@@ -22,9 +22,10 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 		struct strv *lines, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Returns the fields that the change took over to their owner (consul/run/partition_override.h), and adds notes about
- * what the user must still do. Call it after a change, whether the change succeeded or failed. Blocks while it observes
- * the cluster. Fails if that observation fails, if a partition cannot be restored, or if it is interrupted.
+ * Hands the StatefulSet fields that the change took over back to their owner (consul/run/partition_override.h), and
+ * adds notes about what the user must still do. Call it after a change, whether the change succeeded or failed. Blocks
+ * while it observes the cluster. Fails if that observation fails, if a partition cannot be restored, or if it is
+ * interrupted.
  */
 int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct strv *lines, struct err *err)
 	__attribute__((warn_unused_result));

@@ -15,7 +15,7 @@
 struct health_screen_options {
 	bool wide;           /* Show more columns, and show every finding in full. */
 	bool no_headers;
-	bool only_faults;    /* Omit notes and standing warnings (used after other commands). */
+	bool only_faults;    /* Omit informational and CLASS_STANDING findings. */
 	enum finding_id omitted; /* A finding to omit, because the command reports it separately. */
 	const char *program; /* "kubectl consul" */
 };

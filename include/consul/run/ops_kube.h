@@ -7,7 +7,8 @@
  *     check_start            16 s
  *     send                   10 s, or 3 s for leave, because an agent responds only after it has left
  *     set_expect             13 s, because kubelets need time to notice the change
- *     save_registrations     60 s for each exec
+ *     read_registrations     8 s for the queries to Consul, 10 s for the Secrets, and 60 s for each exec
+ *     save_registrations     60 s for each exec (also for send with STEP_REGISTER)
  *     all others             10 s
  *
  * set_expect applies the ConfigMap in the same way as `deploy`. It fails with ERR_REFUSED if another field manager owns

@@ -30,15 +30,17 @@ int partition_override(const struct consul_cluster *cluster, const char *revisio
 	__attribute__((warn_unused_result));
 
 /*
- * Returns the replicas field to its owner if the owner's number matches the current one. If `with_strategy` is true,
- * also restores the updateStrategy. `known` must come from a state observed with OBSERVE_RELEASE. This function changes
- * no pods, and blocks.
+ * Hands the replicas field back to its owner if the owner's replica count matches the current count. If `with_strategy`
+ * is true, also restores the updateStrategy. `known` must come from a state observed with OBSERVE_RELEASE. This
+ * function blocks. It does not change any pods.
  */
 int partition_restore(const struct consul_cluster *cluster, const struct owner *known, bool with_strategy,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* ------------------------------------------------------------- pure: the next merge patch for set; NULL: none is needed */
-
+/*
+ * These functions return the next merge patch for the StatefulSet `set`, or NULL if no patch is needed. They send no
+ * requests. The caller frees the patch.
+ */
 cJSON *partition_override_patch(const cJSON *set) __attribute__((warn_unused_result));
 cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool with_strategy)
 	__attribute__((warn_unused_result));

@@ -69,8 +69,8 @@ struct poller {
 struct poller poller_on(struct consul_cluster *cluster, int64_t interval_ms, int64_t deadline_ms);
 
 /*
- * Returns a poller that checks no Lease. If a login is in progress, a pause waits for it, but not beyond `deadline_ms`
- * (see kube_client_sleep).
+ * Returns a poller that checks no Lease. If the user's credentials for the API server have expired, a pause also waits
+ * for the new login, but not beyond `deadline_ms` (see kube_client_sleep).
  */
 struct poller poller_on_client(struct kube_client *client, int64_t interval_ms, int64_t deadline_ms);
 

@@ -1,17 +1,21 @@
 /*
- * consul/top/prefixes.h - finds the key prefixes that hold most of the data, in memory that does not grow with the number of
- * keys. Pure.
+ * consul/top/prefixes.h - finds the key prefixes that hold most of the data. Memory usage does not grow with the number
+ * of keys. This module sends no requests.
  *
- * A prefix ends after one of the characters / : _ - and the period. Consul writes the keys of a snapshot in sorted order, so
- * all keys of a prefix arrive together, and the prefix's total is final when the next prefix starts. The tree keeps only the
- * prefixes that hold at least a thousandth of the bytes. All others are included in the totals of their parents.
+ * A prefix ends after one of the characters / : _ - and the period. Consul writes the keys of a snapshot in sorted
+ * order, so all keys of a prefix arrive together, and the prefix's total is final when the next prefix starts. The tree
+ * keeps only the prefixes that hold at least a thousandth of the bytes. All others are included in the totals of their
+ * parents.
  */
 #ifndef CONSUL_TOP_PREFIXES_H
 #define CONSUL_TOP_PREFIXES_H
 
 #include "consul/top/tally.h"
 
-/* A prefix with more than this share of the bytes is always a row, or is the start of a row. */
+/*
+ * A prefix with more than this share of the bytes always appears in the result, as a row or as the start of a row's
+ * path.
+ */
 #define PREFIX_ALWAYS_PERCENT 5
 
 struct prefix_tree;
@@ -20,7 +24,7 @@ struct prefix_tree;
 struct prefix_tree *prefix_tree_new(const char *base) __attribute__((warn_unused_result));
 void prefix_tree_free(struct prefix_tree *tree);
 
-/* Adds a key whose record has that many bytes. The key may contain any bytes. */
+/* Adds a key. `bytes` is the size of the key's record. The key may contain any bytes. */
 void prefix_tree_add(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes);
 
 /* Call this once, after the last prefix_tree_add and before the functions below. */
@@ -29,7 +33,10 @@ void prefix_tree_finish(struct prefix_tree *tree);
 /* Adds a key of an earlier snapshot to the prefixes that the tree has kept. These keys may arrive in any order. */
 void prefix_tree_add_before(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes);
 
-/* Returns whether the keys were sorted. If they were not, a row may omit some of its keys, which a shorter row then counts. */
+/*
+ * Returns whether the keys arrived in sorted order. If they did not, some of a row's keys may be counted in the row of
+ * a shorter prefix instead.
+ */
 bool prefix_tree_is_exact(const struct prefix_tree *tree);
 
 struct prefix_row {
@@ -39,16 +46,20 @@ struct prefix_row {
 	struct measure measure;
 };
 
-/* Every key is counted in exactly one row. The rows are sorted by descending growth. Starts as zeros. */
+/*
+ * This struct lists the rows, sorted by descending growth. Every key is counted in exactly one row. Initialize the
+ * struct to zero.
+ */
 struct prefix_rows {
 	struct prefix_row *items;
 	size_t count;
 };
 
 /*
- * Fills ret_rows with the longest prefixes that have more than PREFIX_ALWAYS_PERCENT of the bytes (or of the largest growth),
- * and a row for the remaining keys. Prefixes down to 1% are included while there are at most wanted rows, unless their names
- * look generated.
+ * Fills ret_rows with the longest prefixes that have more than PREFIX_ALWAYS_PERCENT of the bytes, and a row for the
+ * remaining keys. If two snapshots are compared, the percentage refers to the largest growth of any prefix. The
+ * threshold is lowered to as little as 1% if the result still has at most `wanted` rows. The lower threshold does not
+ * apply to names that look generated, such as UUIDs.
  */
 void prefix_tree_rows(const struct prefix_tree *tree, size_t wanted, struct prefix_rows *ret_rows);
 

@@ -1,10 +1,13 @@
 /*
- * consul/top/raft_files.h - measures Raft's files on the servers' volumes, and reads the snapshots that Raft keeps there.
+ * consul/top/raft_files.h - measures Raft's files on the servers' volumes, and reads the snapshots that Raft keeps
+ * there.
  *
- * The files are read by exec, without any request to Consul. If a server does not respond, a temporary pod mounts the server's
- * PVC read-only. The image needs sh, df, du and cat.
+ * The files are read by exec, without any request to Consul. If a server's container is not running or may be about to
+ * crash, a temporary pod mounts the server's PVC read-only. The image needs sh, df, du and cat.
  *
- * RBAC: as consul/agent/pod_command.h and, for servers that do not respond, as consul/backup/temporary_pod.h.
+ * The required RBAC permissions are listed in consul/agent/pod_command.h and, for temporary pods, in
+ * consul/backup/temporary_pod.h.
+ *
  * Source: hashicorp/raft, file_snapshot.go (raft/snapshots/TERM-INDEX-MILLISECONDS/ contains meta.json and state.bin).
  */
 #ifndef CONSUL_TOP_RAFT_FILES_H
@@ -13,7 +16,7 @@
 #include "consul/backup/temporary_pod.h"
 #include "consul/snapshot/save.h"
 
-/* A snapshot that Raft has saved on a volume. */
+/* This struct describes a snapshot that Raft has saved on a volume. */
 struct raft_snapshot {
 	char *id; /* the name of its directory; NULL if there is no snapshot */
 	uint64_t index;
@@ -22,28 +25,28 @@ struct raft_snapshot {
 	int64_t saved_at; /* seconds since 1970, by the server's clock */
 };
 
-/* The files of one server. */
+/* This struct describes the Raft files of one server. */
 struct raft_files {
-	char *name;                  /* of the server */
+	char *name;                  /* the server's name */
 	const struct server *server; /* borrowed; NULL if the server has no pod */
 	struct err err;              /* why the files could not be read; the next four fields are then empty */
 	struct usage volume;
 	uint64_t log_bytes;
-	uint64_t snapshot_bytes; /* of all snapshots together */
+	uint64_t snapshot_bytes; /* the total size of all snapshots */
 	struct raft_snapshot newest;
 
-	/* internal */
+	/* The remaining fields are private. */
 	char *data_dir;
 	struct temporary_pod pod;
 };
 
-/* Starts as zeros. */
+/* This struct lists the Raft files of all servers. Initialize it to zero. */
 struct raft_volumes {
 	struct raft_files *items;
 	size_t count;
 };
 
-/* Is called before a temporary pod is created for a server. */
+/* A function of this type is called before a temporary pod is created for a server. */
 typedef void raft_volumes_notice(void *context, const char *server_name);
 
 /*
@@ -63,7 +66,10 @@ int raft_files_read_snapshot(const struct consul_cluster *cluster, const struct 
 			     const struct snapshot_target *target, struct snapshot_info *ret_info, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Fills the sizes and the newest snapshot from the output of the script. Ignores invalid lines. Pure. */
+/*
+ * Fills the sizes and the newest snapshot from `text`, which is the output of the script in raft_files.c. Ignores
+ * invalid lines. This function sends no requests.
+ */
 void raft_files_decode(const char *text, struct raft_files *files);
 
 #endif

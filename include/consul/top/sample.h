@@ -2,7 +2,9 @@
  * consul/top/sample.h - watches the servers and the client agents for a few seconds, and fills a struct writes.
  *
  * All requests go through tunnels, and none of them reads keys. The agents' configured log level does not change.
- * RBAC: as kube/stream/tunnel.h, and optionally list on pods in all namespaces. ACLs: read on agents, nodes and services.
+ *
+ * Required RBAC permissions: those in kube/stream/tunnel.h. Optional: list on pods in all namespaces. Required ACL
+ * permissions: read on agents, nodes and services.
  */
 #ifndef CONSUL_TOP_SAMPLE_H
 #define CONSUL_TOP_SAMPLE_H
@@ -20,8 +22,8 @@ struct sample_request {
 };
 
 /*
- * The state needs its inventory. Blocks for the duration and a few round trips, and fails only when interrupted. Adds a sentence
- * to gaps for each part that could not be read.
+ * Samples the writes into *ret_writes. `state` must include the inventory. Blocks for request->duration_ms and a few
+ * round trips, and fails only when interrupted. Adds a line to `gaps` for each part that could not be read.
  */
 int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, const struct sample_request *request,
 		  struct writes *ret_writes, struct strv *gaps, struct err *err) __attribute__((warn_unused_result));

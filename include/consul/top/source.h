@@ -1,8 +1,9 @@
 /*
- * consul/top/source.h - chooses the snapshot that `top` analyzes. Pure.
+ * consul/top/source.h - chooses the snapshot that `top` analyzes. This module sends no requests.
  *
- * Reading a snapshot that is already on a volume costs the server almost nothing. Taking a new one needs memory and disk space,
- * and can kill a server that is nearly full, so it is done unasked only on a follower that has plenty of both.
+ * Reading a snapshot that is already on a volume costs the server almost nothing. Taking a new snapshot needs memory
+ * and disk space, and can crash a server that is short of either. Unless the user requests a new snapshot, one is taken
+ * only on a follower that has plenty of both.
  */
 #ifndef CONSUL_TOP_SOURCE_H
 #define CONSUL_TOP_SOURCE_H
@@ -21,10 +22,16 @@ struct raft_files *source_on_volume(const struct raft_volumes *volumes);
  */
 bool source_is_outdated(const struct raft_files *files, int64_t now_s);
 
-/* Returns the running follower that uses the least memory, or the leader if no follower responds, or NULL. */
+/*
+ * Returns the files of the responding follower that uses the least memory. If no follower responds, returns the files
+ * of the leader, or else of any responding server. Returns NULL if no server responds.
+ */
 const struct raft_files *source_least_loaded(const struct raft_volumes *volumes);
 
-/* Returns why that server must not take a new snapshot unasked, as a constant text, or NULL if it is safe. files may be NULL. */
+/*
+ * Returns the reason why the server of `files` must not take a new snapshot unless the user requests it. Returns NULL
+ * if a new snapshot is safe. The reason is a constant string. `files` may be NULL.
+ */
 const char *source_risk(const struct cluster_state *state, const struct raft_files *files);
 
 #endif

@@ -1,11 +1,12 @@
 /*
- * consul/top/space.h - measures what takes the space in a snapshot, from the records that the snapshot reader delivers. Pure.
+ * consul/top/space.h - measures which data uses the space in a snapshot, from the records that the snapshot reader
+ * delivers. This module sends no requests.
  *
- * Sizes are those of the records in state.bin. Only names are kept: values, check outputs and secrets are measured and
- * forgotten. All names are untrusted text.
+ * Sizes are the sizes of the records in state.bin. Only names are kept. Values, check outputs and secrets are measured
+ * and then discarded. All names are untrusted text.
  *
- * Read a snapshot with space_visitor, and call space_end_snapshot. To compare it with an earlier snapshot, repeat both steps for
- * the earlier one. Then call space_rank.
+ * Read a snapshot with space_visitor, and call space_end_snapshot. To compare it with an earlier snapshot, repeat both
+ * steps for the earlier one. Then call space_rank.
  */
 #ifndef CONSUL_TOP_SPACE_H
 #define CONSUL_TOP_SPACE_H
@@ -13,7 +14,7 @@
 #include "consul/snapshot/save.h"
 #include "consul/top/prefixes.h"
 
-/* These kinds follow the values of enum snapshot_kind. */
+/* These additional kinds continue the numbering of enum snapshot_kind. */
 enum {
 	SPACE_TOMBSTONES = SNAPSHOT_KINDS, /* markers of deleted keys, which Consul keeps for some minutes */
 	SPACE_INTERNAL,                    /* other known records, such as coordinates, indexes and the mesh CA */
@@ -21,7 +22,7 @@ enum {
 	SPACE_KINDS,
 };
 
-/* Return the name of a kind for people ("ACL tokens") and for JSON ("aclTokens"). */
+/* These functions return the name of a kind for display ("ACL tokens") and for JSON ("aclTokens"). */
 const char *space_kind_name(int kind);
 const char *space_kind_key(int kind);
 
@@ -42,7 +43,7 @@ void space_release(struct space *space);
 
 struct snapshot_visitor space_visitor(struct space *space);
 
-/* Counts the part of the data that could not be parsed as unknown. */
+/* Finishes reading a snapshot. Any data that could not be parsed is counted as SPACE_UNKNOWN. */
 void space_end_snapshot(struct space *space, const struct snapshot_info *info);
 
 /* Sorts the tallies by descending growth. */

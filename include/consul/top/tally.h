@@ -1,8 +1,8 @@
 /*
- * consul/top/tally.h - adds up counts and bytes by name, in bounded memory. Pure.
+ * consul/top/tally.h - adds up counts and bytes by name, in bounded memory. This module sends no requests.
  *
- * A tally keeps at least the TALLY_KEPT largest names. If there are more names, the smallest ones are dropped, and a dropped
- * name that appears again starts from zero.
+ * A tally keeps at least the TALLY_KEPT names that have the most bytes. If there are more names, those with the fewest
+ * bytes are dropped. A dropped name that appears again starts from zero.
  */
 #ifndef CONSUL_TOP_TALLY_H
 #define CONSUL_TOP_TALLY_H
@@ -21,7 +21,7 @@ struct amount {
 	uint64_t bytes;
 };
 
-/* The size of something in a snapshot. Unless two snapshots are compared, before is zero. */
+/* This struct holds the size of some data in a snapshot. `before` is zero unless two snapshots are compared. */
 struct measure {
 	struct amount now;
 	struct amount before;
@@ -38,7 +38,7 @@ struct tally_entry {
 	struct measure measure;
 };
 
-/* Starts as zeros. */
+/* Initialize this struct to zero. */
 struct tally {
 	struct tally_entry *entries;
 	size_t count;
@@ -49,7 +49,10 @@ void tally_add(struct tally *tally, const char *name, struct amount amount);
 /* Merges the entries that have the same name. Call this after the last tally_add. */
 void tally_finish(struct tally *tally);
 
-/* Adds to the earlier amount of a name in a finished tally. Ignores names that the tally does not contain. */
+/*
+ * Adds `amount` to measure.before of the entry with this name. The tally must be finished. Ignores names that the tally
+ * does not contain.
+ */
 void tally_add_before(struct tally *tally, const char *name, struct amount amount);
 
 /* Finishes the tally, and sorts it by descending growth. Nothing may be added afterwards. */

@@ -8,7 +8,7 @@
 #define DISTANCE_MAX    2
 #define SUGGESTIONS_MAX 3
 
-/* Returns the edit distance between `word` and `candidate`. A prefix of the candidate has the distance 1. */
+/* Returns the edit distance between `word` and `candidate`, or 1 if `candidate` starts with `word`. */
 static size_t likeness(const char *word, const char *candidate)
 {
 	if (*word && str_starts_with(candidate, word))

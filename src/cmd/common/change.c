@@ -580,8 +580,8 @@ static int prepare(struct change_run *run, struct err *err)
 }
 
 /*
- * Returns the fields that the run took over to the StatefulSet's owner (such as Helm), even after the timeout has
- * expired. `status` is the result of the run so far. If it is a failure, this function also returns a failure.
+ * Hands the StatefulSet fields that the run took over back to their owner (such as Helm), even after the timeout has
+ * expired. `status` is the result of the run so far. If `status` is a failure, this function also returns a failure.
  */
 static int finish(struct change_run *run, const struct preview *agreed, int status, struct strv *notes, struct err *err)
 {
@@ -704,8 +704,9 @@ static int observe_and_decide(struct change_run *run, struct err *err)
 }
 
 /*
- * Saves the record of the cluster's size. Errors are ignored, because a user who can scale might not have permission to
- * write the record. `uninstall` and the next `deploy` also save it.
+ * Updates the ConfigMap that records the cluster's definition (consul/deploy/record_configmap.h) with the new size.
+ * Errors are ignored, because a user who can scale might not have permission to write the ConfigMap. `uninstall` and
+ * the next `deploy` also update it.
  */
 static void record_size(const struct consul_cluster *cluster)
 {

@@ -148,7 +148,10 @@ static void add_spreads(struct table *table, const struct drill_round *rounds, s
 	free(spread.times);
 }
 
-/* Adds the event times of a single round. A "<" marks an event that happened between two observations. */
+/*
+ * Adds the event times of a single round. A "<" marks an upper bound: the event was not observed directly, but was
+ * inferred from a later observation.
+ */
 static void add_times(struct table *table, const struct drill *drill)
 {
 	for (size_t i = 0; i < DRILL_MARKS; i++) {

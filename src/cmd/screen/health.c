@@ -180,8 +180,8 @@ static bool fits(const struct term *term, const struct buf *text, const struct b
 }
 
 /*
- * Appends all findings that are more severe than a warning in full, and as many full warnings as fit on the screen
- * below `text`.
+ * Appends the findings to `text`. Findings that are more severe than a warning are always shown in full. Warnings are
+ * shown in full only as long as the output fits on the screen.
  */
 static void add_fitting_findings(const struct assessment *assessment, const struct health_screen_options *options,
                                  const struct term *term, struct buf *text)

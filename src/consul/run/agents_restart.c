@@ -109,7 +109,8 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 	struct kube_pod_test test;
 
 	/*
-	 * The inventory would not recognize such pods as agents, so the restart could not detect that they are broken.
+	 * If the template is not recognized as an agent's, the inventory would ignore the new pods, and the restart
+	 * could not detect that they are broken.
 	 */
 	if (!collect_classify(template, &component))
 		return refuse(workload, "found no client agent in the current pod template", err);
@@ -428,8 +429,8 @@ static int take_turn(void *context, bool *ret_over, struct err *err)
 	rollout->current = NULL;
 	*ret_over = !next;
 	/*
-	 * Wait until the cutoff time has passed. A resumed run would restart a pod that was created before that time
-	 * again.
+	 * Stop no agent until the cutoff time (created_before) has passed. Otherwise, the new pod would also be older
+	 * than the cutoff, and a resumed run would restart it again.
 	 */
 	if (!next || restart->state.taken_at < restart->plan.created_before)
 		return 0;

@@ -76,8 +76,8 @@ static void give_replicas(cJSON *entries, const struct owner *owner)
 }
 
 /*
- * Returns the updateStrategy field to its earlier managers. `managers` comes from the annotation, and is NULL if the
- * owner has set a different strategy since then.
+ * Hands the updateStrategy field back to its earlier managers. `managers` comes from the annotation, and is NULL if the
+ * owner has set a different strategy since the annotation was written.
  */
 static void give_strategy(cJSON *entries, const cJSON *managers)
 {

@@ -18,8 +18,8 @@
 /* Data directories are measured only this often, because each measurement requires an exec in every server. */
 #define MEASURE_EVERY_MS ((int64_t)10 * 1000)
 /*
- * No change is based on an observation that is older than this. A server that has left, and whose container restarts,
- * can be a voter again 12 seconds after its removal from Raft.
+ * No change is based on an observation that is older than this. The limit is below 12 seconds because a server that has
+ * left Raft can be a voter again after 12 seconds if its container restarts.
  */
 #define STALE_MS ((int64_t)10 * 1000)
 /* The run gives up if a pod appears broken for this long, for example because its image cannot be pulled. */
@@ -50,7 +50,7 @@ struct run {
 	int64_t observed_ms;       /* When the last observation started. */
 	char *uid;                 /* The StatefulSet's UID in the first observation. */
 	int64_t expected_replicas; /* The last known replica count, or -1 if unknown. */
-	int64_t ordered_replicas;  /* A count that this run requested without confirmation, or -1. */
+	int64_t ordered_replicas;  /* The count in a request whose response may be lost, or -1. */
 
 	/* These fields describe the step in progress, which is result->pending. */
 	int64_t begun_ms;
@@ -65,7 +65,7 @@ struct run {
 	int64_t since_ms;
 	int64_t broken_since_ms;
 	int64_t refused_since_ms;
-	int64_t unread_since_ms; /* Since when only autopilot's settings have been missing. */
+	int64_t unread_since_ms; /* When reading autopilot's settings became the only task left. */
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
@@ -413,8 +413,8 @@ static void finish_if_shown(struct run *run)
 {
 	const struct step *pending = run->result->pending;
 	/*
-	 * The other kinds of steps end only when their server or PVC has appeared or disappeared, which is what the
-	 * plan is waiting for.
+	 * Only the following kinds of steps can end during a wait. For the other kinds, the wait is part of the step,
+	 * because the plan is waiting for the step's server or PVC to appear or disappear.
 	 */
 	bool alone = pending && (pending->kind == STEP_FORCE_LEAVE || pending->kind == STEP_PRUNE ||
 	                         pending->kind == STEP_REMOVE_PEER || pending->kind == STEP_MIN_QUORUM ||

@@ -229,8 +229,8 @@ int registration_files_save(struct consul_cluster *cluster, const struct cluster
 	if (server->registrations.copy_waits)
 		return 0;
 	/*
-	 * The container of a server that has left exits, and the files may be lost with it. In that case, keep the
-	 * earlier copy.
+	 * After a server has left the cluster, its container exits, and the files may be lost with the container. If
+	 * the files cannot be read, keep the earlier copy.
 	 */
 	if (read_files(cluster, server, &files, &failure) < 0)
 		return has_copy && failure.kind != ERR_INTERRUPTED ? 0 : err_move(err, &failure);

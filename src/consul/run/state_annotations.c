@@ -35,7 +35,10 @@ static cJSON *state_part(const cJSON *json)
 	return part->child ? TAKE(part) : NULL;
 }
 
-/* A server-side apply of an unchanged value adds an owner. A merge patch of an unchanged value would not. */
+/*
+ * This function uses server-side apply, because applying an unchanged value adds an owner to the field. A merge patch
+ * with an unchanged value would not.
+ */
 int state_annotations_adopt(struct kube_client *client, const char *path, int64_t deadline_ms, struct err *err)
 {
 	const struct kube_patch patch = {

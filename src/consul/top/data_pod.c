@@ -8,7 +8,7 @@
 #define VOLUME_NAME "server-data"
 #define START_MS    ((int64_t)90 * 1000)
 
-/* Where a server's data is. All pointers are borrowed from the state. */
+/* This struct describes where a server's data is stored. All pointers are borrowed from the state. */
 struct data_place {
 	const struct kube_container *container;
 	const struct kube_mount *mount;
@@ -39,8 +39,9 @@ static int find_place(const struct cluster_state *state, const char *server_name
 }
 
 /*
- * A ReadWriteOnce volume can be mounted a second time only on the same node. The read-only flag of the claim also
- * prevents the kubelet from changing the ownership of the files.
+ * Adds the server's PVC to the pod spec, and assigns the pod to the server's node, because a ReadWriteOnce volume can
+ * be mounted a second time only on the same node. The PVC's readOnly flag also prevents the kubelet from changing the
+ * ownership of the files.
  */
 static void add_data_volume(cJSON *spec, const struct data_place *place)
 {

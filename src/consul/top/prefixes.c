@@ -16,9 +16,11 @@ enum { KEPT_PARTS = 1000 };
 /* The tree is not pruned while it has fewer nodes than this. */
 enum { PRUNE_FROM = 4096 };
 
-/* One segment of a path. Its measure includes all keys below it, also those of children that were dropped. */
+/*
+ * A node is one segment of a path. Its measure includes all keys below it, even the keys of children that were dropped.
+ */
 struct node {
-	char *name; /* not terminated */
+	char *name; /* Not NUL-terminated. */
 	size_t length;
 	bool is_last; /* the segment does not end with a separator, so it has no children */
 	bool is_key;  /* the segment is the end of a whole key */
@@ -27,9 +29,9 @@ struct node {
 	size_t child_count;
 };
 
-/* A prefix of the most recent key, which can still receive keys. Its node has no name yet. */
+/* An open prefix is a prefix of the most recent key, so it can still receive keys. Its node has no name yet. */
 struct open_prefix {
-	size_t end; /* in path */
+	size_t end; /* The offset in the tree's `path` at which the prefix ends. */
 	struct node node;
 };
 
@@ -44,7 +46,7 @@ struct prefix_tree {
 	bool is_unsorted;
 };
 
-/* The part of a key that the tree distinguishes. */
+/* This struct holds the part of a key that the tree uses: the text after the base, up to PATH_BYTES_MAX bytes. */
 struct key {
 	const char *text;
 	size_t length;
@@ -81,7 +83,7 @@ void prefix_tree_free(struct prefix_tree *tree)
 
 /* -------------------------------------------------------------------------------------------- segments */
 
-/* Returns false if the key does not start with the base. */
+/* Sets *ret_key to the text after the tree's base. Returns false if the key does not start with the base. */
 static bool strip_base(const struct prefix_tree *tree, const char *text, size_t length, struct key *ret_key)
 {
 	if (length < tree->base_length || memcmp(text, tree->base, tree->base_length) != 0)
@@ -293,7 +295,7 @@ static int64_t largest_growth(const struct node *node)
 
 struct selection {
 	int64_t row_above;       /* a prefix becomes a row if its remaining keys have grown by more than this */
-	int64_t generated_above; /* the same limit for entering a segment that looks generated */
+	int64_t generated_above; /* a segment that looks generated is skipped unless it grew by more than this */
 	struct buf path;
 	struct prefix_rows *rows;
 };

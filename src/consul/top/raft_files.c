@@ -45,7 +45,10 @@ static int decode_crc(const char *text, uint64_t *ret_crc)
 	return 0;
 }
 
-/* text is the name of the snapshot's directory, a space, and the content of meta.json. */
+/*
+ * Stores a snapshot in *newest, unless it is invalid or older than *newest. `text` is the name of the snapshot's
+ * directory, a space, and the content of meta.json.
+ */
 static void take_snapshot(const char *text, struct raft_snapshot *newest)
 {
 	const size_t id_length = strspn(text, "0123456789-");
@@ -91,7 +94,10 @@ static const struct server *reader_of(const struct raft_files *files)
 	return files->server && diagnostics_can_read(files->server) ? files->server : NULL;
 }
 
-/* A container that runs but does not respond may be about to crash, which would end the exec. */
+/*
+ * Returns whether the files can be read in the server's own container. A container that has restarted and does not
+ * respond may be about to crash again, which would end the exec.
+ */
 static bool is_stable(const struct server *server)
 {
 	return server && diagnostics_can_read(server) &&
@@ -120,7 +126,10 @@ static void list_servers(const struct cluster_state *state, struct raft_volumes 
 			add_server(state, scaled_down.items[i], NULL, volumes);
 }
 
-/* Sets files->err if the files cannot be reached. Fails only when interrupted. */
+/*
+ * Starts a temporary pod for reading the files. If that fails and the server's own container cannot be used either,
+ * sets files->err. Returns -1 only if interrupted.
+ */
 static int open_reader(struct consul_cluster *cluster, const struct cluster_state *state, struct raft_files *files,
                        struct err *err)
 {
@@ -201,7 +210,7 @@ struct transfer {
 	const struct snapshot_target *target;
 	struct snapshot_check *check;
 	uint64_t crc_table[256];
-	uint64_t crc; /* inverted, as during the calculation */
+	uint64_t crc; /* The CRC so far, before the final inversion. */
 	uint64_t bytes;
 };
 
@@ -218,7 +227,7 @@ static void start_crc(struct transfer *transfer)
 	transfer->crc = UINT64_MAX;
 }
 
-/* This function is a kube_sink. */
+/* Adds a piece of the snapshot file to the checksum, and passes it to the parser. This function is a kube_sink. */
 static int take_piece(void *context, const void *data, size_t length, struct err *err)
 {
 	struct transfer *transfer = context;

@@ -13,7 +13,7 @@
 #define ROUND_MS     ((int64_t)10 * 1000)
 #define LOG_LINE_MAX ((size_t)64 * 1024)
 
-/* The minimum time that the log streams get to open before their lines are counted. */
+/* The log streams get at least this long to open before their lines are counted. */
 #define LEAD_MS ((int64_t)300)
 
 #define MONITOR_PATH "/v1/agent/monitor?loglevel=debug&logjson=true"
@@ -21,14 +21,14 @@
 
 struct sampler;
 
-/* A server or a client agent whose log is read. */
+/* This struct describes a server or a client agent whose log is read. */
 struct watched {
 	struct sampler *sampler;
 	struct writes_agent agent;
 	struct server target; /* a shallow copy, or a minimal description of a client agent's pod; never released */
-	struct agent_endpoint endpoint; /* port 0 uses the server's settings */
+	struct agent_endpoint endpoint; /* if the port is 0, the server's own settings are used */
 	const char *token;              /* as in struct agent_call */
-	cJSON *checks;                  /* at the start of the sample */
+	cJSON *checks;                  /* the agent's checks at the start of the sample */
 	struct buf line;                /* the incomplete line of the log */
 	struct err err;                 /* why the agent is not sampled */
 };
@@ -131,7 +131,7 @@ static int choose_watched(struct sampler *sampler, struct cluster_state *state, 
 
 typedef void round_result(struct watched *watched, struct agent_call *call);
 
-/* Sends like->path to every agent that has not failed, and passes each finished call to take. */
+/* Sends a request for like->path to every agent that has not failed, and passes each finished call to `take`. */
 static int run_round(struct sampler *sampler, const struct agent_call *like, int64_t deadline_ms, round_result *take,
                      struct err *err)
 {
@@ -232,7 +232,10 @@ static void report_unwatched(const struct sampler *sampler)
 
 /* ------------------------------------------------------------------------------------------ one server */
 
-/* Sets *ret_json, or leaves it NULL and adds a gap. Fails only when interrupted. */
+/*
+ * Queries `path` on the sampled server into *ret_json. If the query fails, leaves *ret_json NULL and adds a line about
+ * `subject` to sampler->gaps. Returns -1 only if interrupted.
+ */
 static int query_server(const struct sampler *sampler, const char *path, const char *subject, cJSON **ret_json,
                         struct err *err)
 {
@@ -247,7 +250,7 @@ static int query_server(const struct sampler *sampler, const char *path, const c
 	return 0;
 }
 
-/* Leaves *ret_index at 0 if the index cannot be read. */
+/* Reads the server's applied Raft index. Leaves *ret_index at 0 if the index cannot be read. */
 static int read_index(const struct sampler *sampler, uint64_t *ret_index, struct err *err)
 {
 	_cleanup_json_ cJSON *self = NULL;
@@ -311,7 +314,10 @@ static int read_catalog_checks(struct sampler *sampler, struct err *err)
 
 /* ------------------------------------------------------------------------------------------ the sample */
 
-/* The streams need about as long to open as the previous round took. */
+/*
+ * Reads the agents' logs for the duration of the sample. Counting starts after `round_ms`, the duration of the previous
+ * round of requests, because the streams need about that long to open.
+ */
 static int watch_logs(struct sampler *sampler, int64_t round_ms, struct err *err)
 {
 	sampler->count_from_ms = clock_monotonic_ms() + (round_ms > LEAD_MS ? round_ms : LEAD_MS);

@@ -6,8 +6,8 @@
 #include "consul/top/writes.h"
 
 /*
- * Sets the workloads of the first senders of ranked writes. If pods cannot be listed in all namespaces, searches only the
- * servers' namespace, and reports that in gaps. Fails only when interrupted.
+ * Sets the workload of each of the busiest senders. Call writes_rank first. If pods cannot be listed in all namespaces,
+ * searches only the servers' namespace, and reports that in `gaps`. Fails only when interrupted.
  */
 int senders_identify(const struct consul_cluster *cluster, struct writes *writes, struct strv *gaps, struct err *err)
 	__attribute__((warn_unused_result));

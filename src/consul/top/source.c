@@ -75,7 +75,10 @@ static bool tolerates_a_failure(const struct cluster_state *state)
 	return working > voters / 2 + 1;
 }
 
-/* A snapshot is smaller than the data in memory. It is written twice: by Raft, and as a temporary archive. */
+/*
+ * The free disk space must be twice the memory usage, because a snapshot is written twice: by Raft, and as a temporary
+ * archive. The memory usage is an upper bound for the snapshot's size.
+ */
 const char *source_risk(const struct cluster_state *state, const struct raft_files *files)
 {
 	const struct usage *memory = files ? &files->server->diagnostics.memory : NULL;

@@ -7,7 +7,7 @@
 /* These are values of Consul's structs.MessageType. The last one is the newest type in Consul 1.14. */
 enum { TYPE_TOMBSTONE = 5, TYPE_LAST_KNOWN = 40 };
 
-/* Vault is reported as a cause from this share of the data and this number of leases and tokens. */
+/* Vault is reported as a cause if its leases and tokens reach both this percentage of the data and this count. */
 enum { VAULT_PERCENT = 10, VAULT_COUNT = 1000 };
 
 static const struct {
@@ -45,7 +45,7 @@ void space_release(struct space *space)
 	*space = (struct space){ 0 };
 }
 
-/* Returns the side of a measure that belongs to the snapshot that is being read. */
+/* Returns measure->now while the first snapshot is read, and measure->before while the earlier snapshot is read. */
 static struct amount *side_of(const struct space *space, struct measure *measure)
 {
 	return space->has_first ? &measure->before : &measure->now;

@@ -15,8 +15,8 @@ enum { KEYS_MAX = 200000, KEY_BYTES_MAX = 256, SENDERS_MAX = 2000, CHECKS_MAX = 
 #define TXN_PATH "/v1/txn"
 
 /*
- * Requests that change data at these paths become Raft entries. Renewals of sessions and updates of TTL checks are
- * omitted, because they usually do not.
+ * Write requests to these paths become Raft entries. Session renewals and updates of TTL checks are omitted, because
+ * they usually create no Raft entry.
  */
 static const char *const write_paths[] = {
 	KV_PATH,
@@ -189,7 +189,7 @@ static int compare_senders(const void *a, const void *b)
 	return strcmp(first->agent, second->agent);
 }
 
-/* Removes the names that are already listed from checks, and adds the remaining names to listed. */
+/* Removes from `checks` the names that are already in `listed`, and adds the remaining names to `listed`. */
 static void keep_unlisted(struct strv *checks, struct strv *listed)
 {
 	struct strv kept = STRV_INIT;
