@@ -109,6 +109,8 @@ static int check_pods(const struct strv *pods, const struct cluster_state *state
 	for (size_t i = 0; i < pods->count; i++)
 		if (!strv_contains(&names, pods->items[i])) {
 			err_set(err, ERR_NOT_FOUND, "no server is named %s", pods->items[i]);
+			if (names.count == 1)
+				return err_hint(err, "the only server is %s", list);
 			return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
 		}
 	return 0;

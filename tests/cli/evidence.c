@@ -109,7 +109,7 @@ Test(evidence, the_cause_is_on_the_first_screen_and_its_consequences_under_it)
 	cli_assert_says(&result, "CON314 consul-4 is cut off");
 	cr_expect_lt(line_of("CON314"), line_of("    so     CON301"));
 	cr_expect_leq(line_of("    guess  "), 24);
-	cli_assert_says(&result, "2 standing warnings: CON504, CON507");
+	cli_assert_says(&result, "2 pre-existing warnings: CON504, CON507");
 	cr_expect_not(cli_says(&result, "--watch"), "%s", result.output);
 }
 

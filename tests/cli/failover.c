@@ -233,7 +233,7 @@ static const struct quiet_case quiet[] = {
 	  .says = { "consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure\nconsul-0, the leader, will "
 	            "crash",
 	            "Meanwhile 2 of 3 voters are left, quorum 2; writes will fail until they elect a new leader.",
-	            "3 rounds, each when the cluster is healthy again: the leader at that time crashes.\n",
+	            "Each of the 3 rounds waits until the cluster is healthy, then crashes the current leader.\n",
 	            "\ndry run: no server was crashed\n" } },
 	{ .name = "only looking at a follower",
 	  .words = { "failover", "--dry-run", "--pod=consul-2" },
@@ -399,7 +399,7 @@ Test(failover, rounds_end_in_a_distribution)
 	ASSERT_IN_ORDER(play.result.error_output, "round 1: consul-2 (a follower) has crashed", "verdict HEALTHY",
 	                "round 2: consul-2", "verdict HEALTHY", "round 3: consul-2", "verdict HEALTHY");
 	ASSERT_IN_ORDER(
-	    play.result.output, "consul-2 crashes in each.\n",
+	    play.result.output, "then crashes consul-2.\n",
 	    "EVENT                      ROUNDS   MIN     MEDIAN   MAX\ndown                       3        ",
 	    "\nrunning again              3 ", "\nHEALTHY");
 	cr_assert_not(strstr(play.result.output, "leader lost"), "%s", play.result.output);

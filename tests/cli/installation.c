@@ -324,7 +324,7 @@ Test(installation, shrinks_advice_to_one_line_during_a_fault)
 	expect_no_fault(NULL);
 	cli_assert_says(&result, "warning CON5");
 	script.workloads = WORKLOADS({ AGENTS, .unready = 3 });
-	expect_fault("standing warning");
+	expect_fault("pre-existing warning");
 	cr_assert_null(strstr(result.output, "warning CON5"), "%s", result.output);
 }
 

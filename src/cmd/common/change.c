@@ -434,9 +434,9 @@ static int check_services(const struct change_run *run, struct cluster_state *st
 	list = list_names(&missing);
 	if (missing.count > 0)
 		cmd_notify(run->context,
-		           "Warning: these services are currently missing from the catalog: %s. The agent keeps trying "
-		           "to register them, but needs the ACL token that originally registered each service.",
-		           list);
+		           "Warning: %s currently missing from the catalog: %s. The agent keeps trying to register "
+		           "each missing service, but needs the ACL token that originally registered it.",
+		           missing.count == 1 ? "this service is" : "these services are", list);
 	return 0;
 }
 

@@ -42,6 +42,8 @@ int choose_fail_unknown(const struct cluster_state *state, const char *pod, stru
 		strv_add(&names, state->servers[i].name);
 	list = list_names(&names);
 	err_set(err, ERR_NOT_FOUND, "no server is named \"%s\" in namespace %s", pod, state->namespace_name);
+	if (names.count == 1)
+		return err_hint(err, "the only server is %s", list);
 	return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
 }
 

@@ -48,8 +48,8 @@ void failover_screen_plan(const struct cluster_state *state, const char *pod, bo
 		buf_addf(&text, "; %s remains the leader.",
 		         assessment.leader_name ? assessment.leader_name : "the leader");
 	if (rounds > 1)
-		buf_addf(&text, " %" PRId64 " rounds, each when the cluster is healthy again: %s crashes%s.", rounds,
-		         named ? pod : "the leader at that time", named ? " in each" : "");
+		buf_addf(&text, " Each of the %" PRId64 " rounds waits until the cluster is healthy, then crashes %s.",
+		         rounds, named ? pod : "the current leader");
 	change_screen_line(out, term, buf_text(&text), "    ");
 }
 

@@ -293,7 +293,7 @@ void health_screen_some_findings(const struct assessment *assessment, size_t war
 		add_wrapped(&screen, more, "    ");
 	}
 	add_counted(&screen, FORM_TITLE, first ? "more warning" : "warning");
-	add_counted(&screen, FORM_CODE, "standing warning");
+	add_counted(&screen, FORM_CODE, "pre-existing warning");
 	add_counted(&screen, FORM_NOTE, "note");
 }
 

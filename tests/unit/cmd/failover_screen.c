@@ -51,7 +51,7 @@ Test(failover_screen, the_plan_says_who_and_what_is_left)
 	    buf_text(&out),
 	    "ns/consul  5/5 voters · leader consul-0 · tolerates 2 failures\nconsul-3, a follower, will crash: its "
 	    "process is killed, and Kubernetes restarts it. Meanwhile 4 of 5 voters are left, quorum 3; consul-0 "
-	    "remains the leader. 2 rounds, each when the cluster is healthy again: consul-3 crashes in each.\n");
+	    "remains the leader. Each of the 2 rounds waits until the cluster is healthy, then crashes consul-3.\n");
 	cluster_state_release(&snapshot);
 }
 
