@@ -23,7 +23,7 @@ check '-o yaml leaves nothing behind' nothing_there
 
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m
 expect 'deploy makes three voters' 0 'statefulset.apps/consul created' 'HEALTHY' '3/3 voters'
-check 'it warns of missing ACLs once' test "$(grep -c 'ACLs are off' <<<"$out"$'\n'"$err")" = 1
+check 'it warns of missing ACLs once' test "$(grep -c 'ACLs are disabled' <<<"$out"$'\n'"$err")" = 1
 
 before=$(pod_uids)
 secrets=$(secret_data)

@@ -52,7 +52,7 @@ misses_only_announced() {
 	local text pattern
 	text=$(sed -z 's/\n  */ /g' <<<"$out"$'\n'"$err") # unwraps the findings of health
 	for pattern in "${announced[@]}"; do text=$(sed -E "s#$pattern##g" <<<"$text"); done
-	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|permission denied|may not|could not test|not tried).{0,120}' <<<"$text" &&
+	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|not have permission|permission denied|may not|not allowed to|could not (test|validate)|was not tested).{0,120}' <<<"$text" &&
 		refused_only_withheld
 }
 

@@ -143,7 +143,7 @@ known_everywhere() { # to a server that has not heard of it yet it is another cl
 }
 check 'a token that may nearly nothing' until_true 60 known_everywhere
 plugin_until 3 health -n "$namespace" --token-file "$scratch/weak"
-expect 'health with a token that lacks a right names the rule' 3 'leader consul-' 'CON204' 'lacks .*"read"' 'operator'
+expect 'health with a token that lacks a right names the rule' 3 'leader consul-' 'CON204' 'is missing .*"read"' 'operator'
 
 the_rest_is_long 'scale'
 measure_start
