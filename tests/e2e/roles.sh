@@ -218,7 +218,7 @@ test_read_only() {
 		read -ra words <<<"$command"
 		run "${words[@]}"
 		[ "$code" != 4 ] || code=1 # a preflight check or a safety rule found the missing permission first
-		expect "$role: ${command// $scratch\/*/} is refused" 1 '[Ff]orbidden|[Pp]ermission|may not'
+		expect "$role: ${command// $scratch\/*/} is refused" 1 '[Ff]orbidden|[Pp]ermission|not allowed to'
 	done
 	run exec --local -- sh -c 'curl -s -X PUT -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" -d changed "$CONSUL_HTTP_ADDR/v1/kv/greeting"'
 	expect "$role: Consul refuses a write through the tunnel" 0 'Permission denied'
