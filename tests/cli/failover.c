@@ -546,7 +546,7 @@ Test(failover, an_interrupt_says_what_was_crashed_and_gives_the_lease_back)
 	run_signal(running, SIGINT);
 	run_finish(running, &play.result);
 	cr_assert_eq(play.result.exit_code, 130, "%s", play.result.output);
-	ASSERT_IN_ORDER(play.result.output, "consul-0 (the leader) has crashed", "still missing: ", "consul-0 crashed ",
+	ASSERT_IN_ORDER(play.result.output, "consul-0 (the leader) has crashed", "waiting for: ", "consul-0 crashed ",
 	                " s before the last observation; not seen yet: ", "interrupted",
 	                "kubectl consul health --wait -n consul");
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");

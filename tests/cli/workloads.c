@@ -175,7 +175,7 @@ Test(workloads, zones_are_found_without_a_name)
 
 	cli_run_with(&zones, RUN_ARGV("health"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
-	cli_assert_says(&result, "Using StatefulSet \"registry-a\" and the others");
+	cli_assert_says(&result, "Using StatefulSet \"registry-a\" and the other workloads");
 	run_result_release(&result);
 	cli_run_with(&zones, RUN_ARGV("scale", "3"), &result);
 	cli_assert_error(&result, 1, "error: several StatefulSets in namespace \"consul\" run Consul servers");

@@ -83,7 +83,7 @@ Test(world_expect, a_config_map_with_another_owner_is_refused)
 	expect_config_fails(&answer, ERR_REFUSED,
 	                    "cannot change bootstrap_expect in configmap/consul-server: Apply failed with 1 conflict: "
 	                    "conflict with \"kubectl-edit\" using v1",
-	                    "another user or program owns this field: set bootstrap_expect to 3 at its source, or "
+	                    "another user or program owns this field; set bootstrap_expect to 3 at its source, or "
 	                    "else: kubectl edit configmap consul-server -n ns");
 }
 
