@@ -23,8 +23,6 @@
 #define PREFIX_AT     345
 #define PREFIX_BYTES  155
 
-#define SHOWN_MAX 100 /* The maximum length of a name in an error message. */
-
 /* ----------------------------------------------------------------------------------------- numbers */
 
 /* Parses an octal number, which may have leading spaces, and trailing spaces or NUL bytes. */

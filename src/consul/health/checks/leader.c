@@ -258,8 +258,9 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
 	find_loss(diagnosis, &loss);
 	list = list_names(&loss.dead);
 	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
-	                        "%" PRId64 " voter%s alive, %" PRId64 " are needed; dead or not responding: %s",
-	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum, list);
+	                        "%" PRId64 " voter%s alive, %" PRId64 " %s needed; dead or not responding: %s",
+	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum,
+	                        quorum->quorum == 1 ? "is" : "are", list);
 	explain_loss(diagnosis, &loss, finding);
 }
 

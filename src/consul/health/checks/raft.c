@@ -331,8 +331,9 @@ static void check_redundancy(struct diagnosis *diagnosis)
 		return;
 	finding =
 	    diagnosis_add(diagnosis, FINDING_REDUNDANCY_LOST, NULL,
-	                  "%" PRId64 " voters are alive and %" PRId64 " are needed: the next failure stops the cluster",
-	                  quorum->live_voters, quorum->quorum);
+	                  "%" PRId64 " voter%s alive and %" PRId64 " %s needed: the next failure stops the cluster",
+	                  quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum,
+	                  quorum->quorum == 1 ? "is" : "are");
 	for (size_t i = 0; view && i < view->peer_count; i++)
 		if (view->peers[i].voter && !diagnosis->peer_taken[i])
 			strv_add(&names, view->peers[i].name ? view->peers[i].name : view->peers[i].address);
