@@ -86,6 +86,8 @@ static int read_files(const struct cmd_context *context, struct top_report *repo
 	const struct strv *files = &context->words->operands;
 
 	report->source = TOP_FILE;
+	if (files->count == 2)
+		prefix_tree_keep_small(report->space.keys);
 	if (read_file(context, files->items[files->count - 1], &report->space, &report->source_name, &report->info,
 	              err) < 0)
 		return -1;
@@ -95,6 +97,8 @@ static int read_files(const struct cmd_context *context, struct top_report *repo
 	if (report->info.saved_at > 0 && report->old_info.saved_at > report->info.saved_at)
 		cmd_notify(context, "Warning: %s was saved after %s. To see the growth, specify the older file first.",
 		           report->old_name, report->source_name);
+	if (!report->info.counted || (report->old_name && !report->old_info.counted))
+		strv_add(&report->gaps, TOP_GAP_UNPARSED);
 	if (report->info.is_bare || report->old_info.is_bare)
 		strv_add(&report->gaps, "the integrity of state.bin: the file has no checksum without its archive");
 	return 0;

@@ -110,13 +110,19 @@ check 'a server with the oldest Consul starts' "$KUBECTL_CONSUL" deploy -n "$nam
 check 'it gets data' load consul-0 2000
 plugin top -n "$namespace" --sample 1s
 expect 'a single server takes no snapshot unasked' 0 'Data: unknown' 'no follower is available' '^Writes: [0-9]'
+check 'its log is streamed' test "$(grep -c 'writes through' <<<"$out")" = 0
+stop_server() { kube scale statefulset consul --replicas 0 && kube wait --for delete pod/consul-0 --timeout 5m; }
+check 'the server stops' stop_server
+plugin top -n "$namespace"
+expect 'data that is only in the Raft log is reported as such' 0 'Data: unknown' 'only in the Raft log \([0-9.]+Mi\)'
+kube scale statefulset consul --replicas 1 >/dev/null
+plugin_until 0 health -n "$namespace"
 plugin top -n "$namespace" --sample 0 --fresh
-expect 'it does with --fresh' 0 "^  $leases +2,000 "
+expect '--fresh takes a snapshot on a single server' 0 "^  $leases +2,000 "
 plugin snapshot save -n "$namespace" "$scratch/oldest.snap"
 check 'its counts and bytes agree with consul snapshot inspect' agrees_with_consul "$main" "$scratch/oldest.snap"
 sed 's/^/#   /' "$scratch/check"
-kube scale statefulset consul --replicas 0 >/dev/null
-kube wait --for delete pod/consul-0 --timeout 5m >/dev/null
+check 'the server stops again' stop_server
 plugin top -n "$namespace"
 expect 'a StatefulSet that is scaled to zero is analyzed' 0 "^  $leases +2,000 " '^consul-0 .* down '
 kubectl delete namespace "$namespace" --wait=false >/dev/null

@@ -24,6 +24,12 @@ struct prefix_tree;
 struct prefix_tree *prefix_tree_new(const char *base) __attribute__((warn_unused_result));
 void prefix_tree_free(struct prefix_tree *tree);
 
+/*
+ * Makes the tree keep prefixes down to 0.001% of the bytes, as far as its memory limit allows, because even a small prefix can
+ * account for all of the growth. Call this before the first key if snapshots will be compared.
+ */
+void prefix_tree_keep_small(struct prefix_tree *tree);
+
 /* Adds a key. `bytes` is the size of the key's record. The key may contain any bytes. */
 void prefix_tree_add(struct prefix_tree *tree, const void *key, size_t length, uint64_t bytes);
 

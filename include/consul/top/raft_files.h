@@ -29,8 +29,9 @@ struct raft_snapshot {
 struct raft_files {
 	char *name;                  /* the server's name */
 	const struct server *server; /* borrowed; NULL if the server has no pod */
-	struct err err;              /* why the files could not be read; the next four fields are then empty */
+	struct err err;              /* why the files could not be read; the next five fields are then empty */
 	struct usage volume;
+	uint64_t tmp_free;       /* the free bytes in the server's temporary directory; 0 if unknown */
 	uint64_t log_bytes;
 	uint64_t snapshot_bytes; /* the total size of all snapshots */
 	struct raft_snapshot newest;
@@ -51,11 +52,13 @@ typedef void raft_volumes_notice(void *context, const char *server_name);
 
 /*
  * Measures the files of all servers, including those of a StatefulSet that is scaled to zero. Blocks, and fails only when
- * interrupted. The result borrows from state. Its temporary pods run until raft_volumes_release.
+ * interrupted. The result borrows from state. Its temporary pods run until one of the next two functions is called.
  */
 int raft_volumes_read(struct consul_cluster *cluster, const struct cluster_state *state, raft_volumes_notice *notice,
 		      void *context, struct raft_volumes *ret_volumes, struct err *err) __attribute__((warn_unused_result));
 
+/* Deletes the temporary pods. Call this early, because such a pod can keep a server from attaching its volume. */
+void raft_volumes_close_pods(struct raft_volumes *volumes);
 void raft_volumes_release(struct raft_volumes *volumes);
 
 /*

@@ -25,6 +25,7 @@ struct write_sender {
 	char *workload; /* "deployment/shop" or "pod/shop"; NULL if the address is not known to belong to one pod */
 	char *namespace_name; /* the workload's namespace */
 	uint64_t requests;
+	size_t merged; /* how many other senders of the same workload are included in `requests` */
 };
 
 /*
@@ -36,7 +37,8 @@ struct writes {
 	bool has_total;
 	double entries_per_s;  /* new Raft log entries */
 	struct tally kinds;    /* writes by kind, during the last metrics interval */
-	struct strv keys;      /* one item for each request that wrote or deleted a key */
+	uint64_t key_requests; /* requests that wrote or deleted a key */
+	struct strv keys;      /* the keys of those requests, or of the first ones if there are very many */
 	uint64_t transactions; /* requests to /v1/txn, whose keys are not logged */
 	struct tally checks;   /* by "NODE/CHECK": how often an agent wrote the check to the catalog */
 	struct strv modified_checks; /* other checks that were written at least once */
@@ -68,6 +70,9 @@ void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64
  * Leaves each check in only one list. Call this function once, at the end.
  */
 void writes_rank(struct writes *writes);
+
+/* Combines the senders that belong to the same workload, and sorts the senders again. */
+void writes_merge_senders(struct writes *writes);
 
 /* Summarizes the written keys that start with prefix, as prefix_tree_rows does. Call this after writes_rank. */
 void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t wanted, struct prefix_rows *ret_rows);

@@ -121,6 +121,9 @@ static struct snapshot_target start_reading(struct collection *run)
 static void finish_reading(struct top_report *report, enum top_source source, const char *server_name)
 {
 	space_end_snapshot(&report->space, &report->info);
+	if (!report->info.counted)
+		strv_add(&report->gaps, TOP_GAP_UNPARSED);
+	report->is_outdated &= source != TOP_NEW_SNAPSHOT;
 	report->source = source;
 	report->source_name = xstrdup(server_name);
 }
@@ -171,7 +174,7 @@ static int read_data(struct collection *run, bool wants_fresh, struct err *err)
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (wants_fresh && !taker) {
-		err_set(err, ERR_UNAVAILABLE, "cannot take a new snapshot: no server responded");
+		err_set(err, ERR_UNAVAILABLE, "cannot take a new snapshot: no server reported its state");
 		return err_hint(err, "omit --fresh to analyze a snapshot on the servers' volumes");
 	}
 	if (wants_fresh)
@@ -180,6 +183,7 @@ static int read_data(struct collection *run, bool wants_fresh, struct err *err)
 		           : 0;
 	if (!source_is_outdated(stored, report->now_s))
 		return read_from_volume(run, err);
+	report->is_outdated = true;
 	report->risk = source_risk(&report->state, taker);
 	if (report->risk)
 		return read_from_volume(run, err);
@@ -207,7 +211,9 @@ static bool may_list_checks(const struct top_report *report, const struct server
 {
 	const struct usage *memory = &server->diagnostics.memory;
 
-	return report->source != TOP_NO_DATA && report->space.kinds[SNAPSHOT_CHECKS].now.bytes < LISTED_CHECKS_MAX &&
+	if (report->source == TOP_NO_DATA || report->is_outdated || memory->used == 0)
+		return false;
+	return report->space.kinds[SNAPSHOT_CHECKS].now.bytes < LISTED_CHECKS_MAX &&
 	       (memory->size == 0 || usage_percent(memory) < USAGE_WARN_PERCENT);
 }
 
@@ -256,6 +262,7 @@ int top_collect(const struct cmd_context *context, const struct top_request *req
 	status = measure_servers(&run, err);
 	if (status == 0)
 		status = read_data(&run, request->wants_fresh, err);
+	raft_volumes_close_pods(&report->volumes);
 	if (status == 0 && request->sample_ms > 0)
 		status = read_writes(&run, request->sample_ms, err);
 	loop_timer_free(run.redraw);

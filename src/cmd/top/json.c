@@ -102,10 +102,13 @@ static cJSON *prefix_json(const struct prefix_row *row)
 
 static cJSON *sender_json(const struct writes *writes, const struct write_sender *sender)
 {
-	return json_object("address", json_string(sender->address),
+	const bool is_single = sender->merged == 0;
+
+	return json_object("address", is_single ? json_string(sender->address) : NULL,
 			   "workload", json_string(sender->workload),
 			   "namespace", json_string(sender->namespace_name),
-			   sender->is_direct ? "server" : "agent", json_string(sender->agent),
+			   sender->is_direct ? "server" : "agent", is_single ? json_string(sender->agent) : NULL,
+			   "senders", number(sender->merged + 1),
 			   "perSecond", rate_json(writes_per_second(writes, sender->requests)),
 			   NULL);
 }

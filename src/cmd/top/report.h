@@ -7,6 +7,9 @@
 #include "consul/top/space.h"
 #include "consul/top/writes.h"
 
+#define TOP_GAP_UNPARSED                                                                                               \
+	"the end of the data: it is damaged or in an unknown encoding, and is counted as unknown records"
+
 enum top_source { TOP_NO_DATA, TOP_FILE, TOP_VOLUME, TOP_NEW_SNAPSHOT };
 
 struct top_report {
@@ -23,6 +26,8 @@ struct top_report {
 	struct snapshot_info old_info;
 	struct space space;
 	const char *risk; /* why no new snapshot was taken although the data is old or missing; a constant, or NULL */
+
+	bool is_outdated; /* a new snapshot was needed, but was not taken */
 
 	bool has_writes;
 	struct writes writes;

@@ -20,6 +20,8 @@ enum {
 	NAME_WIDTH_MIN = 20,
 };
 
+#define LOG_NEGLIGIBLE ((uint64_t)1024 * 1024)
+
 struct screen {
 	const struct top_report *report;
 	const struct term *term;
@@ -475,7 +477,10 @@ static char *sender_label(const struct write_sender *sender, const char *home)
 	buf_adds(&label, sender->workload ? sender->workload : sender->address);
 	if (sender->namespace_name && !str_equal(sender->namespace_name, home))
 		buf_addf(&label, " -n %s", sender->namespace_name);
-	buf_addf(&label, " via %s %s", sender->is_direct ? "server" : "agent", sender->agent);
+	if (sender->merged > 0)
+		buf_addf(&label, " (%zu senders)", sender->merged + 1);
+	else
+		buf_addf(&label, " via %s %s", sender->is_direct ? "server" : "agent", sender->agent);
 	return buf_detach(&label);
 }
 
@@ -560,6 +565,26 @@ static void add_fresh_advice(const struct screen *screen, struct buf *notes)
 	buf_addf(notes, "  %s\n", command);
 }
 
+/* While no server runs, the data that is only in the Raft log cannot be measured. */
+static void add_log_warning(const struct screen *screen, struct buf *notes)
+{
+	const struct top_report *report = screen->report;
+	_cleanup_free_ char *size = NULL, *command = NULL;
+	uint64_t log_bytes = 0;
+
+	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
+		log_bytes = files->log_bytes > log_bytes ? files->log_bytes : log_bytes;
+	if (source_least_loaded(&report->volumes) || log_bytes <= 2 * report->info.data_bytes + LOG_NEGLIGIBLE)
+		return;
+	size = quantity_text(log_bytes);
+	command = printed_text(cluster_state_target(&report->state), "kubectl consul health {set}");
+	cmd_add_linef(notes, screen->term, "",
+	              "Much of the data may be only in the Raft log (%s), which can be analyzed only through a working "
+	              "server. To find out why no server responds, run:",
+	              size);
+	buf_addf(notes, "  %s\n", command);
+}
+
 static void add_notes(const struct screen *screen)
 {
 	const struct top_report *report = screen->report;
@@ -568,6 +593,7 @@ static void add_notes(const struct screen *screen)
 	if (report->source != TOP_NO_DATA && space_is_filled_by_vault(&report->space))
 		add_vault_advice(screen, &notes);
 	add_fresh_advice(screen, &notes);
+	add_log_warning(screen, &notes);
 	for (size_t i = 0; i < report->gaps.count; i++) {
 		_cleanup_free_ char *gap = term_visible(screen->term, report->gaps.items[i]);
 
@@ -586,7 +612,7 @@ void top_render(const struct top_report *report, const struct term *term, bool w
 	if (report->source != TOP_NO_DATA)
 		add_data(&screen);
 	else
-		cmd_add_line(out, term, "Data: unknown, because no readable snapshot was found on the volumes.", "  ");
+		cmd_add_line(out, term, "Data: unknown, because no snapshot could be read from the volumes.", "  ");
 	if (report->has_writes)
 		add_writes(&screen);
 	add_notes(&screen);

@@ -54,8 +54,18 @@ static void add_data_volume(cJSON *spec, const struct data_place *place)
 	cJSON_AddItemToArray(json_member(spec, "volumes"),
 	                     json_object("name", json_string(VOLUME_NAME), "persistentVolumeClaim", claim, NULL));
 	json_set(spec, "nodeName", json_string(place->node));
-	json_set(spec, "nodeSelector", NULL);
-	json_set(spec, "affinity", NULL);
+}
+
+/* The pod gets the servers' rules for nodes, but not their rules for other pods, which would keep it away from a
+ * server. */
+static void schedule_like_server(cJSON *spec, const cJSON *set)
+{
+	const cJSON *servers = json_at(set, "spec.template.spec");
+	cJSON *node_affinity = cJSON_Duplicate(json_at(servers, "affinity.nodeAffinity"), true);
+
+	json_set(spec, "tolerations", cJSON_Duplicate(json_get(servers, "tolerations"), true));
+	json_set(spec, "nodeSelector", cJSON_Duplicate(json_get(servers, "nodeSelector"), true));
+	json_set(spec, "affinity", node_affinity ? json_object("nodeAffinity", node_affinity, NULL) : NULL);
 }
 
 int data_pod_open(struct temporary_pod *pod, const struct cluster_state *state, const char *server_name,
@@ -77,8 +87,7 @@ int data_pod_open(struct temporary_pod *pod, const struct cluster_state *state, 
 	    .image = place.container->image,
 	    .environment = &(cJSON){ .type = cJSON_Array },
 	});
-	json_set(json_member(template, "spec"), "tolerations",
-	         cJSON_Duplicate(json_at(set, "spec.template.spec.tolerations"), true));
+	schedule_like_server(json_member(template, "spec"), set);
 	add_data_volume(json_member(template, "spec"), &place);
 	return temporary_pod_open(pod, template, SNAPSHOT_POD_PLAIN, err);
 }

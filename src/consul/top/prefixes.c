@@ -10,8 +10,11 @@
 /* Prefixes are distinguished up to this length and this number of segments. */
 enum { PATH_BYTES_MAX = 1024, DEPTH_MAX = 64 };
 
-/* A node is kept if it has at least 1/KEPT_PARTS of the bytes so far. */
-enum { KEPT_PARTS = 1000 };
+/* These are the usual and the largest value of prefix_tree.parts. */
+enum { PARTS_USUAL = 1000, PARTS_MAX = 100000 };
+
+/* If pruning leaves more nodes than this, the tree moves toward PARTS_USUAL. */
+enum { NODES_WANTED = 60000 };
 
 /* The tree is not pruned while it has fewer nodes than this. */
 enum { PRUNE_FROM = 4096 };
@@ -42,6 +45,7 @@ struct prefix_tree {
 	struct open_prefix open[DEPTH_MAX + 1]; /* open[0] is the root */
 	size_t depth;
 	uint64_t bytes;
+	uint64_t parts; /* a node is kept if it has at least 1/parts of the bytes so far */
 	size_t kept_since_pruning, prune_after;
 	bool is_unsorted;
 };
@@ -59,8 +63,14 @@ struct prefix_tree *prefix_tree_new(const char *base)
 
 	tree->base = xstrdup(base);
 	tree->base_length = strlen(base);
+	tree->parts = PARTS_USUAL;
 	tree->prune_after = PRUNE_FROM;
 	return tree;
+}
+
+void prefix_tree_keep_small(struct prefix_tree *tree)
+{
+	tree->parts = PARTS_MAX;
 }
 
 static void release_node(struct node *node)
@@ -124,7 +134,7 @@ static int compare_nodes(const void *a, const void *b)
 
 static bool is_worth_keeping(const struct prefix_tree *tree, const struct node *node)
 {
-	return node->measure.now.bytes * KEPT_PARTS >= tree->bytes;
+	return node->measure.now.bytes * tree->parts >= tree->bytes;
 }
 
 /* Drops the descendants that have become too small since they were kept. Returns how many descendants remain. */
@@ -152,6 +162,10 @@ static void prune_when_due(struct prefix_tree *tree)
 	tree->prune_after = PRUNE_FROM;
 	for (size_t depth = 0; depth <= tree->depth; depth++)
 		tree->prune_after += prune(tree, &tree->open[depth].node);
+	if (tree->prune_after > NODES_WANTED && tree->parts > PARTS_USUAL) {
+		tree->parts = tree->parts / 2 > PARTS_USUAL ? tree->parts / 2 : PARTS_USUAL;
+		tree->prune_after = PRUNE_FROM;
+	}
 }
 
 static void close_deepest(struct prefix_tree *tree)

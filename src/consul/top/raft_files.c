@@ -15,6 +15,7 @@ static const char script[] =
     "cd \"$1\" || exit\n"
     "[ ! -e raft ] || { [ -r raft ] && [ -x raft ]; } || { echo \"$1/raft: Permission denied\" >&2; exit 1; }\n"
     "df -Pk . | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }\n"
+    "df -Pk \"${TMPDIR:-/tmp}\" 2>/dev/null | { read -r l; read -r l s u a l; echo \"tmp $a\"; }\n"
     "kib() { du -sk \"$@\" 2>/dev/null | { t=0; while read -r n l; do t=$((t + n)); done; echo $t; }; }\n"
     "echo \"log $(kib raft/raft.db raft/wal)\"\n"
     "echo \"snapshots $(kib raft/snapshots)\"\n"
@@ -75,7 +76,9 @@ void raft_files_decode(const char *text, struct raft_files *files)
 	while (*text) {
 		_cleanup_free_ char *line = str_next_line(&text);
 
-		if (str_starts_with(line, "log "))
+		if (str_starts_with(line, "tmp "))
+			files->tmp_free = bytes_of_kib(line + strlen("tmp "));
+		else if (str_starts_with(line, "log "))
 			files->log_bytes = bytes_of_kib(line + strlen("log "));
 		else if (str_starts_with(line, "snapshots "))
 			files->snapshot_bytes = bytes_of_kib(line + strlen("snapshots "));
@@ -191,10 +194,16 @@ int raft_volumes_read(struct consul_cluster *cluster, const struct cluster_state
 	return measure(cluster, ret_volumes, err);
 }
 
+void raft_volumes_close_pods(struct raft_volumes *volumes)
+{
+	ARRAY_FOR_EACH (files, volumes->items, volumes->count)
+		temporary_pod_close(&files->pod);
+}
+
 void raft_volumes_release(struct raft_volumes *volumes)
 {
+	raft_volumes_close_pods(volumes);
 	ARRAY_FOR_EACH (files, volumes->items, volumes->count) {
-		temporary_pod_close(&files->pod);
 		err_release(&files->err);
 		free(files->name);
 		free(files->data_dir);

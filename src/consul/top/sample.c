@@ -200,10 +200,10 @@ static int take_log(void *context, const void *data, size_t length, struct err *
 	return 0;
 }
 
-/* The stream has no end, so a timeout is its normal result. */
+/* The stream has no end, so a timeout is its normal result, provided that the response has started. */
 static void take_log_end(struct watched *watched, struct agent_call *call)
 {
-	if (call->err.kind == ERR_TIMEOUT || err_move(&watched->err, &call->err) < 0)
+	if ((call->err.kind == ERR_TIMEOUT && call->answered_at > 0) || err_move(&watched->err, &call->err) < 0)
 		return;
 	if (call->http_status == 403 && watched->token)
 		err_set(&watched->err, ERR_FORBIDDEN, "the ACL token is not sent to pods in other namespaces");
@@ -349,5 +349,8 @@ int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, c
 		return -1;
 	report_unwatched(&sampler);
 	writes_rank(ret_writes);
-	return senders_identify(cluster, ret_writes, gaps, err);
+	if (senders_identify(cluster, ret_writes, gaps, err) < 0)
+		return -1;
+	writes_merge_senders(ret_writes);
+	return 0;
 }

@@ -4,7 +4,7 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-enum { LOOKUPS_MAX = 20 };
+enum { LOOKUPS_MAX = 100 };
 
 static char *pods_at(const char *namespace_name, const char *address)
 {

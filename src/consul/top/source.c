@@ -84,7 +84,7 @@ const char *source_risk(const struct cluster_state *state, const struct raft_fil
 	const struct usage *memory = files ? &files->server->diagnostics.memory : NULL;
 
 	if (!files)
-		return "no server responded";
+		return "no server reported its state";
 	if (!has_role(files, RAFT_FOLLOWER))
 		return "no follower is available";
 	if (!tolerates_a_failure(state))
@@ -97,6 +97,8 @@ const char *source_risk(const struct cluster_state *state, const struct raft_fil
 		return "the followers use more than 1 GiB of memory and have no limit";
 	if (files->volume.size - files->volume.used < 2 * memory->used + WAL_SEGMENT_MIB * MIB)
 		return "the follower's volume has too little free space";
+	if (files->tmp_free < memory->used)
+		return "the follower's temporary directory has too little free space";
 	if (files->server->view.via != VIA_TUNNEL)
 		return "without port forwarding, it requires a second Consul process in the container";
 	return NULL;

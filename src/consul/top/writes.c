@@ -119,6 +119,7 @@ static void take_request(struct writes *writes, struct writes_agent agent, const
 	add_sender(writes, agent, address);
 	if (str_starts_with(url, KV_PATH) && writes->keys.count < KEYS_MAX)
 		strv_take(&writes->keys, key_of(url + strlen(KV_PATH)));
+	writes->key_requests += str_starts_with(url, KV_PATH);
 	writes->transactions += str_starts_with(url, TXN_PATH);
 }
 
@@ -216,6 +217,42 @@ void writes_rank(struct writes *writes)
 	keep_unlisted(&writes->changing_checks, &listed);
 }
 
+static void release_sender(struct write_sender *sender)
+{
+	free(sender->address);
+	free(sender->agent);
+	free(sender->workload);
+	free(sender->namespace_name);
+}
+
+static bool is_same_workload(const struct write_sender *a, const struct write_sender *b)
+{
+	return a->workload && str_equal(a->workload, b->workload) && str_equal(a->namespace_name, b->namespace_name);
+}
+
+void writes_merge_senders(struct writes *writes)
+{
+	struct write_sender *senders = writes->senders;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < writes->sender_count; i++) {
+		size_t same = 0;
+
+		while (same < kept && !is_same_workload(&senders[same], &senders[i]))
+			same++;
+		if (same == kept) {
+			senders[kept++] = senders[i];
+			continue;
+		}
+		senders[same].requests += senders[i].requests;
+		senders[same].merged++;
+		release_sender(&senders[i]);
+	}
+	writes->sender_count = kept;
+	if (kept > 0)
+		qsort(senders, kept, sizeof(*senders), compare_senders);
+}
+
 void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t wanted, struct prefix_rows *ret_rows)
 {
 	struct prefix_tree *tree = prefix_tree_new(prefix);
@@ -225,6 +262,9 @@ void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t 
 	prefix_tree_finish(tree);
 	prefix_tree_rows(tree, wanted, ret_rows);
 	prefix_tree_free(tree);
+	/* If not all keys were stored, the stored keys are treated as a sample. */
+	ARRAY_FOR_EACH (row, ret_rows->items, ret_rows->count)
+		row->measure.now.count = row->measure.now.count * writes->key_requests / writes->keys.count;
 }
 
 double writes_per_second(const struct writes *writes, uint64_t count)
@@ -249,12 +289,8 @@ void writes_release(struct writes *writes)
 	strv_release(&writes->keys);
 	strv_release(&writes->modified_checks);
 	strv_release(&writes->changing_checks);
-	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count) {
-		free(sender->address);
-		free(sender->agent);
-		free(sender->workload);
-		free(sender->namespace_name);
-	}
+	ARRAY_FOR_EACH (sender, writes->senders, writes->sender_count)
+		release_sender(sender);
 	free(writes->senders);
 	*writes = (struct writes){ 0 };
 }

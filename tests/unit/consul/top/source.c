@@ -18,7 +18,7 @@ static void set_up(void)
 		server->view.via = VIA_TUNNEL;
 		server->diagnostics.memory = (struct usage){ 200 * MIB, 1024 * MIB };
 		*ARRAY_PUSH(volumes.items, volumes.count) =
-		    (struct raft_files){ .server = server, .volume = { 100 * MIB, 1024 * MIB } };
+		    (struct raft_files){ .server = server, .volume = { 100 * MIB, 1024 * MIB }, .tmp_free = 200 * MIB };
 	}
 }
 
@@ -56,8 +56,10 @@ Test(top_source, takes_a_new_snapshot_only_on_a_follower_with_free_memory_and_di
 	cr_expect_null(source_risk(&state, follower));
 	server->view.via = VIA_EXEC;
 	expect_risk(follower, "second Consul process");
+	follower->tmp_free = 100 * MIB;
+	expect_risk(follower, "temporary directory");
 	follower->volume.used = 600 * MIB;
-	expect_risk(follower, "too little free space");
+	expect_risk(follower, "volume has too little free space");
 	server->diagnostics.memory = (struct usage){ 1025 * MIB, 0 };
 	expect_risk(follower, "no limit");
 	server->diagnostics.memory = (struct usage){ 513 * MIB, 1024 * MIB };

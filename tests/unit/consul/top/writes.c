@@ -83,3 +83,19 @@ Test(top_writes, sums_the_metrics_of_a_kind_with_any_prefix)
 	cr_expect_str_eq(writes.kinds.entries[0].name, "keys");
 	cr_expect_eq(writes.kinds.entries[0].measure.now.count, 42);
 }
+
+Test(top_writes, ranks_a_workload_by_the_sum_of_its_pods)
+{
+	static const char *const from[] = { "10.0.0.1:1", "10.0.0.1:2", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1" };
+	_cleanup_(writes_release) struct writes writes = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(from); i++)
+		request(&writes, "PUT", "/v1/kv/a", from[i]);
+	writes_rank(&writes);
+	for (size_t i = 0; i < writes.sender_count; i++)
+		writes.senders[i].workload = xstrdup(i == 0 ? "pod/single" : "deployment/many");
+	writes_merge_senders(&writes);
+	cr_assert_eq(writes.sender_count, 2);
+	cr_expect_str_eq(writes.senders[0].workload, "deployment/many");
+	cr_expect(writes.senders[0].requests == 3 && writes.senders[0].merged == 2);
+}
