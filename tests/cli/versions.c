@@ -169,7 +169,8 @@ Test(versions, what_is_allowed_and_what_is_forced)
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--force", "--dry-run" },
 		  0,
-		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step (deploying anyway because of --force",
+		  { "Warning: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step (deploying anyway because of "
+		    "--force",
 		    "statefulset.apps/consul configured (dry run)" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "latest", "--dry-run" },

@@ -310,7 +310,8 @@ static int check_content(const struct deploy_request *request, const struct depl
 	const struct server_tls tls = { existing->certificate, existing->key, existing->bundle, name, true };
 
 	if (!existing->bundle || !existing->certificate)
-		return err_set(err, ERR_INVALID, "it is missing " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
+		return err_set(err, ERR_INVALID,
+		               "it is missing " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
 	if (certificate_verify(existing->certificate, existing->bundle, request->now_s + TLS_SECRET_SKEW_S, err) < 0 ||
 	    server_tls_check(&tls, request->now_s, err) < 0)
 		return -1;

@@ -85,8 +85,8 @@ static void say_class(const struct preflight_input *input, const struct wanted *
 
 	if (supply->kind == SUPPLY_TOO_FEW) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "%s: \"%s\"%s does not create volumes, and there are too few (%" PRId64
-		          " available, %" PRId64 " required)",
+		          "%s: \"%s\"%s does not create volumes, and there are too few (%" PRId64 " available, %" PRId64
+		          " required)",
 		          wanted->name, supply->name, which, supply->free_count, wanted->count);
 	} else if (!str_equal(json_string_at(supply->class, "volumeBindingMode"), "WaitForFirstConsumer") &&
 	           cJSON_GetArraySize(start_facts_list(&input->facts, START_NODES).items) > 1) {

@@ -203,10 +203,9 @@ Test(plan_claims, notes_on_claims_that_are_neither_used_nor_kept)
 	sample_add_claim(&snapshot, "data-consul-6", 3600)->deleting = true;
 	sample_add_claim(&snapshot, "data-consul-1", 3600);
 	sample_add_claim(&snapshot, "data-consul-2", 3600);
-	plan_check_notes(
-	    &snapshot, SCALE(4, .force = true),
-	    "4 servers tolerate no more failures than 3 would\n"
-	    "PVC kept: data-consul-1; delete it with --delete-claims");
+	plan_check_notes(&snapshot, SCALE(4, .force = true),
+	                 "4 servers tolerate no more failures than 3 would\n"
+	                 "PVC kept: data-consul-1; delete it with --delete-claims");
 	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "wait -: PVC data-consul-5: being deleted");
 }
 
