@@ -775,8 +775,10 @@ static int run(struct uninstall *uninstall, struct err *err)
 		return -1;
 	do {
 		print_plan(uninstall);
-		if (options->dry_run != CHANGE_DRY_RUN_NONE)
+		if (options->dry_run != CHANGE_DRY_RUN_NONE) {
+			fputs("dry run: nothing was changed\n", base->context->output);
 			return 0;
+		}
 		if (change_approve(base, read_again, uninstall, err) < 0)
 			return -1;
 	} while (base->has_changed);

@@ -461,8 +461,10 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
 	if (connect_open(context, &run->cluster, err) < 0 || read_present(run, err) < 0 || print_plan(run, err) < 0)
 		return -1;
-	if (options->dry_run != CHANGE_DRY_RUN_NONE)
+	if (options->dry_run != CHANGE_DRY_RUN_NONE) {
+		fputs("dry run: nothing was changed\n", context->output);
 		return 0;
+	}
 	status = approve(run, timeout_ms, err) < 0 ? -1 : restore(run, err);
 	cluster_unlock(run->cluster);
 	if (status == 0)

@@ -366,8 +366,10 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 	fputs("\nAfter the release, the next job may remove these snapshots.\n", context->output);
 	if (read_present_data(context, &places, &present, &is_known, err) < 0)
 		return -1;
-	if (options->dry_run != CMD_DRY_RUN_NONE)
+	if (options->dry_run != CMD_DRY_RUN_NONE) {
+		fputs("dry run: nothing was changed\n", context->output);
 		return 0;
+	}
 	if ((!options->yes && confirm(context, clock_monotonic_ms() + QUESTION_MS, err) < 0) ||
 	    schedule_release_until(places.cluster, until_s, is_known ? &present : NULL, deadline_of(context), err) < 0)
 		return -1;
