@@ -73,7 +73,7 @@ struct deploy_options {
 	bool is_upgrade; /* The command is `upgrade`, which never creates a cluster. */
 	bool is_diff;    /* The command is `diff`. It refuses whatever `deploy` refuses, and its exit code reports differences. */
 	struct values_file file;          /* Owned by this struct. Other members point into it. */
-	struct schedule_options schedule; /* Valid only if schedule.is_of_file is set. */
+	struct schedule_options schedule; /* Valid only if schedule.request.is_of_file is set. */
 };
 
 /*

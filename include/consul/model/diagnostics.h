@@ -183,7 +183,7 @@ struct diagnostics {
 	struct instance_counts instances; /* Read only with OBSERVE_CLIENTS and OBSERVE_DEEP. */
 	struct token_holders tokens;      /* Read only with OBSERVE_HOLDERS and OBSERVE_DEEP. */
 	struct investigation investigation;
-	bool is_deep; /* The diagnostics were read with OBSERVE_DEEP. */
+	bool is_deep; /* The containers' resource usage was queried, for OBSERVE_DEEP or by cluster_investigate. */
 };
 
 const char *log_error_name(enum log_error_kind log_error); /* "full", "storage", … */

@@ -7,7 +7,8 @@
 
 /*
  * deploy_print_warnings prints the warnings of the round, and then calls deploy_print_losses. deploy_print_losses lists
- * the user settings that the deploy would remove or overwrite. Neither function repeats its output in the same run.
+ * the user settings that the deploy would remove or overwrite. Each warning is printed once per run. The whole list of
+ * losses is printed whenever it contains a new entry.
  */
 void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *round);
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses);

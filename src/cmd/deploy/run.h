@@ -28,7 +28,7 @@ struct deploy_run {
 	struct strv written;   /* The objects that any stage writes, which are never reported as unchanged. */
 	size_t stage_count;    /* The number of stages shown to the user, or 0 if no list was shown. */
 	size_t created, unchanged; /* The object counts that are not yet printed on a terminal. */
-	bool is_predicted;        /* The user has read-only access, so the API server has not tested the changes. */
+	bool is_predicted;        /* In a diff, a dry run was forbidden, so the API server has not tested all changes. */
 	bool has_applied;         /* Objects were applied, so unchanged objects are not printed again. */
 	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
 	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */

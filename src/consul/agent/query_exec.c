@@ -68,7 +68,7 @@ struct query_exec {
 	int64_t deadline_ms;
 	char *boundary;
 	struct buf input;        /* The token as one line, or empty if there is no token. */
-	struct strv environment; /* Environment variables that the container does not set. */
+	struct strv environment; /* Variables that the container omits or sets incorrectly for the consul command. */
 	struct strv argv;
 	struct kube_exec exec;                           /* The exec session of the script. */
 	struct question_exec questions[QUERY_QUESTIONS]; /* One exec session for each query, if there is no shell. */

@@ -122,8 +122,9 @@ bool app_uses_other_cluster(const struct app *app, const struct cluster_state *s
 bool app_may_use_other_cluster(const struct app *app, const struct cluster_state *state);
 
 /*
- * Returns whether the application's token may be sent to the servers in state. The route, the token's Secret or the
- * user must have confirmed that the application uses these servers.
+ * Returns whether the application's token may be sent to the servers in state. Returns false if the application
+ * may use another cluster. Otherwise, the route, the leader that its agent reports, the token's Secret or the user must
+ * confirm that the application uses these servers.
  */
 bool app_may_send_token(const struct app *app, const struct cluster_state *state);
 
