@@ -512,7 +512,7 @@ Test(reap_catalog, keeps_a_nameless_token_if_consuls_clock_is_behind)
 		NAMELESS_TOKEN("11:50:00"), NEWER_PODS, COUNT(1), NO_SYSTEM_PODS, { 0 }
 	};
 
-	run(routes, RUN_ARGV(REAP_TOKENS), 0, "where a pod is as old as the token");
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "a pod there is old enough to own the token");
 	cr_expect_eq(count_writes(), 0);
 }
 

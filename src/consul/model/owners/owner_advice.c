@@ -102,7 +102,8 @@ int owner_fail_reverted(const struct owner *owner, const char *set_name, const c
 	err->cause = ERR_CAUSE_REVERTED;
 	if (owner->title)
 		return owner_hint_pause(owner, err);
-	return err_hint(err, "find out what else applies the StatefulSet, and stop it before you try again");
+	return err_hint(err,
+	                "find out which user or program changes the StatefulSet, and stop it before you try again");
 }
 
 /* --------------------------------------------------------------------------------------------- size */
@@ -192,9 +193,9 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 		strv_add(lines, agents);
 	add_way(lines, "to make the new number permanent, after this command:", state, values, field);
 	if (owner->is_chart)
-		strv_take(lines,
-		          printed_text(cluster_state_target(state),
-		                       "that changes the pod template; to roll it out: kubectl consul restart {set}"));
+		strv_take(lines, printed_text(cluster_state_target(state),
+		                              "the new number also changes the chart's pod template; to roll it out: "
+		                              "kubectl consul restart {set}"));
 }
 
 /* ------------------------------------------------------------------------------------------ updates */
@@ -207,8 +208,8 @@ void owner_advice_restart(const struct cluster_state *state, struct strv *lines)
 	                "and restored afterwards");
 	if (owner->kind == OWNER_NONE)
 		return;
-	strv_addf(lines, "%s owns the StatefulSet; %s must wait until this run has finished", owner->title,
-	          habits[owner->kind].undoing);
+	strv_addf(lines, "%s owns the StatefulSet; make sure that %s does not start until this run has finished",
+	          owner->title, habits[owner->kind].undoing);
 	owner_advice_pause(owner, lines);
 }
 
@@ -219,8 +220,8 @@ void owner_advice_after_restart(const struct cluster_state *state, struct strv *
 	for (size_t i = 0; i < state->server_count; i++) {
 		if (state->servers[i].other || !cluster_state_has_old_pod(state, &state->servers[i]))
 			continue;
-		strv_add(lines, "the partition was restored, and is holding back the update again: correct the update, "
-		                "and keep the partition until restart has rolled it out");
+		strv_add(lines, "the partition was restored, and is holding back the update again: correct the pod "
+		                "template, and keep the partition until the restart command has updated all servers");
 		return;
 	}
 	if (owner->kind != OWNER_NONE &&
@@ -356,8 +357,8 @@ void owner_advice_rotate(const struct cluster_state *state, enum owner_secret se
 	}
 	if (state->owner.is_chart)
 		strv_addf(lines,
-		          "1. unless the value server.serverCert specifies your own Secret, each upgrade of the "
-		          "release issues a new certificate%s%s",
+		          "1. upgrade the release, which issues a new certificate unless the value server.serverCert "
+		          "specifies your own Secret%s%s",
 		          upgrade ? ": " : "", upgrade ? upgrade : "");
 	else
 		strv_addf(lines, "1. replace the certificates in the source of %s", state->owner.title);
