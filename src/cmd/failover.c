@@ -308,7 +308,8 @@ static int save(struct failover *failover, const struct cluster_state *first, st
 	if (!options->snapshot_path)
 		return 0;
 	if (!source)
-		return err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server reports any data");
+		return err_set(err, ERR_UNAVAILABLE,
+		               "cannot save a snapshot: no running server reports that it has data");
 	return save_snapshot_of(source, failover->base.cluster, options->snapshot_path, failover->drill.deadline_ms,
 	                        prints_object(failover->base.context) ? failover->base.context->messages
 	                                                              : failover->base.context->output,

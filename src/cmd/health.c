@@ -68,9 +68,9 @@ static const struct option health_option_table[] = {
 	               "found, all of these checks except DNS run automatically."),
 	OPTION(struct health_options, from, OPTION_STRING, "from", .value_name = "KIND/NAME",
 	       .complete = COMPLETE_WORKLOAD,
-	       .help =
-	           "Check whether an application can use Consul, such as deployment/shop. The workload or pod can be "
-	           "in any namespace; to select one, use NAMESPACE/KIND/NAME. Exits with code 3 if a step fails."),
+	       .help = "Check whether an application, such as deployment/shop, can use Consul. The workload or pod can "
+	               "be in any namespace; to specify the namespace, use NAMESPACE/KIND/NAME. Exits with code 3 if a "
+	               "step of the check fails."),
 	OPTION(struct health_options, members, OPTION_FLAG, "members",
 	       .help = "Show the gossip member list, like `consul members`. Also reports the servers whose member list "
 	               "differs."),

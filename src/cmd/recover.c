@@ -140,8 +140,8 @@ static int check_log(void *context, struct err *err)
 			    server->view.self.last_log_term == copied->view.self.last_log_term)
 				return 0;
 			err_set(err, ERR_CONFLICT, "the server's Raft log has changed since the plan was shown");
-			return err_hint(err, "the log grows only if there is a leader; run the command without --yes "
-			                     "to check the plan again");
+			return err_hint(err, "the cluster may have a leader again, because the log grows only under a "
+			                     "leader; run the command without --yes to check the plan again");
 		}
 		if (poller_is_late(&poller))
 			return err_set(err, ERR_UNAVAILABLE,

@@ -248,7 +248,7 @@ Test(gitops, the_values_file_can_disable_holds)
 
 	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
 	expect_unchanged(DIFF, disabled, 1, "snapshotSchedule.maxHolds: 4 -> 0");
-	expect_unchanged(DIFF, disabled, 1, "may delete snapshots that are held now");
+	expect_unchanged(DIFF, disabled, 1, "may delete snapshots that are now held");
 	expect_unchanged(RUN_ARGV("deploy", "--show-values=all"), NULL, 0, "maxHolds: 4");
 }
 

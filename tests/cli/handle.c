@@ -226,7 +226,8 @@ Test(handle, files_are_applied_without_the_right_to_use_leases)
 	                                   .input = FILE_WITH_SET },
 	            &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
-	cli_assert_says(&result, "Warning: other runs may change statefulset.apps/consul at the same time");
+	cli_assert_says(&result, "Warning: cannot lock the cluster, so other runs of the plugin may change "
+	                         "statefulset.apps/consul at the same time");
 	run_result_release(&result);
 	end(&scene);
 }

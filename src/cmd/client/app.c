@@ -170,7 +170,7 @@ static int tell_policies(const struct client_run *run, struct err *err)
 		}
 	list = list_names(&names);
 	if (names.count > 0)
-		cmd_notify(run->context, "The token also has %s, whose rules can grant or deny permissions.", list);
+		cmd_notify(run->context, "The token also has %s, which may grant or deny other permissions.", list);
 	return 0;
 }
 

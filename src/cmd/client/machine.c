@@ -18,9 +18,8 @@ static const struct option machine_option_table[] = {
 	              .help = "Replace the files that an earlier run wrote to the directory, for example to renew the "
 	                      "certificate. Other files in the directory are kept."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove",
-	              .help =
-	                  "Revoke the machine's token, and remove the machine from the cluster's record. No file is "
-	                  "deleted."),
+	              .help = "Revoke the machine's token, and remove the machine from the list of machines that the "
+	                      "plugin stores in the cluster. No file is deleted."),
 	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	              .complete = COMPLETE_FILE,
 	              .help = "Certificate (PEM) of your own CA, to sign the machine's certificate. Use this option if "
@@ -290,7 +289,8 @@ static int write_all(struct machine_run *run, struct err *err)
 		return -1;
 	if (machine_record_save(&record, &run->files.machine, err) == 0)
 		return 0;
-	return err_hint(err, "the files were written; to record the machine, run this command again with --overwrite");
+	return err_hint(err, "the files were written, but the machine was not added to the cluster's list of machines; "
+	                     "to add it, run this command again with --overwrite");
 }
 
 static int add_machine(struct machine_run *run, struct err *err)

@@ -105,8 +105,9 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 			break;
 		if (deploy_is_news(run, "record"))
 			cmd_notify(run->context,
-			           "Warning: this change will be lost if statefulset.apps/%s is deleted: %s", name,
-			           err->message);
+			           "Warning: could not save a backup copy of statefulset.apps/%s, so this change will "
+			           "be lost if the StatefulSet is deleted: %s",
+			           name, err->message);
 		err_release(err);
 	}
 	print_numbers(run);

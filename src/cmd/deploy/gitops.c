@@ -105,7 +105,9 @@ static int adopt_state(const struct deploy_run *run, struct err *err)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	cmd_notify(run->context, "Warning: Flux may remove annotations that an earlier release of the plugin wrote: %s",
+	cmd_notify(run->context,
+	           "Warning: could not update the field manager of annotations that an earlier release of the plugin "
+	           "wrote, so Flux may remove them: %s",
 	           failure.message);
 	return 0;
 }

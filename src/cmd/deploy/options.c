@@ -68,8 +68,8 @@ static const struct option run_options[] = {
 	              .help = "Save a snapshot to this new file before changing an existing cluster. The file contains "
 	                      "all secrets stored in Consul."),
 	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
-	              .help = "Do not ask for confirmation, for example before removing servers or settings made by "
-	                      "users and other tools."),
+	              .help = "Do not ask for confirmation, for example before removing servers, or before removing "
+	                      "settings that users or other tools have made."),
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
 	              .help = "Only print the cluster's values, as a file for --values. With =all, include the number "
@@ -220,7 +220,7 @@ static int check_alone(const struct cmd_context *context, struct err *err)
 		    ((options->rotate_certs || options->rotate_authority) && str_equal(option->name, "cluster-domain"));
 
 		if (is_built_in(option) && option_was_given(context->words, option->name) && !signs)
-			return err_set(err, ERR_USAGE, "--%s cannot be used with --%s, which changes nothing else",
+			return err_set(err, ERR_USAGE, "--%s cannot be used with --%s; run them as separate commands",
 			               option->name, one);
 	}
 	if (options->key_in_use_path && !options->rotate_certs && !options->rotate_authority)

@@ -73,7 +73,9 @@ int deploy_lock(const struct deploy_run *run, struct consul_cluster *cluster, bo
 		return 0;
 	if (!is_optional || err->kind != ERR_FORBIDDEN)
 		return -1;
-	cmd_notify(run->context, "Warning: other runs may change statefulset.apps/%s at the same time: %s",
+	cmd_notify(run->context,
+	           "Warning: cannot lock the cluster, so other runs of the plugin may change statefulset.apps/%s at "
+	           "the same time: %s",
 	           cluster->name, err->message);
 	err_release(err);
 	cluster_unlock(cluster);

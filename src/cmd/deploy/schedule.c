@@ -38,8 +38,9 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 			          keep_period_names[period].key, keep_period_names[period].word);
 	if (options->request.says_max_holds &&
 	    options->request.max_holds < json_int_at(present, "maxHolds", SCHEDULE_MAX_HOLDS))
-		strv_add(&wanted->losses,
-		         SCHEDULE_KEY ".maxHolds: the next job may delete snapshots that are held now");
+		strv_add(
+		    &wanted->losses, SCHEDULE_KEY
+		    ".maxHolds: the next job may delete snapshots that are now held because of a suspected data loss");
 	if (options->request.prunes_remote && json_get(present, "pruneRemote"))
 		strv_add(&wanted->losses,
 		         SCHEDULE_KEY ".pruneRemote: the next job deletes older snapshots from the remote");

@@ -67,7 +67,8 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 	else if (!differs)
 		buf_adds(out, "no object would change\n");
 	if (!plan->differs && objects->writes.count > 0)
-		buf_addf(out, "deploy would only update %s, its copy of the StatefulSet\n", objects->writes.items[0]);
+		buf_addf(out, "deploy would only update %s, which stores a backup copy of the StatefulSet\n",
+		         objects->writes.items[0]);
 	if (restarts || round->observed.existing.state != DEPLOY_LIVE)
 		return restarts;
 	restarts = is_updating(round->observed.existing.set);
@@ -121,8 +122,8 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	deploy_print_differences(run, &out, differs,
 	                         volumes_plan_is_empty(&round->observed.volumes)
 	                             ? ""
-	                             : ", whether new volumes can be created, and whether the PVCs can be expanded; if "
-	                               "not, they are replaced");
+	                             : ", whether new volumes can be created, and whether the PVCs can be expanded "
+	                               "(PVCs that cannot be expanded are replaced)");
 	return 0;
 }
 

@@ -154,8 +154,9 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 	agent_names = list_names(&agents);
 	if (agents.count > 0)
 		strv_addf(notes,
-		          "dead instances on the agents of %s are not removed, because the agents' pods were not found "
-		          "in the servers' namespace; deregister the instances on those agents",
+		          "dead service instances on the agents of %s are not removed: only those agents can "
+		          "deregister them, and their pods were not found in the servers' namespace; deregister the "
+		          "instances on those agents yourself",
 		          agent_names);
 	if (with_agents > 0)
 		strv_addf(notes, "Consul will remove %zu dead service instance%s together with these agents",

@@ -150,7 +150,8 @@ static void notify_held(const struct cmd_context *context, const struct places *
 	for (size_t i = 0; i < unheld.count; i++)
 		cmd_notify(context,
 		           "Warning: the limit --max-holds %" PRId64
-		           " has been reached, so no snapshots are held for this data loss: %s.",
+		           " has been reached, so the snapshots from before this data loss are not protected from "
+		           "deletion: %s.",
 		           places->settings.max_holds, unheld.items[i]);
 	if (places->settings.max_holds == 0)
 		cmd_notify(context, "Holds are disabled for this schedule (--max-holds 0).");
