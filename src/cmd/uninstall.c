@@ -382,10 +382,10 @@ static void print_machines(const struct uninstall *uninstall)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	cmd_add_linef(&out, &context->output_term, "",
-	              "These agents outside Kubernetes will lose their servers: %s. %s", list,
-	              keeps_all ? "After the next deploy, restart these agents."
-	                        : "To join a new cluster, each agent needs a new directory from `client machine`.");
+	cmd_add_linef(
+	    &out, &context->output_term, "", "These agents outside Kubernetes will lose their servers: %s. %s", list,
+	    keeps_all ? "After the next deploy, restart these agents."
+	              : "To join a new cluster, each agent needs new configuration files from `client machine`.");
 	fputs(buf_text(&out), context->output);
 }
 

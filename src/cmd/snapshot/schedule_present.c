@@ -76,8 +76,9 @@ static void warn_of_old_scripts(const struct cmd_context *context, const struct 
 	cmd_notify(context,
 	           "Warning: the backup jobs run the scripts of an earlier release, which can store an incomplete file "
 	           "when two jobs overlap, and %s. To update the scripts and keep all settings:",
-	           settings.judges_by_size ? "detect a data loss only from the file size"
-	                                   : "hold snapshots without a limit");
+	           settings.judges_by_size
+	               ? "detect a data loss only from the file size"
+	               : "never delete the snapshots from before a data loss, which can fill the storage");
 	cmd_notify(context, "  %s", command);
 }
 
@@ -309,9 +310,10 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 		return err_move(err, &failure);
 	if (!*ret_is_known) {
 		cmd_notify(context, "Warning: cannot count the cluster's current data: %s", failure.message);
-		cmd_notify(context,
-		           "If you have restored the data and it is lost again before the next job, that job will not "
-		           "hold these snapshots. To prevent that, run a job before you release them.");
+		cmd_notify(
+		    context,
+		    "If you have restored the data and it is lost again before the next job, that job will not detect "
+		    "the loss, and may delete these snapshots. To prevent that, run a job before you release them.");
 		return 0;
 	}
 	cmd_notify(context,

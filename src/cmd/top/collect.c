@@ -228,7 +228,7 @@ static int read_writes(struct collection *run, int64_t duration_ms, struct err *
 		    report->state.server_count > 0 ? agent_view_first_err(&report->state.servers[0].view) : NULL;
 
 		if (files)
-			strv_add(&report->gaps, "writes: the sample requires port forwarding");
+			strv_add(&report->gaps, "writes: watching for writes requires port forwarding");
 		else if (reason && err_with_cause(reason, ERR_CAUSE_ACL))
 			strv_add(&report->gaps, "writes: Consul denied access; specify an ACL token with --token-file");
 		else

@@ -63,8 +63,8 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	if (refusal)
 		*ret_reason = xasprintf("a pod with the hostPath volume for registrations was rejected: %s", refusal);
 	else if (test.admission == KUBE_ADMISSION_UNKNOWN && keep == AGENT_CHOICE_AUTO)
-		*ret_reason = xasprintf("add --keep-registrations if the namespace allows a hostPath volume, which "
-		                        "could not be checked: %s",
+		*ret_reason = xasprintf("could not check whether the namespace allows a hostPath volume (if it does, "
+		                        "add --keep-registrations): %s",
 		                        test.reason);
 	return 0;
 }
@@ -211,10 +211,11 @@ static void tell_rollout(struct command_target target, const cJSON *live, const 
 		progress_notify(progress, "This manifest has a different pod template than the running agents. Their "
 		                          "update strategy is OnDelete, so restart them after you apply it:");
 	else
-		progress_notify(
-		    progress, "Warning: this manifest has a different pod template than the running agents. When the "
-		              "template changes, Kubernetes restarts the agents, which releases their locks, and does "
-		              "not wait for their services. To list the affected locks and services:");
+		progress_notify(progress,
+		                "Warning: this manifest has a different pod template than the running agents. When the "
+		                "template changes, Kubernetes restarts the agents, which releases their locks. It does "
+		                "not wait for an agent's services to recover before it restarts the next agent. To "
+		                "list the affected locks and services:");
 	progress_notify(progress, "  %s", command);
 }
 

@@ -216,7 +216,7 @@ static void warn_of_new_ca(const struct deploy_existing *existing, struct deploy
 	    !published || !existing->certificate || verifies(existing->certificate, published))
 		return;
 	strv_take(&wanted->warnings, printed_text(deploy_target(&wanted->request),
-	                                          "the issuer has a new CA, which all clients need; to list the "
+	                                          "the issuer has a new CA, which all clients must trust; to list the "
 	                                          "clients: kubectl consul health --deep {set}"));
 }
 

@@ -125,9 +125,10 @@ static int choose_exclusion(struct kube_batch *batch, const struct deploy_reques
 		                request->namespace_name);
 	else
 		progress_notify(progress,
-		                "Warning: the chart's webhook can keep the servers down permanently. These values do "
-		                "not exclude namespace \"%s\" from it, because the namespace has mesh pods. Give the "
-		                "servers the label app=consul (they restart, one at a time): %s",
+		                "Warning: the chart's injector webhook can keep the servers down permanently, because "
+		                "the injector and the servers each need the other to start. These values do not "
+		                "exclude namespace \"%s\" from the webhook, because the namespace has mesh pods. To "
+		                "exempt the servers, give them the label app=consul (they restart, one at a time): %s",
 		                request->namespace_name, command);
 	return 0;
 }

@@ -37,7 +37,7 @@ static const struct kube_claim *find_growing(const struct cluster_state *state, 
 static int give_up(const struct cluster_state *state, const struct kube_claim *claim, enum err_kind kind,
                    struct err *err)
 {
-	err_set(err, kind, "the volume of PVC %s still has %s, not %s%s%s", claim->name, claim->capacity,
+	err_set(err, kind, "the volume of PVC %s still has a capacity of %s, not %s%s%s", claim->name, claim->capacity,
 	        claim->requested, claim->growth ? ": " : "", claim->growth ? claim->growth : "");
 	return printed_hint(err, cluster_state_target(state),
 	                    "details: kubectl describe persistentvolumeclaim %s {namespace}\nif the expansion requires "

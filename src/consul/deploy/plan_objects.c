@@ -225,8 +225,8 @@ static void add_address_losses(const struct stage_planner *planner, struct deplo
 	else if (host_ports_of(planner->existing->values).enabled)
 		strv_add(&stage->losses, "machines need the new ports in their configuration before they restart");
 	if (planner->wanted->changeover.agents_must_follow)
-		strv_add(&stage->losses,
-		         "the client agents keep their addresses until you apply the output of `client agent` again");
+		strv_add(&stage->losses, "the client agents keep their own current gossip ports until you apply the "
+		                         "output of `client agent` again");
 }
 
 /* Returns the purpose of a rollout from one step to the next, for the title of the stage, as a new string. */

@@ -50,7 +50,7 @@ static void plan_template(struct stage_planner *planner)
 	if (deploy_moves_certificate(planner->existing)) {
 		err_set(
 		    &reason, ERR_REFUSED,
-		    "the volumes of statefulset.apps/%s and the Secret with its certificate cannot change in one run",
+		    "statefulset.apps/%s cannot change its volumes and switch to another certificate Secret in one run",
 		    planner->request->name);
 		err_hint(&reason, "deploy one of these changes first, and then the other");
 		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
@@ -119,7 +119,8 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	} else if (!planner->can_predict && observed->servers.set.replicas < 3) {
 		err_set(&reason, ERR_REFUSED, "PVC %s would have to be replaced, which requires 3 or more servers",
 		        claims->items[0]);
-		err_hint(&reason, "deploy with the current volumes; then see: kubectl consul explain volumes");
+		err_hint(&reason, "keep the current volume size and StorageClass for now; to change them later, see: "
+		                  "kubectl consul explain volumes");
 	} else if (!planner->can_predict && observed->has_servers) {
 		strv_add(&planner->plan->warnings,
 		         "you do not have permission to query the servers. Not checked: whether replacing their "

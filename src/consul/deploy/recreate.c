@@ -258,7 +258,7 @@ static int check_acls(const struct deploy_request *request, const struct deploy_
 	    manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF)
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        "the stored record of cluster \"%s\" has ACLs disabled, but secret/%s-acl exists, so the data may "
+	        "the recorded settings of cluster \"%s\" have ACLs disabled, but secret/%s-acl exists, so the data may "
 	        "require ACLs",
 	        request->name, request->name);
 	return err_hint(err, "specify --acls, or --acls=false if that Secret is not in use");

@@ -52,7 +52,11 @@ static const struct {
 	bool on_arrival; /* The problem affects only upgrades from an earlier line. */
 	const char *why;
 } bad[] = {
-	{ { 1, 10 }, 0, 11, true, "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only" },
+	{ { 1, 10 },
+	  0,
+	  11,
+	  true,
+	  "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only, not to an earlier 1.10 release" },
 	{ { 1, 13 }, 0, 0, true, "1.13.0 cannot load data from older versions that contains mesh proxies; 1.13.9 can" },
 	{ { 1, 15 },
 	  0,
