@@ -75,7 +75,7 @@ static int list_all(struct kube_client *client, const struct kube_statefulset *s
 		if (!token)
 			return 0;
 	}
-	err_set(err, ERR_UNAVAILABLE, "more than %d revisions match its labels",
+	err_set(err, ERR_UNAVAILABLE, "more than %d revisions match the StatefulSet's selector",
 	        KUBE_REVISIONS_PAGE * KUBE_REVISIONS_PAGES);
 	return err_wrap(err, failed, set->name);
 }

@@ -84,7 +84,7 @@ int secret_text(const cJSON *secret, const char *key, char **ret_text, struct er
 	if (!json_get(json_get(secret, "data"), key))
 		return 0;
 	if (secret_bytes(secret, key, &text, &cause) < 0 || strlen(buf_text(&text)) != text.len)
-		return err_set(err, ERR_INVALID, "secret/%s: its key \"%s\" cannot be read",
+		return err_set(err, ERR_INVALID, "secret/%s: the value of key \"%s\" cannot be decoded as text",
 		               json_string_at(secret, "metadata.name"), key);
 	*ret_text = buf_detach(&text);
 	return 0;

@@ -456,7 +456,7 @@ static int timed_out(struct kube_request *request, struct err *err)
 	curl_off_t ready_us = 0;
 
 	if (tenths == 0)
-		return err_set(err, ERR_TIMEOUT, "%s %s: no time left to wait for a response",
+		return err_set(err, ERR_TIMEOUT, "%s %s: the timeout expired before the server had time to respond",
 		               kube_method_name(call->method), call->path);
 	curl->easy_getinfo(request->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
 	err_set(err, ERR_TIMEOUT, "%s %s: no response within %lld.%lld s", kube_method_name(call->method), call->path,

@@ -55,7 +55,8 @@ static int check_credentials(const struct kube_transport *transport, struct err 
 	if (transport->address.https || (!config->token && !config->token_file && !config->username && !config->exec))
 		return 0;
 	err_set(err, ERR_CONFIG, "refusing to send credentials over plain HTTP to %s", transport->address.authority);
-	return err_hint(err, "use an https:// server, or a user without credentials (for kubectl proxy)");
+	return err_hint(err, "use an https:// server address; to connect through kubectl proxy, use a kubeconfig user "
+	                     "without credentials");
 }
 
 /*

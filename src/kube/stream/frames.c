@@ -130,7 +130,8 @@ void frames_free(struct frames *frames)
 static int fail_as_wslay(const struct frames *frames, struct err *err)
 {
 	if (frames->got_text)
-		return err_set(err, ERR_PROTOCOL, "the server sent a WebSocket text message");
+		return err_set(err, ERR_PROTOCOL,
+		               "the server sent a WebSocket text message, but only binary messages are expected");
 	if (frames->fragment_count > FRAMES_FRAGMENTS_MAX)
 		return err_set(err, ERR_TOO_LARGE, "the server sent a WebSocket message in more than %d fragments",
 		               FRAMES_FRAGMENTS_MAX);

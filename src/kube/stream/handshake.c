@@ -209,7 +209,7 @@ static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 
 		err_set(err, ERR_PROTOCOL, "the server's subprotocol is %s instead of %s", shown, answer->protocol);
 		return err_hint(err, "a proxy in front of the API server may have modified the response; the request "
-		                     "was accepted, so it is not retried");
+		                     "is not retried, because the server accepted it and may already have acted on it");
 	}
 	answer->phase = HANDSHAKE_ACCEPTED;
 	return 0;

@@ -182,7 +182,9 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 		link_fail(link, &err);
 	} else if (event.kind == PORTFORWARD_DATA) {
 		if (buf_add(&link->pending, event.data, event.length) < 0) {
-			err_set(&err, ERR_TOO_LARGE, "more than %zu received bytes are waiting to be read",
+			err_set(&err, ERR_TOO_LARGE,
+			        "the local program is not reading from the forwarded port fast enough: more than %zu "
+			        "bytes are waiting",
 			        PENDING_MAX);
 			link_fail(link, &err);
 		} else if (link_write(link)) {

@@ -118,7 +118,7 @@ static int make_raw(int fd, struct termios *ret_before, struct err *err)
 	struct termios raw;
 
 	if (tcgetattr(fd, ret_before) < 0)
-		return err_set(err, ERR_FAILED, "this is not a terminal: %s", strerror(errno));
+		return err_set(err, ERR_FAILED, "cannot read the terminal settings: %s", strerror(errno));
 	raw = *ret_before;
 	cfmakeraw(&raw);
 	if (tcsetattr(fd, TCSADRAIN, &raw) < 0)

@@ -235,7 +235,8 @@ int lane_write(struct lane *lane, const void *bytes, size_t count, struct err *e
 	if (written == count)
 		return 0;
 	if (buf_add(&lane->pending, (const char *)bytes + written, count - written) < 0)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu received bytes are waiting to be read",
+		return err_set(err, ERR_TOO_LARGE,
+		               "more than %zu bytes received through the port-forward tunnel have not been read yet",
 		               lane->pending.max);
 	tunnel_update_pause(lane->tunnel);
 	lane_watch(lane);

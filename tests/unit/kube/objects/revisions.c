@@ -218,9 +218,9 @@ Test(revisions, all_pages_are_read_by_the_labels_of_the_set)
 Test(revisions, an_endless_list_is_an_error)
 {
 	start(page("more", cJSON_CreateArray()), page("more", cJSON_CreateArray()));
-	expect_failure(
-	    &(struct status){ "consul-a", "consul-a", 3, 3, 3, 0 }, ERR_UNAVAILABLE,
-	    "cannot list controllerrevisions of statefulset \"consul\": more than 5000 revisions match its labels");
+	expect_failure(&(struct status){ "consul-a", "consul-a", 3, 3, 3, 0 }, ERR_UNAVAILABLE,
+	               "cannot list controllerrevisions of statefulset \"consul\": more than 5000 revisions match the "
+	               "StatefulSet's selector");
 	cr_expect_eq(apiserver_count(connected.server, "GET", PATH), KUBE_REVISIONS_PAGES);
 }
 

@@ -380,7 +380,7 @@ Test(client, an_earlier_deadline_ends_the_call)
 
 	cr_assert_eq(kube_client_try(client, &call, 0, &err), 0);
 	cr_expect_eq(call.err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(call.err.message, "GET /silent: no time left to wait for a response");
+	cr_expect_str_eq(call.err.message, "GET /silent: the timeout expired before the server had time to respond");
 	kube_call_release(&call);
 }
 
