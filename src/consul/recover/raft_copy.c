@@ -235,7 +235,8 @@ static int copy(struct copy_run *run, struct err *err)
 	}
 	err_set(err, ERR_CONFLICT, "pod %s: the log in %s/raft changed during each of %d attempts to copy it",
 	        run->what->server->name, run->what->data_dir, COPY_TRIES);
-	return err_hint(err, "the log grows only if there is a leader: check the plan again, without --yes");
+	return err_hint(err, "the log grows only if there is a leader, so a recovery may no longer be needed; run the "
+	                     "command without --yes to see the current plan");
 }
 
 /* ---------------------------------------------------------------------------------------- directory */

@@ -274,11 +274,10 @@ static int record_awaited(struct rollout *rollout, struct err *err)
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (!rollout->has_warned)
-		progress_notify(
-		    &rollout->options->progress,
-		    "Warning: cannot record the awaited services on the DaemonSet, so a resumed run may not "
-		    "wait for them: %s",
-		    failure.message);
+		progress_notify(&rollout->options->progress,
+		                "Warning: cannot record on the DaemonSet which services must become healthy again, so "
+		                "if this restart is interrupted, the next run may not wait for them: %s",
+		                failure.message);
 	rollout->has_warned = true;
 	return 0;
 }

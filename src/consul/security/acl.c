@@ -512,8 +512,10 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	if (write_acl(setup, &add, "create the management token", &word, &failure) < 0) {
 		if (setup->acls.may_reset && !strstr(buf_text(&add.answer), "Invalid Token"))
 			return err_move(err, &failure);
-		progress_notify(&setup->progress, "secret/%s will be updated with a different token: %s", setup->name,
-		                failure.message);
+		progress_notify(&setup->progress,
+		                "the token in secret/%s could not be recreated in Consul, so the Secret will be "
+		                "updated with a different token: %s",
+		                setup->name, failure.message);
 		setup->acls.revives = false;
 		return 0;
 	}
@@ -525,7 +527,9 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	progress_notify(&setup->progress, "the unused token that the bootstrap created may still exist: %s",
+	progress_notify(&setup->progress,
+	                "could not delete the extra management token that the ACL bootstrap created; it is not needed, "
+	                "and may still be valid: %s",
 	                failure.message);
 	return 0;
 }

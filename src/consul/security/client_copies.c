@@ -39,7 +39,8 @@ static int publish(struct kube_client *client, const cJSON *secret, const char *
 	                 false, request_deadline(), err) < 0)
 		return -1;
 	progress_notify(progress, "%s was updated with the CA bundle of the servers%s", name,
-	                is_edited ? "; it had been edited, so the old CA will remain in it" : "");
+	                is_edited ? "; someone else had edited this Secret, so the old CA will not be removed from it"
+	                          : "");
 	return 0;
 }
 
@@ -90,6 +91,9 @@ int client_copies_record_change(struct kube_client *client, const struct cluster
 		err_move(err, &failure);
 		return err_wrap(err, "cannot record the new CA in configmap/%s", name);
 	}
-	progress_notify(progress, "Warning: health cannot report the clients that need a restart: %s", failure.message);
+	progress_notify(progress,
+	                "Warning: the CA change could not be recorded, so `kubectl consul health` cannot report which "
+	                "clients need a restart: %s",
+	                failure.message);
 	return 0;
 }

@@ -188,7 +188,10 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 	*ret_changed = object->change == APPLY_CONFIGURED && !secret->dry_run;
 	if (is_new && !secret->dry_run &&
 	    acl_token_create(secret->caller, &secret->grant, found.description, token, err) < 0)
-		return err_wrap(err, "the token in %s may not work until this command succeeds", object->resource);
+		return err_wrap(err,
+		                "cannot create the ACL token in Consul, so the token in %s may not work until you run "
+		                "this command again successfully",
+		                object->resource);
 	if (is_new)
 		report(secret, "ACL token", "created", false);
 	if (is_new && found.accessors.count > 0)

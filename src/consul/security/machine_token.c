@@ -61,7 +61,8 @@ int machine_token_check_node(const struct acl_caller *caller, const char *name, 
 		return -1;
 	if (!json_string_at(node, "Node.Node"))
 		return 0;
-	err_set(err, ERR_REFUSED, "the catalog already has a node named \"%s\", which is not a recorded machine", name);
+	err_set(err, ERR_REFUSED,
+	        "the catalog already has a node named \"%s\", which this plugin did not add as a machine", name);
 	return err_hint(err, "choose another name for the machine");
 }
 
@@ -79,7 +80,8 @@ static int check_service(const struct acl_caller *caller, const char *name, cons
 			continue;
 		other = str_visible(node, 0);
 		err_set(err, ERR_REFUSED,
-		        "the machine's token could change the service \"%s\", which has an instance on node %s",
+		        "with this name, the machine's ACL token would be allowed to modify the service \"%s\", which "
+		        "has an instance on node %s",
 		        service, other);
 		return err_hint(err, "choose a name for the machine that is not the name of a service");
 	}

@@ -204,8 +204,8 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 		          tokens);
 	else
 		strv_addf(notes,
-		          "Your own token and the tokens of a Helm chart's servers are kept. The snapshot is missing "
-		          "%d of them.",
+		          "Your own token and the tokens of a Helm chart's servers are kept. Those that are not in the "
+		          "snapshot (%d) are recreated after the restore.",
 		          tokens);
 	if (methods > 0)
 		strv_addf(notes, "The current auth methods (%d) keep their settings and binding rules.", methods);

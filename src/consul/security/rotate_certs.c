@@ -302,7 +302,7 @@ static int check_fit(const struct renew_state *state, const struct renew_order *
 		err_set(err, ERR_REFUSED, "ca.crt in secret/%s-tls does not contain the CA from secret/%s-ca",
 		        order->name, order->name);
 		return err_hint(err, "one of the Secrets was changed manually: find the CA that signed tls.crt in the "
-		                     "first Secret, and write it to tls.crt in the second Secret");
+		                     "-tls Secret, and write that CA's certificate to tls.crt in the -ca Secret");
 	}
 	if (certificate_verify(state->certificate, state->authority.certificate, CERTIFICATE_ANY_TIME, &reason) < 0)
 		return err_set(err, ERR_REFUSED, "the CA in secret/%s-ca did not sign tls.crt in secret/%s-tls",

@@ -151,8 +151,8 @@ static int check_members(const struct server *viewer, struct err *err)
 	ARRAY_FOR_EACH (member, viewer->view.members, viewer->view.member_count)
 		if (member->status != MEMBER_ALIVE && member->status != MEMBER_LEFT)
 			return err_set(err, ERR_REFUSED,
-			               "%s is %s in the member list of %s: it would return with only the old key, and "
-			               "could not join",
+			               "%s is %s in the member list of %s: if the key changed now, it would return "
+			               "with only the old key, and could not join",
 			               member->name, member_status_name(member->status), viewer->name);
 	return 0;
 }

@@ -100,6 +100,6 @@ const char *source_risk(const struct cluster_state *state, const struct raft_fil
 	if (files->tmp_free < memory->used)
 		return "the follower's temporary directory has too little free space";
 	if (files->server->view.via != VIA_TUNNEL)
-		return "without port forwarding, it requires a second Consul process in the container";
+		return "without port forwarding, taking a snapshot requires a second Consul process in the container";
 	return NULL;
 }

@@ -140,7 +140,9 @@ Test(acl, the_token_that_consul_chose_is_stored_if_the_secrets_token_cannot_be_c
 	start(&fixture, &(struct cluster_secrets){ .chooses = true, .fail_at = 2 });
 	expect_success(&fixture, false);
 	cr_expect_str_eq(fixture.access.found, CHOSEN);
-	cr_expect(strstr(buf_text(&fixture.told), "consul-acl-bootstrap will be updated with a different token: "));
+	cr_expect(strstr(buf_text(&fixture.told),
+	                 "consul-acl-bootstrap could not be recreated in Consul, so the Secret "
+	                 "will be updated with a different token: "));
 	stop(&fixture);
 }
 
@@ -281,7 +283,8 @@ Test(acl, a_secret_without_a_usable_token_gets_that_of_consul)
 		cr_assert_eq(run_restore(&fixture), 0, "%s", fixture.scene.err.message);
 		expect_complete(&fixture);
 		cr_expect(!tokens[i] || strstr(buf_text(&fixture.told),
-		                               "consul-acl-bootstrap will be updated with a different token: "));
+		                               "consul-acl-bootstrap could not be recreated in Consul, so the Secret "
+		                               "will be updated with a different token: "));
 		stop(&fixture);
 	}
 }

@@ -268,8 +268,8 @@ Test(keyring, all_members_are_necessary)
 	static const struct cluster_server plain[] = { { .unencrypted = true }, { 0 }, { 0 } };
 
 	expect_check(without_pod, "consul-0 does not see consul-2 as alive");
-	expect_check(failed,
-	             "consul-2 is failed in the member list of consul-0: it would return with only the old key");
+	expect_check(failed, "consul-2 is failed in the member list of consul-0: if the key changed now, it would "
+	                     "return with only the old key");
 	expect_check(silent, "cannot read the member list of consul-1");
 	expect_check(apart, "consul-1 does not see consul-0 as alive");
 	expect_check(plain, "consul-0 does not encrypt gossip");
