@@ -459,9 +459,10 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	}
 	if (group.count == 0 || !diagnosis->leader_address)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
-	                        "the Raft peers of %s were read from the servers' own logs%s%s", group_names(&group),
-	                        err ? ": " : "", err ? err->message : "");
+	finding =
+	    diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
+	                  "the Raft peers of %s were read from each server's own copy of the Raft configuration%s%s",
+	                  group_names(&group), err ? ": " : "", err ? err->message : "");
 	finding_guess(finding,
 	              "these servers have no leader, or this Consul version has no command that lists the peers");
 }

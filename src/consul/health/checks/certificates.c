@@ -114,8 +114,10 @@ static void check_early_expiry(struct diagnosis *diagnosis)
 	     is_listed(certs, &expiry->authority)))
 		return;
 	text = early_expiry_text(expiry, diagnosis->state->taken_at);
-	advise_reissue(expiry, "between these dates, a server that restarts cannot connect to the others",
-	               diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
+	advise_reissue(
+	    expiry,
+	    "from the CA's expiry until the certificate's renewal, a server that restarts cannot connect to the others",
+	    diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
 }
 
 static void check_own_ca(struct diagnosis *diagnosis)

@@ -407,8 +407,8 @@ static void explain_stranded(const struct diagnosis *diagnosis, const struct age
 	_cleanup_free_ char *pods = shell_quote_all(&agents->outside);
 
 	finding_set_cause(finding,
-	                  "every server has restarted since these agents started, and an agent uses retry_join "
-	                  "only when it starts; after the restart, applications may need to register again");
+	                  "every server has restarted since these agents started, and an agent uses retry_join only "
+	                  "when it starts; restart the agents, after which applications may need to register again");
 	if (agents->outside.count == workload->pod_count) {
 		remedy_restart_workload(diagnosis, workload, finding);
 	} else if (inventory_can_restart(workload)) {

@@ -65,8 +65,9 @@ static void explain_pending_retry(const struct inventory_webhook *webhook, struc
 {
 	_cleanup_free_ char *word = shell_quote(webhook->event.object);
 
-	replace_string(&finding->message, xasprintf("webhook \"%s\" rejected a pod of %s, which is still missing",
-	                                            webhook->name, webhook->rejected.items[0]));
+	replace_string(&finding->message,
+	               xasprintf("webhook \"%s\" rejected a pod of %s, and that pod is still missing", webhook->name,
+	                         webhook->rejected.items[0]));
 	finding_guess(finding, "the injector has become ready since then, and Kubernetes can take 17 minutes to retry");
 	finding->target.namespace_name = webhook->event_namespace;
 	/* A restart would also stop the running pods of a StatefulSet or DaemonSet before the missing pod exists. */

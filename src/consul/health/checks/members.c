@@ -114,8 +114,8 @@ static bool explain_left(const struct diagnosis *diagnosis, const struct server_
 		return true;
 	}
 	finding_guess(finding,
-	              "it did not leave; %s may still have that status from the previous server with this name. This "
-	              "can last for minutes; scale makes the server join immediately",
+	              "it did not leave; %s may still list it as left because the previous server with this name left. "
+	              "This can last for minutes; the plugin's scale command makes the server join immediately",
 	              believer->name);
 	remedy_scale(diagnosis, diagnosis->state->set.replicas, finding);
 	return true;

@@ -42,8 +42,10 @@ static void check_replicas(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_OWNER_FIELD_TAKEN, NULL, "%s has set the replicas of %s",
 	                        owner->scaled_by, owner->title);
-	finding_set_cause(finding, "the replica counts match, but a `helm upgrade` to a different count fails with a "
-	                           "conflict; scale returns ownership of the field to Helm");
+	finding_set_cause(
+	    finding,
+	    "the replica counts match, but Helm no longer owns spec.replicas, so a `helm upgrade` to a different count "
+	    "fails with a conflict; the plugin's scale command makes Helm own the field again");
 	remedy_scale(diagnosis, replicas, finding);
 }
 

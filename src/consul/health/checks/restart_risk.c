@@ -28,7 +28,7 @@ static void check_objects(struct diagnosis *diagnosis)
 		                        blocker->text);
 		finding_set_cause(
 		    finding,
-		    "the pod template needs the object; running pods keep the data that they have already read");
+		    "the pod template refers to this object; running pods keep the copy that they have already read");
 		if (statefulset_is_ours(&diagnosis->state->set) &&
 		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
@@ -76,8 +76,10 @@ static void check_injector(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_INJECTOR_BLOCKS_SERVERS, NULL,
 	                        "webhook \"%s\" rejects new server pods whenever HashiCorp's connect injector is down",
 	                        webhook);
-	finding_set_cause(finding, "the injector cannot start without its servers, so both can stay down permanently; "
-	                           "upgrade the chart's release with new values, which restarts no server");
+	finding_set_cause(
+	    finding,
+	    "the injector cannot start without the servers, so both can stay down permanently; upgrade the Helm "
+	    "release with the connectInject.namespaceSelector that `client helm` prints, which restarts no server");
 	remedy_plugin(diagnosis, "client helm", finding);
 }
 

@@ -144,8 +144,8 @@ static void check_rollout(struct diagnosis *diagnosis)
 		finding = diagnosis_add(
 		    diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL,
 		    "changes to the StatefulSet are not applied to its pods: its updateStrategy is OnDelete");
-	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and "
-	                           "upgrade --rollback reverts it");
+	finding_set_cause(finding, "a deploy is in progress, or was interrupted; run `deploy` to continue it, or "
+	                           "`upgrade --rollback` to revert it");
 	remedy_plugin(diagnosis, "deploy", finding);
 }
 

@@ -106,11 +106,13 @@ static void check_held(struct diagnosis *diagnosis)
 	const struct schedule_state *schedule = &diagnosis->state->schedule;
 
 	if (schedule->held_because)
-		finding_set_lookup(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_HELD, NULL,
-		                                 "%lld snapshot%s held, because data may have been lost: %s",
-		                                 (long long)schedule->held_count,
-		                                 schedule->held_count == 1 ? " is" : "s are", schedule->held_because),
-		                   "kubectl consul snapshot list {set}");
+		finding_set_lookup(
+		    diagnosis_add(
+		        diagnosis, FINDING_SNAPSHOTS_HELD, NULL,
+		        "%lld snapshot%s held (protected from automatic deletion), because data may have been lost: %s",
+		        (long long)schedule->held_count, schedule->held_count == 1 ? " is" : "s are",
+		        schedule->held_because),
+		    "kubectl consul snapshot list {set}");
 }
 
 static void check_scripts(struct diagnosis *diagnosis)

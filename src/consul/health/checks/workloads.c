@@ -105,9 +105,9 @@ static void check_several_sets(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_SEVERAL_SETS, NULL, "the cluster has its servers in %zu %s: %s",
 	                        sets.count, mixed ? "workloads" : "StatefulSets", list);
 	if (state->set.workload == KUBE_STATEFULSET)
-		finding_set_cause(finding,
-		                  "the voters of all of them form one quorum; scale changes only StatefulSet %s",
-		                  state->set.name);
+		finding_set_cause(
+		    finding, "their voters form one quorum, but the plugin's scale command changes only StatefulSet %s",
+		    state->set.name);
 }
 
 const struct diagnosis_check workload_checks[] = {
