@@ -50,6 +50,6 @@ void inventory_note_unread_machines(struct cluster_state *state)
 		return;
 	inventory_members_without_pod(&state->inventory, &leader->view, &names);
 	if (names.count > 0)
-		inventory_add_gap(&state->inventory, "the ConfigMap that records the machines",
+		inventory_add_gap(&state->inventory, "the ConfigMap that lists the machines outside Kubernetes",
 		                  &state->inventory.machines.err);
 }

@@ -458,7 +458,7 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
 	plan_refuse(planner, RULE_STORES, true, info, "%s is a voter but %s", info->server->name,
 	            condition_is_sealed(planner->state, info->server)
 	                ? "cannot store any data until it restarts"
-	                : "is missing committed entries, and was not seen to store any");
+	                : "is missing committed entries, and was not seen to store any new entry");
 	return plan_hint_health(planner, "all remaining servers must be able to write first");
 }
 

@@ -56,7 +56,8 @@ static void note_services(const struct server *server, enum agent_fate fate, str
 		strv_addf(notes, "%s has %s: lost until registered again, because no copy can be made: %s",
 		          server->name, what, own->copy_err.message);
 	else if (fate == AGENT_ERASED && own->can_copy)
-		strv_addf(notes, "%s has %s: missing until copied to its new volume", server->name, what);
+		strv_addf(notes, "%s has %s: missing from lookups until copied to the server's new volume",
+		          server->name, what);
 	else
 		strv_addf(notes, "%s has %s: %s until the server is back", server->name, what,
 		          fate == AGENT_CRASHES ? "may be missing from lookups" : "missing from lookups");
@@ -190,8 +191,9 @@ void applications_goal_notes(const struct cluster_state *state, const struct goa
 
 		fates[i] = goal_fate_of(goal, state, server);
 		if (server->registrations.copy_waits)
-			strv_addf(notes, "an unfinished run copied the services and checks of %s %s ago", server->name,
-			          age);
+			strv_addf(notes,
+			          "the services and checks of %s were copied %s ago by a command that did not finish",
+			          server->name, age);
 	}
 	applications_notes(state, fates, notes);
 }

@@ -30,8 +30,8 @@ static void note_old_data(const struct cluster_state *state, const struct goal *
 			    set->name, set->ordinal_start + i, claim->name, age);
 	}
 	if (list->count > before)
-		strv_add(list, "not checked: a server with old data cannot join if the gossip key has since been "
-		               "changed manually");
+		strv_add(list, "a server with old data cannot join if the gossip key has since been changed manually; "
+		               "this was not checked");
 }
 
 /* Adds notes about the PVCs of servers that were or will be removed by scaling down. */

@@ -346,7 +346,8 @@ static bool matches_render(struct planner *planner)
 	    wanted == 1)
 		return false;
 	step = plan_step(planner, STEP_EXPECT, NULL,
-	                 "bootstrap_expect %" PRId64 " -> %" PRId64 ", to match newly rendered manifests",
+	                 "bootstrap_expect %" PRId64 " -> %" PRId64
+	                 ", to match the manifests once you render them for the new size",
 	                 expect->expect, wanted);
 	step->number = wanted;
 	return true;

@@ -178,10 +178,10 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 	int64_t servers = preflight_ordinals(leftovers->set).count, away = away_s(input, leftovers);
 
 	if (makes_new(input, leftovers->set, "-gossip")) {
-		check_say(
-		    check, PREFLIGHT_PROBLEM,
-		    "data from an earlier cluster is in %s: servers with its gossip key could not join the new servers",
-		    shown);
+		check_say(check, PREFLIGHT_PROBLEM,
+		          "data from an earlier cluster is in %s: servers with its gossip key could not join servers "
+		          "with the new key",
+		          shown);
 		hint_delete(input, leftovers, "to use the data, first restore the Secrets of that cluster", check);
 	} else if (may_be_too_old(input, leftovers) && away > rejoin_age_max_s(input)) {
 		_cleanup_free_ char *age = clock_format_age(away);

@@ -67,11 +67,12 @@ static const struct row {
 	{ NEED_NEW_VOLUMES, "delete", "", "persistentvolumeclaims", 0, PERMISSION_NEEDED, NULL },
 	{ ALWAYS, "delete", "", "pods", 0, PERMISSION_OPTIONAL, "pods whose image cannot be pulled are not replaced" },
 	{ ALWAYS, "get create", "", "pods", 0, PERMISSION_OPTIONAL,
-	  "Consul does not validate settings and images in advance" },
+	  "settings and images cannot be tested in a temporary pod first" },
 	{ NEED_RESTART, "list", "apps", "controllerrevisions", 0, PERMISSION_OPTIONAL,
 	  "upgrade --rollback does not work" },
 	{ ALWAYS, "list", "", "events", 0, PERMISSION_OPTIONAL, "the reason why a pod does not start is not shown" },
-	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, PERMISSION_OPTIONAL, "existing data is not found" },
+	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, PERMISSION_OPTIONAL,
+	  "PVCs with existing data cannot be detected" },
 	{ ALWAYS, "list", "policy", "poddisruptionbudgets", 0, PERMISSION_OPTIONAL,
 	  "PodDisruptionBudgets are not checked" },
 	{ ALWAYS, "get", "", "namespaces", NAMESPACE_ITSELF, PERMISSION_OPTIONAL, "the namespace is not checked" },
@@ -177,7 +178,7 @@ static void add_object(const struct preflight_request *request, const struct app
 	right.name = json_string_at(object->json, "metadata.name");
 	wish = right;
 	wish.weight = PERMISSION_OPTIONAL;
-	wish.loss = "existing Secrets are not found";
+	wish.loss = "existing Secrets cannot be detected";
 	if (!object->create_only || is_changed)
 		add_verbs(rights, object->live ? "get patch" : "get patch create", &right, true);
 	else

@@ -72,7 +72,7 @@ Test(applications, a_copy_is_announced_only_if_the_files_were_read)
 
 	cr_expect_not(says(&replace, "copied"));
 	own->can_copy = true;
-	cr_expect(says(&replace, "until copied to its new volume") && promises(&replace, "web on consul-4"));
+	cr_expect(says(&replace, "until copied to the server's new volume") && promises(&replace, "web on consul-4"));
 	own->can_copy = false;
 	err_set(&own->copy_err, ERR_FORBIDDEN, "no exec");
 	cr_expect(says(&replace, "lost until registered again, because no copy can be made: no exec"));

@@ -21,7 +21,8 @@ Test(plan_claims, leftover_data_is_used_if_it_is_young)
 	    "consul-3 will use the data on PVC data-consul-3 (7d old); to start it without that data, add "
 	    "--delete-claims\nconsul-4 "
 	    "will use the data on PVC data-consul-4 (24h old); to start it without that data, add --delete-claims\n"
-	    "not checked: a server with old data cannot join if the gossip key has since been changed manually");
+	    "a server with old data cannot join if the gossip key has since been changed manually; "
+	    "this was not checked");
 	plan_expect(&snapshot, SCALE(5), "step replicas 4: *");
 }
 

@@ -41,7 +41,7 @@ static const struct {
 	{ "and never changed", { .denied = "patch secrets" }, { "permissions", FINE, "", NULL, NULL } },
 	{ "nor need it be read",
 	  { .denied = "get secrets" },
-	  { "permissions", NOTE, "get secrets", "existing Secrets are not found", "" } },
+	  { "permissions", NOTE, "get secrets", "existing Secrets cannot be detected", "" } },
 	{ "but for ACLs",
 	  { .denied = "get secrets", .acls = true },
 	  { "permissions", PROBLEM, "get secrets", "", "" } },
