@@ -31,14 +31,16 @@
 struct merge {
 	const cJSON *before;
 	/*
-	 * This is the object `wanted`, rendered without the values that the user passed in this run. Fields that those
-	 * values set override the live fields. It is NULL if no values were passed.
+	 * This is the object `wanted` as it would be rendered without the values that the user passed to the current
+	 * command. A field that differs between `plain` and `wanted` was set by those values, so it overrides the live
+	 * field. NULL if no values were passed.
 	 */
 	const cJSON *plain;
 	bool overwrites;    /* wanted overrides every live value, and only added fields are kept */
 
 	/* The remaining members are results, which accumulate over several objects. */
-	struct strv *losses; /* "statefulset.apps/consul: spec.template.spec.nodeSelector.disktype \"nvme\"" */
+	/* The overwritten values, as in "statefulset.apps/consul: spec.template.spec.nodeSelector.disktype \"nvme\"" */
+	struct strv *losses;
 	struct strv *kept;   /* the kept fields that differ from wanted, in the same format; may be NULL */
 	bool takes_over;     /* true if a field belongs to another field manager, so the apply must be forced */
 };
@@ -50,18 +52,20 @@ cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON 
 	__attribute__((warn_unused_result));
 
 /*
- * Predicts the result of applying wanted to live, for users who have no permission for a server-side dry run. live is
- * NULL if the object does not exist. The caller frees the result. The prediction does not include new defaults or
- * changes by admission controllers, and never removes a field from an item of a list that has no merge keys.
+ * Predicts the result of applying the object `wanted` over the object `live`, for users who have no permission for a
+ * server-side dry run. `live` is NULL if the object does not exist. The caller frees the result. The prediction does
+ * not include new defaults or changes by admission controllers, and never removes a field from an item of a list that
+ * has no merge keys.
  */
 cJSON *merge_predict(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 
 /*
- * Returns a new object with the fields of live that other field managers have set, or NULL if there are no such fields.
+ * Returns a new object with the fields of the object `live` that other field managers have set, or NULL if there are no
+ * such fields.
  */
 cJSON *merge_part_of_others(const cJSON *live) __attribute__((warn_unused_result));
 
-/* Returns true if applying set would make Kubernetes replace the pods of the StatefulSet live. */
+/* Returns true if applying the StatefulSet `set` over the StatefulSet `live` would make Kubernetes replace its pods. */
 bool merge_replaces_pods(const cJSON *set, const cJSON *live);
 
 #endif

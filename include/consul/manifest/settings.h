@@ -46,8 +46,8 @@ enum setting_target {
 enum setting_merge {
 	SETTING_REPLACE,
 	/*
-	 * Each entry of an object is set separately, and null removes an entry. Jobs and agents keep their own entries,
-	 * and do not get entries that request sidecar injection.
+	 * Each entry of an object, such as a label, is set separately, and null removes an entry. The pods of jobs and
+	 * client agents keep the entries that they already have, and do not get entries that request sidecar injection.
 	 */
 	SETTING_ADD_ENTRIES,
 	SETTING_ADD_ITEMS, /* appends to a list */
@@ -77,8 +77,8 @@ struct setting {
 	/* The remaining members are used only in rows that have a command-line option. */
 	const char *default_text;            /* the value for a new cluster, or NULL if there is no default */
 	/*
-	 * If a values file changes the setting from strong_text to another value, the user must confirm. weakening
-	 * describes the consequence.
+	 * If a values file changes the setting from the secure value `strong_text` to another value, the user must
+	 * confirm. `weakening` describes the consequence.
 	 */
 	const char *strong_text, *weakening;
 };
@@ -93,7 +93,7 @@ extern const struct setting settings_table[];
 
 struct cluster_settings settings_defaults(void);
 
-/* For each member that is omitted in settings, copies the member from other. */
+/* For each member that is omitted in `settings`, copies the member from `other`. */
 void settings_complete(struct cluster_settings *settings, const struct cluster_settings *other);
 
 /*
@@ -111,8 +111,8 @@ const cJSON *settings_server_field(const struct setting *setting, const cJSON *s
 struct values_options;
 
 /*
- * Returns all keys of the file: the keys of the table, then the groups of options. The result is one allocation,
- * which also contains the fields of the option groups. The caller frees it.
+ * Returns all top-level keys of a values file: first the keys in settings_table, then one key for each group in
+ * `options`. The result is one allocation, which also contains the fields of those groups. The caller frees it.
  */
 struct values_field *values_all_fields(const struct values_options *options) __attribute__((warn_unused_result));
 

@@ -49,7 +49,7 @@ struct schedule_settings {
 	const char *namespace_name;
 	const char *name; /* the name of the Consul cluster */
 	const cJSON *set; /* the cluster's workload, or NULL if there is none */
-	bool assigns_ids; /* used if set is NULL: true if the platform assigns the pod's user */
+	bool assigns_ids; /* The platform assigns the pod's user, as OpenShift does. Used only if `set` is NULL. */
 	const char *image;
 	const char *cron;
 	int64_t keep;              /* the number of newest snapshots to keep */
@@ -71,8 +71,10 @@ struct schedule_settings {
 	const char *storage_class; /* NULL for the default StorageClass */
 	struct snapshot_remote remote;
 	bool https;               /* for servers created by deploy: they use HTTPS, and NAME-tls contains their CA */
-	const cJSON *environment; /* for other servers: the environment variables that `consul` needs to reach them */
-	const cJSON *files;       /* for other servers: the sources of a projected volume at SNAPSHOT_TLS_DIRECTORY */
+	/* For servers that deploy did not create: the environment variables that `consul` needs to reach them. */
+	const cJSON *environment;
+	/* For servers that deploy did not create: the sources of a projected volume at SNAPSHOT_TLS_DIRECTORY. */
+	const cJSON *files;
 	bool acls;
 	const char *token; /* the ACL token for a new Secret, or NULL if the Secret already exists */
 };
@@ -86,9 +88,9 @@ cJSON *snapshot_pod_labels(const struct schedule_settings *settings) __attribute
 cJSON *snapshot_pod_template(const struct schedule_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * Reads the settings from a job's pod template, which may come from an earlier release. The result includes image, the
- * retention settings, verifies, series, has_claim, acls and remote, and borrows its strings from the template. If
- * template is NULL, the settings are empty.
+ * Reads the settings from a job's pod template, which may come from an earlier release of the plugin. The result
+ * includes the retention settings and the members `image`, `verifies`, `series`, `has_claim`, `acls` and `remote`. It
+ * borrows its strings from the template. If `template` is NULL, the settings are empty.
  */
 struct schedule_settings snapshot_pod_settings(const cJSON *template);
 
@@ -104,8 +106,9 @@ enum snapshot_pod_use {
 };
 
 /*
- * These are the names of a temporary pod's container, and of the environment variable that defines the shell functions
- * listed above and the shell function `hold`.
+ * These are the names of a temporary pod's container, and of an environment variable in that container. The variable
+ * contains the definitions of the shell functions that enum snapshot_pod_use lists, and of the shell function `hold`,
+ * which keeps the pod running while the plugin is connected.
  */
 #define SNAPSHOT_POD_CONTAINER "snapshot"
 #define SNAPSHOT_POD_SCRIPTS   "SCRIPTS"

@@ -86,8 +86,8 @@ void values_add(const cJSON *values, const char *name, cJSON *object);
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live) __attribute__((warn_unused_result));
 
 /*
- * Adds the names listed under VALUES_NAMES to names, without duplicates, in the form that struct certificate uses.
- * values may be NULL.
+ * Adds the additional names of the server certificate (the key VALUES_NAMES) to `names`, without duplicates. Each name
+ * is normalized by manifest_certificate_name. `values` may be NULL.
  */
 void values_certificate_names(const cJSON *values, struct strv *names);
 
@@ -104,8 +104,8 @@ char *values_tls_secret(const cJSON *values, const char *name) __attribute__((wa
 void values_list_removed(const cJSON *before, const cJSON *values, struct strv *paths);
 
 /*
- * Returns the values for a rollback as a new object. Values that affect the server pods come from earlier, and all
- * other values come from live. Either argument may be NULL.
+ * Returns the values for a rollback as a new object. Values that affect the server pods come from the argument
+ * `earlier`, and all other values come from `live`. Either argument may be NULL.
  */
 cJSON *values_going_back(const cJSON *earlier, const cJSON *live) __attribute__((warn_unused_result));
 

@@ -25,7 +25,7 @@ struct access {
 	enum agent_via via; /* VIA_NONE means: try a tunnel, and fall back to exec. */
 	const char *given;  /* The user's token, or NULL. Secret and borrowed. */
 
-	/* The observer sets the following fields, and the struct owns them. */
+	/* The following fields are set when the servers' Secret is read or created. The struct owns them. */
 	char *found;       /* The token from the Secret, or NULL. Must be kept secret. */
 	char *recovery;    /* The recovery token from that Secret, or NULL. Must be kept secret. */
 	bool looked; /* True if reading the Secret was already attempted, so it is not read again. */

@@ -88,7 +88,8 @@ struct self {
 	char *cert_files[TLS_PORTS]; /* Paths in the container. NULL if unset or unknown. */
 	char *ca_files[TLS_PORTS];   /* Like cert_files, but each path may be a file or a directory. */
 	bool has_mesh;               /* The service mesh, which has its own CA, is enabled. */
-	bool has_metrics;            /* Prometheus metrics are enabled, named "consul_…" without the host name. */
+	/* Prometheus metrics are enabled, and their names start with "consul_" and omit the host name. */
+	bool has_metrics;
 	int64_t connections_max;     /* http_max_conns_per_client, or 0 if unlimited or unknown. */
 	char *primary_datacenter;    /* NULL if unknown. */
 	int64_t datacenters;         /* The number of known datacenters, including unreachable ones. */
@@ -203,8 +204,8 @@ void agent_view_clear_peers(struct agent_view *view);
 void agent_view_share(struct agent_view *view, struct agent_view *with);
 
 /*
- * These functions replace the members or the peers of view with the other view's list, which must be known. Both views
- * then share the list. Members are sorted first.
+ * These functions replace the members or the peers of `view` with the corresponding list of the view `of`. That list
+ * must be known. Both views then share the list. A member list is sorted before it is shared.
  */
 void agent_view_use_members(struct agent_view *view, struct agent_view *of);
 void agent_view_use_peers(struct agent_view *view, struct agent_view *of);

@@ -46,17 +46,17 @@ struct pdb_state {
 	bool exists;           /* A PodDisruptionBudget selects the servers' pods. */
 	bool old_policy;       /* This Kubernetes version has only policy/v1beta1. */
 	struct kube_budget budget;
-	int64_t others;        /* The number of selected pods that are not servers. */
+	int64_t others;        /* The number of pods that `budget` selects and that are not servers. */
 	struct strv at_limit;  /* The server pods that several budgets select. Kubernetes refuses to evict them. */
-	struct strv rivals;    /* The other budgets that select those pods. */
-	bool rival_has_others; /* The first of those budgets also selects other pods. */
+	struct strv rivals;    /* The names of the budgets other than `budget` that select the pods in `at_limit`. */
+	bool rival_has_others; /* The first budget in `rivals` also selects pods that are not servers. */
 	struct err err;        /* Why the budgets could not be listed. */
 };
 
 /* This struct holds the autopilot settings that affect adding and removing servers. */
 struct autopilot_state {
 	bool known;
-	bool has_min_quorum;   /* This Consul version has the setting, which was added around 1.6.2. */
+	bool has_min_quorum;   /* This Consul version has the setting min_quorum, which was added around 1.6.2. */
 	int64_t min_quorum;    /* 0 if not set. */
 	bool cleans_up;        /* cleanup_dead_servers */
 	bool migrates;         /* In Consul Enterprise, servers with a newer version vote only when there are enough of them. */
@@ -71,7 +71,8 @@ struct expect_state {
 	bool known;
 	int64_t expect;
 	bool can_change; /* The value is in the ConfigMap that deploy created. */
-	char *resource_version; /* This and config come from that ConfigMap. NULL if the value is set elsewhere. */
+	/* The resourceVersion of deploy's ConfigMap. This and `config` are NULL if the value is set elsewhere. */
+	char *resource_version;
 	cJSON *config;
 	char *place;     /* Where the value is set if it cannot be changed, such as "-bootstrap-expect=1", or NULL. */
 	struct err err;  /* Why the value could not be read. Empty if no read was needed or attempted. */
@@ -83,10 +84,14 @@ struct schedule_state {
 	char *cron;         /* "0 3 * * *" */
 	bool suspended;
 	int64_t created_at;
-	int64_t saved_at;   /* The time of the newest snapshot, or when its job succeeded if no pod reports that. 0 if none. */
+	/*
+	 * When the newest snapshot was saved, or 0 if there is none. If no pod reports that time, this is when the job
+	 * succeeded.
+	 */
+	int64_t saved_at;
 	char *remote;       /* The remote storage to which the jobs copy snapshots, or NULL. */
 	bool jobs_known;    /* The Jobs could be listed. */
-	int64_t copied_at;  /* When the last job for that remote storage succeeded, or 0 if none was found. */
+	int64_t copied_at;  /* When the last job that copies to `remote` succeeded, or 0 if none was found. */
 
 	bool has_old_scripts; /* An earlier release of the plugin created or last changed the CronJob. */
 	bool disables_holds;
@@ -99,7 +104,7 @@ struct schedule_state {
 	 */
 	int64_t held_count;
 	char *held_because; /* The reason, safe to print, or NULL if no snapshots are held. */
-	int64_t held_at;    /* The creation time of that job. */
+	int64_t held_at;    /* The creation time of the job that holds the snapshots. */
 
 	/* The following fields describe the newest job that has finished or has a problem. */
 	char *job;          /* The job's name, or NULL if there is none. */
@@ -109,8 +114,8 @@ struct schedule_state {
 };
 
 /*
- * This is the source of the ACL token that is sent to the servers (consul/model/access.h): no token, the user, or the
- * Secret.
+ * This enum identifies where the ACL token for the servers comes from (consul/model/access.h). There is either no
+ * token, a token that the user has given, or a token that was found in the servers' Secret.
  */
 enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
 
@@ -125,24 +130,25 @@ struct token_state {
 
 /*
  * The servers of a cluster may be spread over several StatefulSets, usually one for each zone. The user selects one of
- * them, which is stored in set. Only that StatefulSet is changed by scale, reap and deploy.
+ * them, which is stored in `set`. The commands scale, reap and deploy change only that StatefulSet.
  *
- * The servers array also contains the servers of the other StatefulSets. Code that counts voters, finds the leader or
- * waits for healthy servers therefore covers the whole cluster. Those servers have the ordinal -1, so code that adds,
- * removes or replaces servers finds only the servers of set.
+ * The array `servers` also contains the servers of the other StatefulSets. Code that counts voters, finds the leader or
+ * waits for healthy servers therefore covers the whole cluster. The servers of the other StatefulSets have the ordinal
+ * -1, so code that adds, removes or replaces servers finds only the servers of `set`.
  */
 struct cluster_state {
 	char *namespace_name;
 	const struct connection_flags *connection; /* The connection flags of the current command. Borrowed, and may be NULL. */
 	struct kube_statefulset set;
-	struct agent_settings agent; /* The agent's configuration according to the pod template of set. */
-	struct owner owner;          /* The tool that manages set. */
+	struct agent_settings agent; /* The agent's configuration according to the pod template of `set`. */
+	struct owner owner;          /* The tool that manages the StatefulSet `set`. */
 	/* The cluster's other workloads, sorted by name (consul/discovery/sibling_workloads.h). */
 	struct kube_statefulset *others;
 	size_t other_count;
-	struct server *servers;   /* Sorted by ordinal, followed by pods without an ordinal, and then by the servers of others. */
+	/* Sorted by ordinal, followed by pods without an ordinal, and then by the servers of `others`. */
+	struct server *servers;
 	size_t server_count;
-	/* The PVCs from the templates of set and others, including PVCs of removed servers. */
+	/* The PVCs from the volumeClaimTemplates of `set` and `others`, including PVCs of removed servers. */
 	struct kube_claim *claims;
 	size_t claim_count;
 	struct kube_claim *unused_claims;          /* Other PVCs that no pod mounts and whose names suggest a Consul server. */
@@ -159,15 +165,16 @@ struct cluster_state {
 	 * consul/startcheck/startcheck.h finds all kinds.
 	 */
 	struct start_blockers blockers;
-	bool rotates_certs;               /* An annotation on set shows that a certificate rotation is unfinished. */
-	bool pauses_authority;            /* That rotation is `rotate ca --pause`. */
+	bool rotates_certs;               /* An annotation on `set` shows that a certificate rotation is unfinished. */
+	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
 	bool rotates_gossip_key;
-	bool shares_injector_label;       /* The result of injector_shares_label (consul/model/owners/injector.h). */
+	/* The cluster's other pods should get the label app=consul too (injector_shares_label). */
+	bool shares_injector_label;
 	struct token_state token;
 	struct diagnostics diagnostics;
 	struct inventory inventory; /* Read only with OBSERVE_INVENTORY. */
 	struct proxies proxies;   /* Read only with OBSERVE_PROXIES. */
-	bool hides_unready;       /* A check found that the Service of set has no DNS names for pods that are not ready. */
+	bool hides_unready;       /* A check found that the Service of `set` has no DNS names for pods that are not ready. */
 	int64_t taken_at;         /* The observation time in seconds, by the API server's clock, or else the local clock. */
 };
 
@@ -207,24 +214,24 @@ const char *server_address(const struct server *server);
 bool server_has_address(const struct server *server, const char *address);
 
 /*
- * Returns the running server's entry in the member list of view, or NULL. The entry must have the server's node ID and
- * current address, so an entry left by a previous pod does not match.
+ * Returns the running server's entry in the member list of `view`, or NULL. The entry must have the server's node ID
+ * and current address, so an entry left by a previous pod does not match.
  */
 const struct member *server_member_in(const struct agent_view *view, const struct server *server);
 
 /*
- * Returns the server's entry in the Raft peers of view, or NULL. Peers are matched by node ID, or by address if an ID
- * is unknown.
+ * Returns the server's entry in the Raft peer list of `view`, or NULL. Peers are matched by node ID, or by address if
+ * an ID is unknown.
  */
 const struct peer *server_peer_in(const struct agent_view *view, const struct server *server);
 
-/* Returns true if the member list of viewer shows the running server as alive. */
+/* Returns true if `server` is running, and the member list of the server `viewer` shows it as alive. */
 bool server_sees_alive(const struct server *viewer, const struct server *server);
 
 /* Returns the PVC with this name, or NULL if there is none. name may be NULL. */
 const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name);
 
-/* Returns true if the Raft peers of view contain this server, matched by ID, address or name. */
+/* Returns true if the Raft peer list of `view` contains this server, matched by ID, address or name. */
 bool cluster_state_is_peer(const struct agent_view *view, const struct server *server);
 
 /* Returns the StatefulSet to which the server's pod belongs, which is either state->set or one of state->others. */

@@ -2,8 +2,8 @@
  * consul/model/diagnostics.h - the signals that show that a cluster is broken even though it has a leader. Plain data,
  * and part of the cluster state.
  *
- * A struct that is all zeros was not read. If a requested signal could not be read, its err field is set. Such an error
- * never changes the verdict.
+ * A struct that is all zeros was not read. If a requested signal could not be read, its `err` field is set. Such an
+ * error never changes the verdict on the cluster's health.
  */
 #ifndef CONSUL_MODEL_DIAGNOSTICS_H
 #define CONSUL_MODEL_DIAGNOSTICS_H
@@ -88,10 +88,10 @@ struct certificates {
 	struct err unusable; /* Why a server with these RPC files would fail to start, or would not become a voter. */
 	/* The tool that renews the certificate (tls_secret_renewer), for servers created by deploy. Static. */
 	const char *renewer;
-	/* The CA in the ConfigMap NAME-ca does not verify the certificate that this tool issued. */
+	/* The CA in the ConfigMap NAME-ca does not verify the certificate that `renewer` issued. */
 	bool publishes_other_authority;
-	int64_t published_expires_s; /* When the CA in that ConfigMap expires, if the Secret has a renewed CA. Otherwise 0. */
-	bool is_own_ca;              /* The certificate that this tool issued is its own CA. */
+	int64_t published_expires_s; /* When the CA in NAME-ca expires, if the servers' Secret has a renewed CA. Otherwise 0. */
+	bool is_own_ca;              /* The certificate that `renewer` issued is its own CA (tls_secret_is_own_ca). */
 	struct early_expiry early_expiry; /* Set for the RPC certificate if another tool is known to renew it. */
 	struct err mesh_err;
 	bool mesh_lacks_root; /* The service mesh is enabled, but has no active root CA. */
@@ -150,7 +150,7 @@ struct client_access {
 	struct err unhealthy_err;
 };
 
-/* This struct is the input of consul/model/traffic.h. */
+/* This struct holds the NetworkPolicies that consul/model/traffic.h evaluates. */
 struct network_policies {
 	cJSON *items;   /* the policies in the servers' namespace; NULL if they were not read */
 	cJSON *foreign; /* the policies in other namespaces that have client agents; NULL if they were not read */

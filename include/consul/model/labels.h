@@ -34,7 +34,7 @@
 /* This key contains a variant of MANIFEST_AGENT_FILE that uses the setting names of Consul 1.11 and later. */
 #define MANIFEST_AGENT_FILE_1_11 "agent-1.11.json"
 
-/* These are the keys in the other Secrets. */
+/* These are the keys in the Secrets for certificates, tokens and the license. */
 #define MANIFEST_KEY_AUTHORITY   "ca.crt"
 #define MANIFEST_KEY_CERTIFICATE "tls.crt"
 #define MANIFEST_KEY_KEY         "tls.key"

@@ -49,8 +49,8 @@ char *node_addresses_join_argument(const struct server *joining, const char *ip,
     __attribute__((warn_unused_result));
 
 /*
- * Returns the argument of `consul join` for the pod of the server target, as a new string. That pod must have an IP
- * address.
+ * Returns the argument of `consul join` with which the server `joining` reaches the server `target`, as a new string.
+ * The pod of `target` must have an IP address.
  */
 char *node_addresses_join_server(const struct server *joining, const struct server *target)
     __attribute__((warn_unused_result));

@@ -41,14 +41,15 @@ void redactor_add_id(struct redactor *redactor, const char *id);
 void redactor_read_secret(struct redactor *redactor, const cJSON *secret);
 
 /*
- * These functions perform the first step of redaction, on a Kubernetes object and on a response of Consul's HTTP API.
+ * These functions perform the first step of redaction, which the top of this file describes. One takes a Kubernetes
+ * object, and the other a response of Consul's HTTP API.
  */
 void redact_in_object(struct redactor *redactor, cJSON *object);
 void redact_in_answer(struct redactor *redactor, cJSON *answer);
 
 /*
- * Performs the second step of redaction on text. The result is a new string that is at most three times as long. An
- * unknown UUID is replaced by "<id-N>".
+ * Performs the second step of redaction, which hides remembered secrets and anything that looks like a secret. The
+ * result is a new string that is at most three times as long as `text`. An unknown UUID is replaced by "<id-N>".
  */
 char *redact_in_text(struct redactor *redactor, const char *text) __attribute__((warn_unused_result));
 

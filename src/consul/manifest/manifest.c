@@ -175,7 +175,10 @@ static cJSON *bootstrap_secret(const struct manifest_settings *settings)
 		NULL));
 }
 
-/* Adds the former gossip ports to retry_join. Consul appends this list to the retry_join list in the pod template. */
+/*
+ * Adds the gossip ports that pods still use after a port change (consul/manifest/host_ports.h) to retry_join. Consul
+ * appends this list to the retry_join list in the pod template.
+ */
 static void add_former_joins(const struct manifest_settings *settings, cJSON *config)
 {
 	_cleanup_(former_ports_release) struct former_ports former = { 0 };

@@ -24,8 +24,9 @@ struct field {
 	bool in_template;
 	const cJSON *before, *wanted, *plain, *live;
 	/*
-	 * These nodes of managedFields show who has set the field. ours covers the plugin's applies, and others covers
-	 * other field managers. created covers the plugin's other writes, which conflict with the plugin's own apply.
+	 * These nodes of managedFields show who has set the field. `ours` is for the plugin's server-side applies, and
+	 * `others` is for other field managers. `created` is for the plugin's other kinds of writes, which conflict
+	 * with its own apply.
 	 */
 	const cJSON *ours, *others, *created;
 };
@@ -113,7 +114,7 @@ static cJSON *with_name(cJSON *part, const cJSON *item)
 	return part;
 }
 
-/* Returns a new copy of the parts of value that the owner has set. */
+/* Returns a new copy of the parts of `value` that are listed in `owner`, which is a node of a managedFields tree. */
 static cJSON *owned_part(const cJSON *value, const cJSON *owner)
 {
 	cJSON *part;
@@ -434,7 +435,7 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 		return NULL;
 	inner.before = before;
 	inner.wanted = wanted;
-	inner.plain = wanted; /* values_config handles the Consul settings from the values file */
+	inner.plain = wanted; /* Ignore `plain` here, because values_config merges the values file's Consul settings. */
 	inner.live = live;
 	inner.ours = &everything;
 	merged = merge_field(merge, &inner);
@@ -482,7 +483,8 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 
 /*
  * Returns the wanted value of a field that deploy controls. A GitOps tool that syncs the rendered objects also owns
- * such fields, so a changed string forces the apply. The update strategy is taken over only for a rollout.
+ * such fields, so if a string value changes, the apply must be forced. The update strategy is taken over from its other
+ * owner only for a rollout.
  */
 static cJSON *take_own(struct merge *merge, const struct field *field)
 {
@@ -535,8 +537,9 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 		return keep_addition(merge, field);
 	if (!field->live) {
 		/*
-		 * Someone removed the field, and it normally remains removed. The ports of a Service are added again,
-		 * because a later version may need more ports.
+		 * The field is missing from the live object. If someone has removed it, it normally remains removed.
+		 * The ports of a Service are an exception and are added again, because a later version may need more
+		 * ports.
 		 */
 		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(merge, field);
 
@@ -575,7 +578,10 @@ cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON 
 
 static cJSON *predict(const struct field *field);
 
-/* Predicts an object, or a list if the argument list is not NULL. The members keep their live order. */
+/*
+ * Predicts the result of an apply for an object, or for a list if the argument `list` is not NULL. The members keep
+ * their live order.
+ */
 static cJSON *predict_parts(const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };

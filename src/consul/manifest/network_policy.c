@@ -101,7 +101,7 @@ static cJSON *through_host_ports(const struct manifest_settings *settings, bool 
 	return json_object("ports", list, NULL);
 }
 
-/* Appends copies of the rules in more to the array rules, and returns that array. */
+/* Appends copies of the rules in `more` to the array `rules`, and returns that array. */
 static cJSON *add_rules(cJSON *rules, const cJSON *more)
 {
 	JSON_FOR_EACH (rule, more)

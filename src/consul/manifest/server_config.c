@@ -116,8 +116,8 @@ static cJSON *new_config(const struct manifest_settings *settings)
 		NULL);
 
 	/*
-	 * Agents on external machines join only when they start. A single server must therefore contact them after its
-	 * own restart.
+	 * Agents on external machines join the cluster only when they start. If the only server restarts, it must
+	 * therefore contact those agents itself.
 	 */
 	if (ports.enabled)
 		json_set(config, "rejoin_after_leave", json_bool(true));

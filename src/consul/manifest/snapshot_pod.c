@@ -38,8 +38,8 @@ static const char *unless_empty(const char *text)
 }
 
 /*
- * Helm charts select their servers only by the name and instance labels, so jobs for such servers use a different name
- * label.
+ * The selectors of Helm charts match servers only by the labels app.kubernetes.io/name and app.kubernetes.io/instance.
+ * If deploy did not create the servers, the jobs get a different name label, so that they are not selected as servers.
  */
 cJSON *snapshot_pod_labels(const struct schedule_settings *settings)
 {
@@ -51,7 +51,7 @@ cJSON *snapshot_pod_labels(const struct schedule_settings *settings)
 	return all;
 }
 
-/* Adds the items of more whose names are not in list yet. Frees more, and returns list. */
+/* Appends to `list` each item of `more` whose name is not in `list` yet. Frees `more`, and returns `list`. */
 static cJSON *add_missing(cJSON *list, cJSON *more)
 {
 	JSON_FOR_EACH (item, more)
@@ -96,7 +96,10 @@ static cJSON *variable_from_field(const char *name, const char *path)
 			   NULL);
 }
 
-/* If the container has no memory limit, Kubernetes sets the variable to the node's memory. */
+/*
+ * Returns an environment variable with the container's memory limit. If the container has no limit, Kubernetes sets the
+ * variable to the node's memory.
+ */
 static cJSON *variable_of_memory(void)
 {
 	return json_object("name", json_string("MEMORY_KIB"),
@@ -219,7 +222,10 @@ static cJSON *volumes(const struct schedule_settings *settings, const char *remo
 					    NULL) : NULL);
 }
 
-/* Azure gives a pod the identity of its ServiceAccount only if the pod has the label azure.workload.identity/use. */
+/*
+ * Returns the basic pod template of a job. If the user has specified a ServiceAccount, the pod gets the label
+ * azure.workload.identity/use, because Azure gives a pod the identity of its ServiceAccount only with that label.
+ */
 static cJSON *plain_template(const struct schedule_settings *settings)
 {
 	const bool uploads = !str_is_empty(settings->remote.path);
@@ -303,7 +309,8 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 
 /*
  * Returns a copy of a list of volumes or mounts, without the job's PVC, token, TLS files and remote settings. The entry
- * named by volume is kept, and so are the volumes that users have added.
+ * whose name is in the argument `volume` is kept even if it is one of those. Volumes that users have added are also
+ * kept.
  */
 static cJSON *only_for(const cJSON *list, const char *volume)
 {
@@ -339,8 +346,9 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
 
 	/*
-	 * A listing must show the same held snapshots as the schedule's jobs. Jobs from earlier releases do not set
-	 * this variable, and have no limit on holds.
+	 * A temporary pod that lists snapshots must protect the same snapshots from deletion as the schedule's jobs do.
+	 * Jobs from earlier releases do not set SCHEDULE_MAX_HOLDS_VARIABLE, and behave as if it were
+	 * SCHEDULE_HOLDS_UNLIMITED.
 	 */
 	environment = add_missing(environment, json_array(variable_of_holds(SCHEDULE_HOLDS_UNLIMITED)));
 	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));

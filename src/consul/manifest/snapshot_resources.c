@@ -6,8 +6,8 @@
 #include "util/json.h"
 
 /*
- * For each resource, request is the highest amount to request. limit is used if a quota requires a limit and the
- * servers have none.
+ * For each resource, `request` is the highest amount that a job requests. `limit` is used if a quota requires a limit
+ * and the servers have none.
  */
 static const struct resource {
 	const char *name, *request, *limit;
@@ -40,8 +40,9 @@ static bool is_demanded(const cJSON *quotas, const cJSON *ranges, bool as_limit,
 }
 
 /*
- * If a LimitRange has a minimum or a maximum ratio, use the servers' request, because it is known to be admitted and a
- * lower request might be rejected. If the servers have no request, Kubernetes uses their limit as the request.
+ * Returns the amount of a resource that a job requests. If a LimitRange sets `min` or `maxLimitRequestRatio`, the
+ * result is the servers' request, because that amount is known to be admitted and a lower one might be rejected. If the
+ * servers have no request, Kubernetes uses their limit as the request.
  */
 static const char *request_for(const struct resource *resource, const char *of_servers, const char *limit,
                                const cJSON *ranges)

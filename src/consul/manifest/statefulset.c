@@ -59,7 +59,10 @@ static const char readiness_script[] =
     "echo \"$address is not a voter of raft, or does not reach the leader\"\n"
     "exit 1\n";
 
-/* The script of an earlier release supports only the pod's address, so it is not used with host ports. */
+/*
+ * Returns the script of the readiness probe. settings->probe, the script from an earlier release of the plugin,
+ * supports only the pod's address, so it is not used with host ports.
+ */
 static cJSON *probe_script(const struct manifest_settings *settings)
 {
 	const struct host_ports ports = host_ports_of(settings->values);
@@ -268,8 +271,8 @@ static cJSON *affinity(const struct manifest_settings *settings)
 }
 
 /*
- * With only the anti-affinity, the scheduler might prefer an idle node in a zone that already has a server to a busy
- * node in a zone that has none.
+ * Returns a topology spread constraint for the servers. With only the anti-affinity, the scheduler might prefer an idle
+ * node in a zone that already has a server to a busy node in a zone that has none.
  */
 static cJSON *spread_over(const struct manifest_settings *settings, const char *topology)
 {
@@ -472,7 +475,10 @@ static const char *probe_of(const cJSON *set)
 	return NULL;
 }
 
-/* A script that a user has edited matches no checksum, so it is preserved as the user's own setting. */
+/*
+ * Returns the StatefulSet's probe script if an earlier release of the plugin generated it, and otherwise NULL. A script
+ * that a user has edited matches no checksum, so it is preserved as the user's own setting.
+ */
 const char *manifest_earlier_probe(const cJSON *set)
 {
 	/*

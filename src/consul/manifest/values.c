@@ -311,7 +311,8 @@ static bool has_item(const cJSON *list, const char *key, const char *value)
 }
 
 /*
- * Checks a list whose items are identified by key. Reports duplicate items, and items that deploy already sets (own).
+ * Checks a list whose items are identified by the field named `key`. Reports duplicate items, and items that are also
+ * in `own`, the list that deploy itself sets.
  */
 static void check_items(const cJSON *values, const char *list, const char *key, const cJSON *own, struct strv *problems)
 {

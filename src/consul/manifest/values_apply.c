@@ -111,7 +111,7 @@ static cJSON *entries_to_add(const cJSON *entries, const cJSON *own)
 	return added->child ? TAKE(added) : NULL;
 }
 
-/* Applies one setting to a pod, or to a container of a pod, that is not a server. */
+/* Applies one setting to `target`, which is a pod other than a server pod, or a container of such a pod. */
 static void share(const struct setting *setting, bool is_inherited, const cJSON *value, cJSON *target)
 {
 	const enum setting_merge merge = is_inherited ? SETTING_REPLACE : setting->merge;

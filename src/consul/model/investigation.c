@@ -68,8 +68,8 @@ static void add_words(struct value list, struct strv *words)
 }
 
 /*
- * Returns the words that are not in others, in a new string such as " with -a and -b". Returns an empty string if there
- * are none.
+ * Returns the items of `words` that are not in `others`, in a new string such as " with -a and -b". Returns an empty
+ * string if there are none.
  */
 static char *only_in(const char *label, const struct strv *words, const struct strv *others)
 {
@@ -109,7 +109,7 @@ static unsigned int effects_of(const char *path)
 	} fields[] = {
 		{ "annotations." MANIFEST_ANNOTATION_PREFIX, AFFECTS_PROGRAM },
 		{ "checksum", AFFECTS_PROGRAM },
-		/* A webhook may inject a proxy. */
+		/* An annotation can make a webhook inject a proxy into the pod. */
 		{ "annotations.", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_NETWORK },
 		{ "initContainers[", AFFECTS_ALL },
 		{ "].args", AFFECTS_PROGRAM },

@@ -366,8 +366,8 @@ static bool is_no_secret(const char *value, size_t length)
 	_cleanup_secret_ char *copy = xstrndup(value, length);
 
 	/*
-	 * Some values in Consul's messages are not secrets. Consul logs `Invalid key: key size must be …` and `Error
-	 * resolving token: error="…"`.
+	 * In Consul's messages, the text after "key:" or "token:" is not always a secret. Consul logs `Invalid key: key
+	 * size must be …` and `Error resolving token: error="…"`.
 	 */
 	/* Consul also writes a permission as 'key:write'. */
 	if (str_starts_with(value, "read'") || str_starts_with(value, "write'") || str_starts_with(value, "list'"))
@@ -503,7 +503,7 @@ void redact_in_strings(struct redactor *redactor, cJSON *json)
 
 enum {
 	VALUE_MIN = 8,   /* Shorter values of unknown meaning are too common to be hidden everywhere. */
-	WORD_MIN = 12,   /* The corresponding limit for the words of a longer text. */
+	WORD_MIN = 12,   /* The same minimum length, for the single words of a longer text. */
 	WORDS_MAX = 200, /* The maximum number of words remembered from one text. */
 	NESTING_MAX = 4, /* The maximum depth of configurations nested inside strings. */
 };
@@ -565,7 +565,7 @@ static void set_string(cJSON *item, char *text)
 static void redact_settings(struct redactor *redactor, cJSON *item, const char *name, int nesting);
 
 /*
- * Returns the value as it may be shown, in a new string. If the value is itself a configuration, its harmless parts are
+ * Returns the redacted form of a value, as a new string. If the value is itself a configuration, its harmless parts are
  * kept.
  */
 static char *shown_value(struct redactor *redactor, const char *name, const char *value, int nesting)
@@ -631,8 +631,8 @@ static char *unquoted(const char *text)
 }
 
 /*
- * Returns one word of a command as it may be shown, in a new string. before is the previous word, which may be the
- * option that this word is the value of.
+ * Returns the redacted form of one word of a command, as a new string. `before` is the previous word. If that is an
+ * option, `word` may be its value.
  */
 static char *shown_word(struct redactor *redactor, const char *before, const char *word)
 {
@@ -655,7 +655,10 @@ static char *shown_word(struct redactor *redactor, const char *before, const cha
 	return xstrdup(HIDDEN);
 }
 
-/* Returns a script word that precedes the agent's options as it may be shown, in a new string. */
+/*
+ * Returns the redacted form of a word in a script, as a new string. This function is for the words that precede the
+ * agent's options.
+ */
 static char *shown_script_word(struct redactor *redactor, const char *before, const char *word)
 {
 	if (str_is_one_of(word, command_words) || name_ends_in_secret(before, strlen(before)) ||

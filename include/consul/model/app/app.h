@@ -57,7 +57,7 @@ struct app_dns {
 	struct app_namespace destination;
 
 	bool has_answer;
-	int code;        /* the RCODE for name, or for the service "consul" if there is no name */
+	int code;        /* the DNS response code for `name`, or for the service "consul" if `name` is NULL */
 	int consul_code; /* the RCODE for the service "consul", which always exists */
 	bool has_recursors;
 	struct err err;
@@ -78,7 +78,7 @@ struct app {
 	bool has_named_servers;    /* the user has selected the servers' namespace with -n */
 
 	char *log_container;
-	struct strv log; /* That container's recent lines about Consul, oldest first, redacted for printing. */
+	struct strv log; /* Recent lines about Consul from `log_container`, oldest first, redacted for printing. */
 	struct err log_err;
 	struct container_quote last_words; /* The last output of the container that has stopped or blocks the pod. */
 

@@ -36,8 +36,8 @@ struct app_route {
 	bool is_node_local;        /* only a pod on the application's node can respond */
 
 	/*
-	 * The observer sets the following fields. pods is an array of every pod to which the address might lead. err is
-	 * set if the pods are unknown.
+	 * The code in consul/observe sets the following fields. `pods` is an array of every pod to which the address
+	 * might lead. `err` is set if the pods are unknown.
 	 */
 	cJSON *pods;
 	struct err err;
@@ -55,8 +55,8 @@ char *route_namespace_of(const char *host) __attribute__((warn_unused_result));
 char *route_consul_domain(const struct cluster_state *state) __attribute__((warn_unused_result));
 
 /*
- * Determines the kind and the target of the route from its host and port. from is the application's pod, and services
- * is an array of Services.
+ * Determines the kind and the target of the route from its host and port. `from` is the application's pod, and
+ * `services` is an array of Services.
  */
 void route_resolve(struct app_route *route, const cJSON *from, const cJSON *services, const struct cluster_state *state);
 

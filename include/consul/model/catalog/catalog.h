@@ -128,12 +128,13 @@ struct catalog {
 	struct catalog_node **nodes;
 	size_t node_count;
 	struct strv own_methods; /* The auth methods that accept only pods of this Kubernetes cluster. */
-	int64_t tokens_read_at;  /* The time by Consul's clock, or 0 if unknown. */
+	int64_t tokens_read_at;  /* When the tokens were read, by Consul's clock, or 0 if unknown. */
 	struct err hidden;       /* why nodes may have more instances than are listed */
 	struct strv unchecked;   /* A description of each thing that could not be read, with the reason. */
 
 	/* The following fields hold temporary data about the node that is being decoded. */
-	struct strv signs[SIGNS]; /* the ids of the instances with each sign; "" stands for all instances */
+	/* For each enum check_sign, the IDs of the instances that have the sign. "" stands for all instances. */
+	struct strv signs[SIGNS];
 	size_t pending;           /* The number of the node's instances that were decoded so far. */
 	size_t pending_checks;
 };
@@ -144,7 +145,8 @@ struct instance_counts {
 	size_t of[ENTRY_VERDICTS];
 	size_t dead_passing;
 	size_t doubtful;           /* Unknown instances whose pod is not in this cluster, or whose check fails. */
-	struct strv dead_services; /* Services whose dead instances still pass their checks come first. */
+	/* The services with dead instances. Those whose dead instances still pass their checks come first. */
+	struct strv dead_services;
 	struct strv doubtful_services;
 	struct err err; /* Why the counts are unknown or may be too low. */
 };

@@ -17,8 +17,9 @@
 #include "consul/model/catalog/pod_index.h"
 
 /*
- * This struct holds facts that only the user knows, from the command line. They can decide unknown entries, but never
- * affect an entry that is alive or does not belong to a pod.
+ * This struct holds facts that only the user knows, and has given on the command line. These facts can settle the
+ * verdict of an entry that would otherwise be unknown. They never affect an entry that is alive or does not belong to a
+ * pod.
  */
 struct user_word {
 	bool is_only_cluster; /* no other Kubernetes cluster uses this datacenter */
@@ -36,8 +37,8 @@ struct user_word {
 };
 
 /*
- * Sets the reason of each entry. Adds to unused, which may be NULL, each name in word->names that did not decide any
- * entry.
+ * Sets the reason of each entry. Each name in word->names that did not decide any entry is added to the list `unused`,
+ * which may be NULL.
  */
 void catalog_judge(struct catalog *catalog, const struct pod_index *index, const struct user_word *word, struct strv *unused);
 

@@ -59,7 +59,7 @@ struct pod_index {
 	struct strv nodes;     /* "NAME", "IP" and "NAME IP" for each node, including nodes known only from a live pod. */
 	struct strv ingresses; /* The load balancer addresses of all Ingresses. */
 	struct strv networks;  /* The /16 or /48 ranges in which live pods have addresses. */
-	char *starting;        /* The key of a live pod that is scheduled but has no address yet, or NULL. */
+	char *starting;        /* "NAMESPACE/NAME" of a live pod that is scheduled but has no address yet, or NULL. */
 };
 
 void pod_index_add_pod(struct pod_index *index, const cJSON *json);

@@ -43,8 +43,8 @@ struct not_ready {
 #define NOT_READY_INIT { 0 }
 
 /*
- * Explains why the server is not ready, and always sets a reason. peer is true if the server is in the authoritative
- * list of Raft peers, and voter is true if it is a voter in that list.
+ * Explains why the server is not ready, and always sets a reason. `peer` is true if the server is in the authoritative
+ * list of Raft peers, and `voter` is true if it is a voter in that list.
  */
 void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready);
 

@@ -36,12 +36,13 @@ struct ca_holders {
 	struct ca_holder *items; /* one for each workload of the inventory, in the same order */
 
 	/*
-	 * The following fields list the outdated objects. The servers' own objects are omitted, because a CA change
-	 * updates them.
+	 * The following fields list the Secrets and ConfigMaps with an outdated CA. The servers' own objects are
+	 * omitted, because changing the CA updates them.
 	 */
-	const cJSON **secrets; /* The Secrets created by `client`. */
+	const cJSON **secrets; /* The outdated Secrets that `client` created. */
 	size_t secret_count;
-	const struct inventory_workload **copies; /* for each other object, the first workload that uses it */
+	/* For each other outdated Secret or ConfigMap, the first workload that uses it. */
+	const struct inventory_workload **copies;
 	size_t copy_count;
 };
 

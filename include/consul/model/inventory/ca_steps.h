@@ -1,7 +1,9 @@
 /*
- * consul/model/inventory/ca_steps.h - the steps and commands that give the servers' current CA to outdated clients. Pure.
+ * consul/model/inventory/ca_steps.h - the steps and commands that give the servers' current CA to outdated clients.
+ * Pure.
  *
- * Objects come before restarts, because a restarted pod reads its CA and its certificate from those objects.
+ * The steps that update Secrets and ConfigMaps come before the restarts, because a restarted pod reads its CA and its
+ * certificate from those objects.
  */
 #ifndef CONSUL_MODEL_CA_STEPS_H
 #define CONSUL_MODEL_CA_STEPS_H

@@ -21,10 +21,11 @@ struct client_pod {
 	bool has_node_address; /* The pod uses hostNetwork, so it shares its address with every process on its node. */
 	bool has_host_port;    /* The agent has a host port, so it may advertise the node's address. */
 	const struct kube_container *agent; /* The container in pod that runs a client agent, or NULL if none is known. */
-	struct recent_log log;              /* The log of that container, if it is running. */
-	struct container_quote quote;       /* Otherwise, the output of the container that blocks the pod. */
+	struct recent_log log;              /* The log of the agent's container, if that container is running. */
+	struct container_quote quote;       /* An excerpt from the log of the container that keeps the pod from being ready. */
 	bool wants_log;                     /* Read the pod's log even though it runs no agent. */
-	struct controller_log controller;   /* That log if the pod is ready. Otherwise the log is in quote. */
+	/* The log that `wants_log` requests, if the pod is ready. For a pod that is not ready, see `quote`. */
+	struct controller_log controller;
 };
 
 struct client_pods {

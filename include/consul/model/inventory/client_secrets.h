@@ -42,7 +42,10 @@ char *client_secret_command(struct command_target target, const cJSON *secret) _
 /* Returns whether a field manager other than the plugin has written this key. secret may be NULL. */
 bool client_secret_is_edited(const cJSON *secret, const char *key);
 
-/* Returns whether the Secret has a copy of the CA, and its address does not lead to a client agent. */
+/*
+ * Returns whether the Secret's users need the servers' CA. That is the case if the Secret has a copy of the CA, and the
+ * Consul address in the Secret is not known to lead to a client agent.
+ */
 bool client_secret_needs_ca(const cJSON *secret);
 
 /* Adds to known the keys of the Secret that contain a token, and the key with the CA if the Secret's users need it. */

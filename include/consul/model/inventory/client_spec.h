@@ -42,8 +42,8 @@ enum address_match {
 };
 
 /*
- * Checks whether the addresses that a pod in pod_namespace uses refer to one of the given Services, which are in the
- * namespace home.
+ * Checks whether the addresses that a pod in `pod_namespace` uses refer to one of the given Services. `home` is the
+ * namespace of those Services.
  */
 enum address_match client_addresses_match(const struct strv *addresses, const char *pod_namespace,
 					  const struct strv *services, const char *home);

@@ -55,7 +55,7 @@ struct webhook_input {
 	const cJSON *configurations;   /* the list of MutatingWebhookConfigurations */
 	const cJSON *deployments;      /* the list of the chart's Deployments */
 	const cJSON *services, *pods;  /* The lists of Services and pods in the servers' namespace. */
-	const cJSON *namespace_object; /* If not NULL, blocks_servers is evaluated for the pods of set. */
+	const cJSON *namespace_object; /* If not NULL, each webhook's `blocks_servers` is evaluated for the pods of `set`. */
 	const cJSON *set;
 };
 

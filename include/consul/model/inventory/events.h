@@ -46,7 +46,10 @@ void rejections_release(struct rejections *rejections);
 /* Returns whether a Deployment, StatefulSet or DaemonSet has fewer pods than desired. */
 bool workload_misses_pods(const cJSON *controller);
 
-/* Adds the workload's name to webhook->rejected. The first call also moves the event from rejection to the webhook. */
+/*
+ * Adds the rejected workload's name to webhook->rejected. The first call also moves the Kubernetes event from
+ * `rejection` to `webhook`.
+ */
 void webhook_add_rejection(struct inventory_webhook *webhook, struct rejection *rejection, const char *home);
 
 #endif

@@ -171,7 +171,7 @@ const struct inventory_workload *inventory_at(const struct inventory *inventory,
 
 /*
  * Returns the webhook of this installation's injector. If there is no injector, returns a leftover webhook that calls a
- * Service in the namespace home. Returns NULL if there is neither.
+ * Service in the servers' namespace, `home`. Returns NULL if there is neither.
  */
 struct inventory_webhook *inventory_own_webhook(const struct inventory *inventory, const char *home);
 
@@ -209,8 +209,8 @@ bool inventory_knows_agent_pods(const struct inventory *inventory);
 void inventory_members_without_pod(const struct inventory *inventory, const struct agent_view *view, struct strv *names);
 
 /*
- * Returns a new string such as "deployment/shop", followed by " in namespace web" unless the workload is in the
- * namespace home.
+ * Returns a new string such as "deployment/shop". If the workload's namespace differs from the argument `home`, a
+ * suffix such as " in namespace web" is added.
  */
 char *inventory_workload_text(const struct inventory_workload *workload, const char *home) __attribute__((warn_unused_result));
 
@@ -225,8 +225,8 @@ char *inventory_restart_command(const struct inventory_workload *workload, struc
 bool inventory_can_restart(const struct inventory_workload *workload);
 
 /*
- * Records that subject could not be read. Returns the new gap, or NULL if reason is not set or a gap for subject
- * already exists.
+ * Records that `subject`, a part of the installation, could not be read. Returns the new gap, or NULL if the error
+ * `reason` is not set or a gap for that subject already exists.
  */
 struct inventory_gap *inventory_add_gap(struct inventory *inventory, const char *subject, const struct err *reason);
 

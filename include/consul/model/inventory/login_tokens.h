@@ -41,18 +41,18 @@ void login_tokens_take(struct login_tokens *tokens, const cJSON *json);
 void login_tokens_sort(struct login_tokens *tokens);
 
 /*
- * Returns the number of ready pods of the workload that use a login, but match no remaining token. Tokens with is_lost
- * set are not considered remaining.
+ * Returns the number of the workload's ready pods that get their token from a login, but for which no token was found.
+ * Tokens that a planned change removes (`is_lost`) are treated as already gone.
  */
 size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
 				  int64_t now_s);
 
-/* Returns whether a pod of the workload may own a token with is_lost set. */
+/* Returns whether a pod of the workload may own a token that a planned change removes (`is_lost`). */
 bool login_tokens_may_lose(const struct login_tokens *tokens, const struct inventory_workload *workload);
 
 /*
- * Finds the tokens with is_lost set that match no pod of the inventory. Adds "NAMESPACE/POD" to names for each, or the
- * accessor ID if the token identifies no pod.
+ * Finds the tokens that a planned change removes (`is_lost`) and that match no pod of the inventory. For each token,
+ * adds "NAMESPACE/POD" to `names`, or the accessor ID if the token identifies no pod.
  */
 void login_tokens_find_unowned(const struct login_tokens *tokens, const struct inventory *inventory, struct strv *names);
 

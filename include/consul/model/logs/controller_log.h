@@ -19,7 +19,8 @@ struct repeated_line {
 struct controller_log {
 	struct repeated_line rejection; /* Consul or Kubernetes denies the controller's requests, or TLS fails */
 	struct repeated_line error;     /* Any other error. It must repeat more often to be reported. */
-	struct repeated_line removal;   /* Identical lines show that the same service is deregistered repeatedly. */
+	/* An identical line that repeats because the same service is deregistered again and again. */
+	struct repeated_line removal;
 	bool known;
 };
 

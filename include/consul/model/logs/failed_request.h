@@ -29,8 +29,8 @@ struct failed_request {
 };
 
 /*
- * Parses words, which is a result of log_line_words, into ret. ret must be zeroed, and remains so (REQUEST_NONE) if the
- * line is not about a request.
+ * Parses `words`, a message from log_line_words, into `ret`. `ret` must be zeroed, and remains so (REQUEST_NONE) if the
+ * message is not about a request.
  */
 void failed_request_read(const char *words, struct failed_request *ret);
 void failed_request_release(struct failed_request *request);

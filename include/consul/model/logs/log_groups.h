@@ -77,7 +77,7 @@ struct log_group {
 	struct log_sender *senders;    /* The most recent source addresses. */
 	size_t sender_count;
 	bool has_ended;    /* A later line reports that the failed operation has succeeded. */
-	bool has_returned; /* The error recurred after such a line, so further success lines are ignored. */
+	bool has_returned; /* The error recurred after a line reported success, so further success lines are ignored. */
 };
 
 /* This struct records the last time that a member joined the gossip pool after log_context.settled_at. */
@@ -123,18 +123,24 @@ void recent_log_read(const char *text, const struct log_context *context, struct
 void recent_log_release(struct recent_log *log);
 
 /*
- * Returns true if the lines are still recurring. There must be several bursts or a flood of lines, and the next line
- * must not be overdue.
+ * Returns true if the lines are still recurring. There must be several bursts or a very large number of lines, and
+ * log_times_are_over must be false.
  */
 bool log_times_go_on(const struct log_times *times, int64_t now_s);
 
-/* Returns whether the lines have stopped, which means that the next line is overdue given the earlier intervals. */
+/*
+ * Returns whether the lines have stopped. That is the case if the time since the last line is much longer than the
+ * earlier pauses between the lines.
+ */
 bool log_times_are_over(const struct log_times *times, int64_t now_s);
 
 /* Adds the source addresses in the group's recent lines to addresses, without duplicates. */
 void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses);
 
-/* Returns true if the group's lines after settled_at are still recurring, and no later line reports a recovery. */
+/*
+ * Returns true if the group's lines after log_context.settled_at are still recurring, and no later line reports a
+ * recovery.
+ */
 bool log_group_goes_on(const struct log_group *group, int64_t now_s);
 
 /*
@@ -143,7 +149,7 @@ bool log_group_goes_on(const struct log_group *group, int64_t now_s);
  */
 bool log_group_is_recent(const struct log_group *group, int64_t now_s);
 
-/* Returns true if a later line reports a recovery, or if the group's next line is overdue. */
+/* Returns true if a later line reports a recovery, or if the group's lines have stopped (log_times_are_over). */
 bool log_group_is_over(const struct log_group *group, int64_t now_s);
 
 #endif

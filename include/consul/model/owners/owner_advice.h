@@ -31,8 +31,8 @@ char *owner_advice_reapply(const struct cluster_state *state) __attribute__((war
 
 /*
  * Returns an instruction such as "set server.replicas=3 in the values of Helm release m". If the chart is not
- * HashiCorp's or values is NULL, the instruction uses field instead, as in "set replicas: 3 in the source of Argo CD
- * application shop".
+ * HashiCorp's or `values` is NULL, the instruction uses the argument `field` instead, as in "set replicas: 3 in the
+ * source of Argo CD application shop".
  */
 char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
 	__attribute__((warn_unused_result));
@@ -48,8 +48,8 @@ char *owner_advice(const struct cluster_state *state, const char *values, const 
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 
 /*
- * Returns a warning that describes how the owner will revert a cluster that was scaled to replicas servers, which
- * differs from the owner's replica count.
+ * Returns a warning that describes how the owner will revert the scaling of the cluster. `replicas` is the new number
+ * of servers, which differs from the owner's replica count.
  */
 char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));
 
@@ -89,8 +89,8 @@ void owner_advice_upgrade(const struct cluster_state *state, const char *image, 
 void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines);
 
 /*
- * Returns true if the owner is a Helm release that a printed helm command can reach. For other owners, the advice is an
- * instruction instead of a command.
+ * Returns true if the owner is a Helm release, and helm has equivalents for the user's connection options. Only then
+ * can the advice be a helm command. Otherwise the advice is an instruction in words.
  */
 bool owner_takes_helm(const struct cluster_state *state);
 

@@ -37,9 +37,9 @@ void expect_read(const struct cluster_state *state, const struct kube_call *conf
 		 struct expect_state *ret_state);
 
 /*
- * Returns, as a new string, the ConfigMap that deploy would apply with this bootstrap_expect and the rest of the
- * configuration from seen. seen->expect.can_change must be true. The API server rejects the result if the ConfigMap has
- * changed since seen was observed.
+ * Returns, as a new string, the ConfigMap that deploy would apply with this bootstrap_expect. The rest of the
+ * configuration comes from the state `seen`, in which expect.can_change must be true. The API server rejects the result
+ * if the ConfigMap has changed since that state was observed.
  */
 char *expect_apply(const struct cluster_state *seen, int64_t expect) __attribute__((warn_unused_result));
 

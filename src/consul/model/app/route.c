@@ -58,7 +58,10 @@ static bool is_headless(const cJSON *service)
 	return str_equal(json_string_at(service, "spec.clusterIP"), "None");
 }
 
-/* Returns the Service's port entry whose field key ("port" or "nodePort") equals the route's port, or NULL. */
+/*
+ * Returns the Service's port entry in which the field named `key` ("port" or "nodePort") equals the route's port, or
+ * NULL.
+ */
 static const cJSON *port_of(const struct app_route *route, const cJSON *service, const char *key)
 {
 	JSON_FOR_EACH (port, json_at(service, "spec.ports"))
@@ -79,8 +82,8 @@ static void take_service(struct app_route *route, const cJSON *service, const ch
 }
 
 /*
- * If the Service exists, points the route to it and returns true. pod is the pod's label in the DNS name of a headless
- * Service, or NULL.
+ * If the Service exists, points the route to it and returns true. `pod` is the first part of a DNS name of the form
+ * POD.SERVICE, which only a headless Service has, or NULL.
  */
 static bool try_service(struct app_route *route, const cJSON *services, const char *pod, const char *name,
                         const char *namespace_name)
@@ -204,7 +207,10 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
 
 /* ------------------------------------------------------------------------------------------------ pods */
 
-/* Returns the number of the container port whose field key equals wanted, or 0 if there is none. */
+/*
+ * Returns the number of the container port in which the field named `key` has the value `wanted`, or 0 if there is
+ * none.
+ */
 static int64_t container_port(const struct app_route *route, const cJSON *pod, const char *key, const cJSON *wanted)
 {
 	FOR_EACH_CONTAINER (container, json_get(pod, "spec")) {

@@ -31,7 +31,10 @@ enum field {
  */
 struct library {
 	const char *names[FIELDS]; /* separated by spaces */
-	/* If not NULL, one of these settings must exist, because other clients use the same names. */
+	/*
+	 * If not NULL, the row applies only if one of these settings exists, because other clients use the same
+	 * `names`.
+	 */
 	const char *markers;
 	int default_port; /* 0 means the default port of the URL scheme. */
 	bool uses_grpc;
@@ -237,9 +240,9 @@ static const struct library *find_library(struct app_container *scope)
 }
 
 /*
- * Returns the name of a flag or variable that seems to hold the address, and sets scope->container. Returns NULL if
- * there is none. The guess is made only if no library's address is set, or if a script passes a computed value to the
- * Consul CLI.
+ * Returns the name of a flag or variable that seems to hold Consul's address, and sets scope->container. Returns NULL
+ * if there is none. The function guesses only if the address setting of `library` is unset, or if a script passes a
+ * computed address to the Consul CLI.
  */
 static char *guess_address(struct app_container *scope, const struct library *library)
 {

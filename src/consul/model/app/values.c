@@ -185,8 +185,8 @@ static char *expand_item(const struct app_container *scope, const cJSON *item, i
 }
 
 /*
- * Looks up a variable in the env entries that precede end, and then in envFrom. If end is NULL, all entries are
- * searched.
+ * Looks up a variable in the env entries that precede the entry `end`, and then in envFrom. If `end` is NULL, all
+ * entries are searched.
  */
 static struct app_value variable_before(const struct app_container *scope, const char *name, const cJSON *end,
                                         int depth)

@@ -75,8 +75,8 @@ static bool is_maintenance(const char *check_id)
 }
 
 /*
- * Records the signs of a check. The only node check that marks instances as failing is serfHealth, which means that
- * their agent has failed.
+ * Records what a health check reveals about its instance or node (enum check_sign). The only node check that marks
+ * instances as failing is serfHealth, which is critical if their agent has failed.
  */
 static void take_check(struct catalog *catalog, const cJSON *json)
 {

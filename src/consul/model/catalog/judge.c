@@ -153,8 +153,8 @@ static bool knows_synced_node(const struct pod_index *index, const struct catalo
 }
 
 /*
- * Judges an instance that catalog sync registered. reason is the result for its pod, and does not have the verdict
- * "alive".
+ * Judges an instance that catalog sync registered. `reason` is the result of judging the instance by its pod, and must
+ * not be a reason with the verdict "alive".
  *
  * Catalog sync also registers the address of a node, a load balancer or an Ingress, and may record one of the pods
  * behind that address. Such an instance keeps working after that pod is deleted.
@@ -295,7 +295,10 @@ static void take_name(struct judge *judge, const char *name)
 
 /* ------------------------------------------------------------------------------------- what follows from it */
 
-/* Returns whether a sidecar proxy is still undecided, so that it gets the verdict of its instance. */
+/*
+ * Returns whether a sidecar proxy is still without a verdict. Such a proxy gets the verdict of the instance that it
+ * serves.
+ */
 static bool follows_instance(const struct catalog_entry *proxy)
 {
 	return is_undecided(proxy) && proxy->reason != REASON_POD_UNCONFIRMED;
@@ -422,8 +425,8 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 }
 
 /*
- * An empty node with REASON_OTHER_NODE is still dead, because the instances that tied it to this Kubernetes cluster may
- * have been removed in the meantime.
+ * An empty Consul node with REASON_OTHER_NODE also counts as still dead. The node's instances were the evidence that it
+ * belonged to this Kubernetes cluster, and they may have been removed since the first read.
  */
 bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now)
 {

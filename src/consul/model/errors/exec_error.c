@@ -8,8 +8,8 @@
 #define SHOWN_BYTES 200 /* The maximum length of a program's output in a message. */
 
 /*
- * This function matches the container runtime's message for a missing program. Two texts are needed, because crun puts
- * the program's name inside the first text, as in "executable file `sh` not found".
+ * This function matches the container runtime's message for a missing program. "executable file not found" alone is not
+ * enough, because the runtime crun inserts the program's name, as in "executable file `sh` not found".
  */
 bool exec_error_is_no_shell(const struct err *err)
 {

@@ -12,7 +12,10 @@
 #define REASON_SHOWN ((size_t)300)
 /* Older events are ignored, because they probably describe an earlier problem. */
 #define EVENT_AGE_MAX_S 600
-/* An event that also occurs in a normal start or stop is ignored until it is this old, or has occurred this often. */
+/*
+ * Some events also occur in a normal start or stop. Such an event is ignored until it is ROUTINE_AGE_S old, or has
+ * occurred ROUTINE_COUNT times.
+ */
 #define ROUTINE_AGE_S 30
 #define ROUTINE_COUNT 3
 
@@ -266,7 +269,9 @@ static tells *choose_events(const struct server *server, const struct not_ready 
 	return not_ready->broken ? is_about_pull : says_more;
 }
 
-/* Returns the newest recent event about the object with this UID for which fits returns true, or NULL. */
+/*
+ * Returns the newest recent event that is about the object with this UID and that the callback `fits` accepts, or NULL.
+ */
 static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
 {
 	const cJSON *newest = NULL;
@@ -284,8 +289,8 @@ static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fit
 }
 
 /*
- * Returns the reason for a probe that cannot run, with a cause such as "executable file `/bin/sh` not found in $PATH:
- * …".
+ * Returns the not-ready reason for a pod whose probe cannot run. The reason quotes the cause from the event's
+ * `message`, such as "executable file `/bin/sh` not found in $PATH: …".
  */
 static char *probe_cause(const char *message)
 {

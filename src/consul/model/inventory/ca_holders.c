@@ -184,7 +184,10 @@ static void judge_certificate(const struct judge *judge, const struct inventory_
 	const enum ca_goal goal = judge->holders->goal;
 	const char *authorities = goal == CA_GOAL_NEXT ? judge->copies->new_ca : judge->copies->authorities;
 
-	/* A rotation renews the certificate of the plugin's own agents. */
+	/*
+	 * The certificate of agents created by `client agent` is not checked against a coming CA, because the rotation
+	 * renews that certificate.
+	 */
 	if (!needs_certificates(judge->state) || (workload->is_ours && goal != CA_GOAL_CURRENT))
 		return;
 	holder->has_unknown_certificate = !workload->is_ours && !renews_at_start(judge, workload);
@@ -330,8 +333,8 @@ static bool read_servers_ca(struct judge *judge)
 }
 
 /*
- * Returns true if the annotation records the new CA of a paused rotation. An annotation from an earlier rotation
- * contains the CA that is already in use.
+ * Returns true if CA_CHANGE_ANNOTATION records the new CA of a paused rotation. An annotation that is left over from an
+ * earlier rotation contains the CA that is already in use.
  */
 static bool knows_next_ca(const struct judge *judge)
 {

@@ -30,7 +30,10 @@ static char *read_command(const struct cluster_state *state)
 	                    output);
 }
 
-/* The command uses a patch in order to keep the object's other keys, and writes nothing if the CA cannot be read. */
+/*
+ * The printed command uses a patch in order to keep the object's other keys, and writes nothing if the CA cannot be
+ * read.
+ */
 char *ca_steps_copy_command(const struct cluster_state *state, const struct inventory_workload *workload)
 {
 	const struct kube_source *source = &workload->credentials.ca.source;

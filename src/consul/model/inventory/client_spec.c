@@ -75,8 +75,9 @@ void client_server_addresses(const cJSON *spec, struct strv *addresses)
 }
 
 /*
- * Returns true if host refers to one of the Services. The name is SERVICE.NAMESPACE, or just SERVICE within the same
- * namespace, and may be preceded by a pod name.
+ * Returns true if `host` refers to one of the Services, which are in the namespace `home`. The host has the form
+ * SERVICE.NAMESPACE, and may be preceded by a pod name. SERVICE alone matches only if the client is in the same
+ * namespace (`is_at_home`).
  */
 static bool names_service(const char *host, bool is_at_home, const struct strv *services, const char *home)
 {

@@ -65,7 +65,10 @@ static char *controller_of(const cJSON *event, enum kube_workload *ret_kind)
 
 /* ------------------------------------------------------------------------------------- of one workload */
 
-/* Returns the object's name if the event is about a current problem of the workload, and otherwise NULL. */
+/*
+ * If the event is about a current problem of the workload, returns the name of the event's object as a new string, such
+ * as "pod/shop-x7k2p". Otherwise returns NULL.
+ */
 static char *object_in(const struct inventory_workload *workload, const cJSON *event)
 {
 	const char *uid = json_string_at(event, "involvedObject.uid");

@@ -93,8 +93,8 @@ bool inventory_pod_is_member(const struct inventory_pod *pod, const struct membe
 }
 
 /*
- * The pod name and the node name match too, because a configuration file can override the agent's name and usually sets
- * it to one of these.
+ * The pod name and the Kubernetes node's name also count as a match. A configuration file can override the agent name
+ * from the pod spec, and usually sets it to one of these two names.
  */
 bool inventory_pod_has_name(const struct inventory_pod *pod, const struct member *member)
 {

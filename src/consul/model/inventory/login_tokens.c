@@ -51,7 +51,10 @@ struct login_token *login_tokens_add(struct login_tokens *tokens, const char *ac
 	return token;
 }
 
-/* AuthMethod is not required, because a restore into a reinstalled release recreates tokens without it. */
+/*
+ * A token without the field AuthMethod is accepted too. Restoring a snapshot into a reinstalled Helm release recreates
+ * login tokens without that field.
+ */
 void login_tokens_take(struct login_tokens *tokens, const cJSON *json)
 {
 	struct login_token *token =
@@ -162,8 +165,8 @@ static bool may_own(const struct login_token *token, const struct inventory_work
 }
 
 /*
- * Returns whether the pod may own a token whose is_lost field equals is_lost. If owned is not NULL, the function also
- * sets owned[i] for every such token i.
+ * Returns whether the pod may own a token whose `is_lost` member equals the argument `is_lost`. If the array `owned` is
+ * not NULL, the function also sets owned[i] for the index i of every such token.
  */
 static bool find_tokens(const struct login_tokens *tokens, const struct inventory_workload *workload,
                         const struct inventory_pod *pod, bool is_lost, bool *owned)

@@ -4,8 +4,8 @@
 #include "util/str.h"
 
 /*
- * Errors that are further than this from the end of the log are ignored, because the program evidently continued after
- * them.
+ * An error that is more than this many lines from the end of the log is ignored, because the program evidently
+ * continued after it.
  */
 #define ERROR_LINES_BACK ((size_t)40)
 #define NO_LINE          SIZE_MAX

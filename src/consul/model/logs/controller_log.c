@@ -5,8 +5,8 @@
 #include "util/clock.h"
 
 /*
- * A line is ignored if it last occurred longer ago than this. Catalog sync writes every 30 seconds by default, so an
- * ongoing conflict repeats within three such periods.
+ * A line is ignored if it last occurred longer ago than this. By default, catalog sync writes to Consul every 30
+ * seconds, so an ongoing conflict is logged again within three such periods.
  */
 #define RECENT_S     ((int64_t)90)
 #define REPEATS_MIN  3

@@ -8,8 +8,8 @@
 #include "util/clock.h"
 #include "util/mem.h"
 
-#define GROUPS_MAX  ((size_t)64) /* The limit for one log. */
-#define SENDERS_MAX ((size_t)8)  /* The limit for one group. */
+#define GROUPS_MAX  ((size_t)64) /* The maximum number of groups in one log. */
+#define SENDERS_MAX ((size_t)8)  /* The maximum number of source addresses in one group. */
 
 /*
  * Lines within BURST_S form one burst. An error is considered recurring if it has at least REPEATS bursts that span at
@@ -19,14 +19,20 @@
 #define REPEATS        3
 #define REPEATS_OVER_S ((int64_t)20)
 /*
- * An error with this many lines is also considered recurring, because the lines push all older lines out of the part of
- * the log that is read.
+ * An error with this many lines is considered recurring even if the lines span only a short time. Only the end of the
+ * log is read, and so many lines push the earlier occurrences out of that part.
  */
 #define FLOOD 100
-/* These are the shortest and the longest silence after which the next line is considered overdue. */
+/*
+ * A repeating line is considered to have stopped if it does not recur in time. The time to wait depends on the earlier
+ * pauses between its occurrences, and is kept within these limits.
+ */
 #define OVERDUE_MIN_S ((int64_t)10)
 #define OVERDUE_MAX_S ((int64_t)150)
-/* A line is considered recent for this long, because the leader checks its members only once a minute. */
+/*
+ * A line is considered recent for this long. This is more than a minute, because the leader checks its members only
+ * once a minute, so an ongoing error may be logged no more often than that.
+ */
 #define RECENT_S ((int64_t)75)
 
 /* -------------------------------------------------------------------------------------------- meaning */
@@ -293,8 +299,8 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 }
 
 /*
- * Records a line that reports a symptom of a machine. Returns false for any other line. Lines before settled_at are
- * dropped, because a server that is starting causes the same lines.
+ * Records a line that reports a gossip problem with a machine outside Kubernetes. Returns false for any other line.
+ * Lines up to context->settled_at are dropped, because a server that is starting causes the same lines.
  */
 static bool read_machine_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
 {
@@ -386,8 +392,9 @@ void recent_log_release(struct recent_log *log)
 }
 
 /*
- * The expected interval includes the last pause, because Consul doubles the delay between some retries. The longest
- * pause is ignored, because one long pause in the past does not predict the next line.
+ * The time to wait for the next line is based on the last pause or the second-longest pause, whichever is longer. The
+ * last pause matters because Consul doubles the delay between some retries. The longest pause is not used as such,
+ * because one long pause in the past does not predict the next line.
  */
 bool log_times_are_over(const struct log_times *times, int64_t now_s)
 {

@@ -11,7 +11,7 @@
 #define NO_PARTITION "server.updatePartition=0"
 
 static const struct {
-	const char *undoing; /* The event that reverts a change. */
+	const char *undoing; /* The owner's next action that would revert a change made by the plugin. */
 	const char *pause;
 } habits[] = {
 	[OWNER_HELM] = { "the next `helm upgrade`", NULL },
@@ -109,8 +109,8 @@ int owner_fail_reverted(const struct owner *owner, const char *set_name, const c
 /* --------------------------------------------------------------------------------------------- size */
 
 /*
- * The values include a partition, because the replica count is part of the pods' configuration checksum. Without a
- * partition, Kubernetes would restart all servers.
+ * The values include an update partition, because the chart includes the replica count in a checksum in the pod
+ * template. A new count therefore changes the template, and without a partition Kubernetes would restart all servers.
  */
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running)
 {

@@ -191,7 +191,10 @@ static bool is_about_consul(const struct kube_container *container)
 	return str_equal(container->name, "consul") || (container->image && strstr(container->image, "consul"));
 }
 
-/* Returns true if words contains a flag that is specific to Consul, unlike the flags of other programs' agents. */
+/*
+ * Returns true if `words` contains a flag that is typical of `consul agent`. Other programs also have an `agent`
+ * command.
+ */
 static bool has_flag_of_consul(char *const *words)
 {
 	static const char *const flags[] = { "-server", "-bootstrap-expect", "-retry-join", "-advertise" };
@@ -239,7 +242,10 @@ static void take_flags(char *const *words, struct agent_command *command)
 		strv_add(&command->flags, *words);
 }
 
-/* Returns the value of a variable, or the entrypoint's default (other) if the value is empty or unknown. */
+/*
+ * Returns the value of a variable. If the value is empty or unknown, returns `other`, which is the entrypoint's
+ * default.
+ */
 static const char *variable_or(const struct agent_command *command, const char *name, const char *other)
 {
 	const char *value = agent_command_variable(command, name);

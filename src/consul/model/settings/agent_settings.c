@@ -37,7 +37,7 @@ struct agent_config {
 	char *cert_file;
 	char *key_file;
 	char *data_dir;
-	int64_t expect;     /* The setting bootstrap is stored as 1. */
+	int64_t expect;     /* bootstrap_expect, or 1 if only the setting "bootstrap" is enabled. */
 	char *expect_place; /* "-bootstrap-expect=3", "server.json in configmap/registry" */
 	int64_t mesh;
 
@@ -53,7 +53,7 @@ struct agent_config {
 /* Bitnami's image stores its data in this directory. Earlier versions of the image use a subdirectory. */
 #define BITNAMI_DATA_DIR "/bitnami/consul"
 
-/* This directory is empty in the official image. */
+/* This configuration directory is empty in the official image, so the image adds no unknown settings there. */
 #define OFFICIAL_CONFIG_DIR "/consul/config"
 
 enum { PORT_MAX = 65535 };
@@ -277,7 +277,7 @@ static const struct flag *flag_of(const char *word, const char **ret_value)
 	return NULL;
 }
 
-/* Calls take for each known flag and its value, which is written as "-x=VALUE" or "-x VALUE". */
+/* Calls the callback `take` for each known flag and its value. A flag can be written as "-x=VALUE" or "-x VALUE". */
 static void each_flag(const struct agent_command *command, take_flag_fn *take, void *context)
 {
 	for (size_t i = 0; i < command->flags.count; i++) {

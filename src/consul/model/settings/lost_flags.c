@@ -58,8 +58,8 @@ static void add_lost(const struct strv *words, size_t first, const char *reason,
 }
 
 /*
- * Reports the flags that are lost because the word at index is not a flag. previous is the name of the last flag before
- * that word, or NULL.
+ * Reports the flags that Consul ignores because the word at `index` is not a flag. `previous` is the name of the last
+ * flag before that word, or NULL.
  */
 static void describe_operand(const struct strv *flags, size_t index, const char *previous, struct strv *sentences)
 {
