@@ -80,7 +80,10 @@ static int read_file(const struct cmd_context *context, const char *path, struct
 	return 0;
 }
 
-/* The newer file is read first, because it determines the prefixes and names that are compared. */
+/*
+ * Reads the snapshot files. The newer file is read first, because it determines the prefixes and names that are
+ * compared.
+ */
 static int read_files(const struct cmd_context *context, struct top_report *report, struct err *err)
 {
 	const struct strv *files = &context->words->operands;

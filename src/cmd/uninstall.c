@@ -631,8 +631,8 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 		if (!goes(uninstall, object))
 			continue;
 		/*
-		 * If pods that `deploy` did not create use the PVCs, this wait times out, so those PVCs are not
-		 * deleted.
+		 * Wait for the server pods to terminate before anything but the StatefulSet is deleted. If pods that
+		 * `deploy` did not create use the PVCs, the wait times out, so those PVCs are not deleted.
 		 */
 		if (!has_waited && object->kind != &kinds[0]) {
 			if (wait_for_pods(uninstall, err) < 0)

@@ -33,7 +33,8 @@ struct pod_command {
 	const char *purpose;         /* Used by exec_error_set to explain a failure. If NULL, err is the raw exec error. */
 	kube_sink *sink;             /* Receives stdout instead of `output`, if set. Its errors are passed on unchanged. */
 	void *sink_context;
-	int64_t idle_ms;             /* Each chunk for the sink moves the deadline this far ahead. 0 keeps it fixed. */
+	/* Each chunk of output for `sink` resets the deadline to this long from now. With 0, the deadline is fixed. */
+	int64_t idle_ms;
 
 	/* These outputs are set even after a failure. */
 	int exit_code; /* -1 if unknown. */
@@ -70,7 +71,7 @@ int pod_run_all(struct kube_client *client, struct pod_command *commands, size_t
 /*
  * Wraps a script in a subshell so that it runs to completion. Use this for a script that would leave a file behind if
  * it were interrupted. When the connection closes, containerd 2.1 kills the command (SIGKILL), but not its child
- * processes. Without the `exit`, some shells would not start a child process.
+ * processes. The trailing `exit` is needed because some shells run a final subshell without starting a child process.
  */
 #define POD_SCRIPT_TO_ITS_END(script) "(" script "); exit"
 

@@ -33,7 +33,8 @@ struct query_target {
 	 */
 	uint16_t plain_port;
 	bool wants_mesh;     /* Whether to fill view.mesh for a leader that has the service mesh enabled. */
-	bool expects_mesh;   /* Whether the mesh is likely enough to be queried before the server confirms it. */
+	/* Whether the mesh is probably enabled, so that query_mesh may be sent before the server confirms it. */
+	bool expects_mesh;
 	/* The view is the output. Each of its parts (members, peers, self) is either known or has an err. */
 	struct agent_view *view;
 	/* The remaining fields are internal. */

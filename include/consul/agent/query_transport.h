@@ -25,7 +25,8 @@ struct query_question {
 	const char *command[6];    /* The CLI command, NULL-terminated. */
 	query_decode_fn *decode_json;
 	query_decode_fn *decode_text;
-	bool needs_leader;         /* Without a leader, the query blocks for seconds, so `self` is used instead. */
+	/* Without a leader, the query blocks for seconds, so it is abandoned if `self` reports no leader. */
+	bool needs_leader;
 	size_t err_offset;         /* The offset of the query's err in struct agent_view. */
 	size_t known_offset;       /* The offset of the query's "known" flag in struct agent_view. */
 };
@@ -34,16 +35,17 @@ enum { QUERY_MEMBERS, QUERY_RAFT, QUERY_SELF, QUERY_QUESTIONS };
 extern const struct query_question query_questions[QUERY_QUESTIONS];
 
 /*
- * This query uses only a tunnel. Its result is used only if the server is the leader and its version supports the query
- * (query_has_autopilot). With in_one_trip, the query is sent to every server, before the leader is known.
+ * This query can be sent only through a tunnel, not through exec. Its result is used only if the server is the leader
+ * and its version supports the query (query_has_autopilot). If the target has `in_one_trip` set, the query is sent to
+ * every server, before the leader is known.
  */
 extern const struct query_question query_autopilot;
 bool query_has_autopilot(const struct agent_view *view);
 
 /*
- * This query uses only a tunnel. Its result is used only if the server is the leader and has the service mesh enabled
- * (query_has_mesh). Without the mesh, the query makes Consul log an error, so it is sent in advance only if
- * expects_mesh is set.
+ * This query can be sent only through a tunnel, not through exec. Its result is used only if the server is the leader
+ * and has the service mesh enabled (query_has_mesh). Without the mesh, the query makes Consul log an error, so it is
+ * sent before the server has confirmed the mesh only if the target has `expects_mesh` set.
  */
 extern const struct query_question query_mesh;
 bool query_has_mesh(const struct agent_view *view);

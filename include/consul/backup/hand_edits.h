@@ -13,8 +13,8 @@
 #include <cjson/cJSON.h>
 
 /*
- * This field manager owns the edits that were moved with a container. If the plugin's usual field manager owned them,
- * its next apply would remove them.
+ * This field manager owns the user's edits to a container after the container has moved between initContainers and
+ * containers. If the plugin's usual field manager owned them, its next apply would remove them.
  */
 #define HAND_EDITS_MANAGER "kubectl-consul-hand-edits"
 
@@ -26,8 +26,9 @@
 void hand_edits_keep(cJSON *wanted, const cJSON *live, bool with_resources);
 
 /*
- * Returns a patch with the user's edits to the container that moves, or NULL if there are none. The caller applies the
- * patch as HAND_EDITS_MANAGER after applying `wanted`, and frees it.
+ * Returns a patch with the user's edits to the container that saves the snapshot, if that container moves between
+ * initContainers and containers. Returns NULL if it does not move or has no edits. The caller applies the patch as
+ * HAND_EDITS_MANAGER after applying `wanted`, and frees it.
  */
 cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 

@@ -39,7 +39,8 @@ struct stored_snapshot {
 	int64_t numbers[STORED_NUMBERS]; /* Each is -1 if it is unknown. */
 	char *cluster_id;                /* NULL if it is unknown. */
 	char *held_because;              /* The reason for the hold, such as "keys went from 100 to 0", or NULL. */
-	char *unheld_loss;               /* A data loss that causes no hold because of --max-holds, or NULL. */
+	/* A data loss for which the snapshot is not held, because --max-holds was reached, or NULL. */
+	char *unheld_loss;
 	bool is_verified;
 	bool is_remote; /* True for the remote, and false for the PVC. */
 };

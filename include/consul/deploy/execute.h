@@ -40,8 +40,8 @@ struct deploy_ops {
 	int (*observe)(void *context, unsigned wants, struct cluster_state *ret, struct err *err);
 	int (*can_expand)(void *context, const char *claim, const char *size, bool *ret_can, struct err *err);
 	/*
-	 * Adds the start blockers and the registered services to the observed servers, and checks whether new volumes
-	 * can be provisioned.
+	 * Adds to the observed servers their registered services and the problems that would keep a new pod from
+	 * starting. Also checks whether new volumes can be provisioned.
 	 */
 	int (*inspect)(void *context, struct deploy_round *round, struct err *err);
 	/* Prints the warnings, and runs the preflight checks for all stages. */

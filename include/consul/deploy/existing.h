@@ -51,24 +51,26 @@ struct deploy_existing {
 	cJSON *extra;
 	cJSON *shared; /* The configuration in the ConfigMap. */
 	cJSON *values;
-	cJSON *former_ports; /* Ports that pods still use after a change (consul/manifest/host_ports.h). */
+	/* Ports that pods still use, although the values no longer specify them (consul/manifest/host_ports.h). */
+	cJSON *former_ports;
 	cJSON *pods;         /* The list of the cluster's pods; read only if host ports are involved. */
 	cJSON *record;      /* The record ConfigMap (consul/deploy/record_configmap.h). */
 	bool record_known;  /* The user has permission to read the record ConfigMap. */
 	struct apply_list objects; /* All objects that a stage may apply or delete, with their paths and live versions. */
 
 	struct deploy_secret gossip, authority, tls, acl, bootstrap;
-	bool has_token_file;      /* NAME-acl contains MANIFEST_AGENT_FILE_1_11 */
+	/* The Secret NAME-acl contains the token file for Consul 1.11 and later (MANIFEST_AGENT_FILE_1_11). */
+	bool has_token_file;
 	bool gets_token_file;     /* A stage adds that file before any server restarts. */
 	bool serves_recovery;     /* NAME-acl contains a recovery token */
 	bool stores_recovery;     /* NAME-acl-bootstrap contains a recovery token */
 	struct key_pair authority_pair;   /* From NAME-ca. */
 	char *bundle, *certificate, *key; /* From the TLS Secret that the servers will use. */
 	cJSON *tls_object;                /* The metadata of that Secret. */
-	const char *renewer;              /* The result of tls_secret_renewer for that Secret (static). */
+	const char *renewer;              /* The tool that renews that Secret (static), or NULL if the plugin does. */
 	struct {
 		char *name, *bundle, *certificate;
-	} mounted;                /* The TLS Secret that the servers use now, if it is a different one. */
+	} mounted;                /* The TLS Secret that the servers use now, if they are about to switch to another one. */
 	char *agents_certificate; /* From the Secret NAME-agent. */
 	const char *unpublished;  /* Why deploy does not write the ConfigMap NAME-ca (static). */
 	struct strv certified_names;
@@ -78,9 +80,9 @@ struct deploy_existing {
 	/* The following members are set only if there is no live StatefulSet. */
 	struct deploy_data data;
 	cJSON *former_claim; /* The PVC template before the request changed it. */
-	int64_t stopped_s;   /* For DEPLOY_STOPPED, the result of record_stopped_s. */
+	int64_t stopped_s;   /* For DEPLOY_STOPPED, when the servers stopped, in seconds since 1970, or 0 if that is unknown. */
 	bool has_old_pods;   /* The remaining pods may have a different template than set. */
-	bool known_by_pod;   /* Only the image and configuration in set are known, from a remaining pod. */
+	bool known_by_pod;   /* `set` was rebuilt from a remaining pod, so only its image and configuration are known. */
 
 	/* For a rollback, this is the ControllerRevision to restore. */
 	struct {

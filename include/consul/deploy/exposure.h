@@ -11,7 +11,10 @@
 /* Adds a warning if the settings expose servers that accept requests without a token, or if NetworkPolicies block the access. */
 void exposure_warn(const struct manifest_settings *settings, const struct deploy_existing *existing, struct strv *warnings);
 
-/* Returns whether the value "ui" adds a node port or an Ingress to servers that accept requests without a token. */
+/*
+ * Returns whether the key "ui" of the values file adds a node port or an Ingress to servers that accept requests
+ * without a token.
+ */
 bool exposure_opens_access(const struct manifest_settings *settings, const struct deploy_existing *existing);
 
 /* This struct holds the live objects after a deploy. All pointers are borrowed, and each can be NULL. */

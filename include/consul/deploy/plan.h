@@ -36,11 +36,14 @@ enum deploy_stage_kind {
 	/* Volumes are replaced while all servers still have the same settings. The new PVC template exists by now. */
 	STAGE_VOLUMES,
 	/*
-	 * Certificate names change before the apply, because only the stored values show which names to remove, and the
-	 * apply overwrites those values.
+	 * The names in the certificate are changed before the objects are applied. The names to remove are known only
+	 * from the values stored on the StatefulSet, and the apply overwrites those values.
 	 */
 	STAGE_CERTIFICATE,
-	/* A new pod template may mount a token file that is missing from Secrets created by earlier releases. */
+	/*
+	 * This stage precedes the rollouts, because a new pod template may mount a token file that is missing from
+	 * Secrets created by earlier releases.
+	 */
 	STAGE_TOKEN_FILE,
 	/* The servers need their tokens before the rollout that sets the default ACL policy to deny. */
 	STAGE_TOKENS,
@@ -56,7 +59,7 @@ enum deploy_stage_kind {
 	STAGE_SCALE,
 	/* This stage waits until all servers are voters. It also sets up ACLs, which requires a leader. */
 	STAGE_WAIT,
-	/* Snapshot jobs use the servers' final image, address and ACLs. */
+	/* The schedule follows the changes to the servers, because its jobs use their final image, address and ACLs. */
 	STAGE_SCHEDULE,
 	/*
 	 * Certificates are renewed last, because a renewal needs all servers, and an earlier stage may have repaired a
@@ -69,10 +72,12 @@ struct deploy_stage {
 	enum deploy_stage_kind kind;
 	char *title;            /* "restart the servers to require TLS (step 3 of 3)" */
 	bool is_routine;        /* The stage is not expected to change anything, so it is not shown. */
-	bool is_final;          /* The final objects are applied by this stage or earlier, so no new plan follows. */
+	/* No objects are left to change after this stage, so the rest of the plan runs without replanning. */
+	bool is_final;
 	struct strv writes;     /* The objects that it creates, changes or deletes: "statefulset.apps/consul" */
 	struct strv restarts;   /* The servers that it restarts. */
-	bool is_order_known;    /* restarts is in the expected order. An earlier restart can change the order. */
+	/* `restarts` is in the predicted order, although an earlier restart can still change that order. */
+	bool is_order_known;
 	struct strv losses;     /* Sentences that describe the effects on applications. */
 	unsigned needs;         /* Additional permissions, as a bit mask of enum preflight_need. */
 	const char *needs_wait; /* Why the stage cannot run with --wait=false (static), or NULL if it can. */
@@ -95,7 +100,8 @@ struct deploy_plan {
 	struct deploy_stage *stages;
 	size_t count;
 	bool differs;           /* Some stage changes more than the record ConfigMap. */
-	struct strv questions;  /* The changes that need confirmation, as keys that are stable across plans. */
+	/* An identifier for each change that needs confirmation. A change keeps its identifier in later plans. */
+	struct strv questions;
 	struct strv warnings;
 	struct strv doubts;     /* Possible reasons why new pods might not start, and skipped checks. */
 	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */
@@ -109,12 +115,14 @@ struct deploy_plan {
 struct deploy_observed {
 	struct deploy_existing existing;
 	bool has_servers;             /* The servers were observed, which happens only if a stage may need them. */
-	bool is_inspected;            /* The servers member also contains the start blockers and registrations. */
+	/* `servers` also contains the results of the operation `inspect` (consul/deploy/execute.h). */
+	bool is_inspected;
 	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
 	struct volume_spec volume;    /* The wanted size and class (borrowed). */
 	struct volumes_plan volumes;
-	struct start_blockers new_volumes; /* The checks that were skipped for the PVCs that are replaced. */
-	struct err new_volumes_err;        /* Why those PVCs would get no new volume. */
+	/* The result of checking whether the replaced PVCs can get new volumes, including skipped checks. */
+	struct start_blockers new_volumes;
+	struct err new_volumes_err;        /* Why the replaced PVCs would get no new volume. */
 };
 
 /*

@@ -22,17 +22,18 @@ struct deploy_request {
 	struct cluster_settings given;
 	const cJSON *extra;               /* Consul settings from --set-config */
 	const cJSON *values;              /* The new values (consul/manifest/values.h), which replace the stored values. */
-	const cJSON *keys;                /* The keys of the settings in given that came from the values file. */
+	/* The keys, in the values file, of those members of `given` that came from that file. */
+	const cJSON *keys;
 	const char *license;              /* The license text, which is secret. */
 	const struct key_pair *authority; /* The user's own CA, with its key. */
-	bool has_blank_file;              /* The values file has no document. */
+	bool has_blank_file;              /* The values file contains no YAML document. */
 	bool has_schedule;                /* The values file sets or removes the snapshot schedule. */
 	bool rollback;                    /* Restore the previous pod template instead of applying new settings. */
 	bool reset_acls;                  /* The management token was lost, and is replaced. */
 
 	/* The following members control how the change is made. */
 	bool must_exist;     /* The request does not create a cluster. */
-	bool awaits_keys;    /* The StatefulSet has never had keys, so missing keys do not indicate a loss. */
+	bool awaits_keys;    /* No server has started yet, so missing Secrets have not been created yet, rather than lost. */
 	bool overwrites;     /* --force-conflicts */
 	bool forces_image;   /* --force */
 	bool via_versions;   /* --via-versions */
@@ -43,7 +44,7 @@ struct deploy_request {
 	bool only_renders;   /* Another tool applies the objects, so the plugin performs no stage. */
 };
 
-/* Returns the target that printed commands need in order to address the request's cluster. */
+/* Returns the connection flags, namespace and name that a command in a hint needs to address the request's cluster. */
 static inline struct command_target deploy_target(const struct deploy_request *request)
 {
 	return (struct command_target){ request->connection, request->namespace_name, request->name };

@@ -21,9 +21,13 @@
 struct deploy_renewal {
 	struct strv added, dropped;
 	bool is_due; /* The names change while servers use the certificate, so it is reissued before the apply. */
-	bool is_old, agents_are_old; /* The certificate is due for renewal, or (for agents) is from a former CA. */
+	/*
+	 * The servers' or the agents' certificate must be reissued: it expires soon, or (agents only) is from a former
+	 * CA.
+	 */
+	bool is_old, agents_are_old;
 	bool authority_ends;         /* The CA expires soon. */
-	bool has_failed;             /* The renewal failed. The run sets this member. */
+	bool has_failed;             /* The renewal failed. src/cmd/deploy/certificate.c sets this member after the attempt. */
 	int64_t ends_s;              /* The earliest expiry of a certificate that deploy renews, or 0. */
 	int64_t window_s;            /* How long before ends_s deploy renews it. */
 	int64_t stored_ends_s;       /* The expiry of the certificate in the servers' Secret, whichever tool renews it. */
@@ -46,13 +50,13 @@ struct deploy_secrets {
 /* This struct holds objects that are applied together. */
 struct deploy_objects {
 	struct apply_list applied; /* In order, with their live versions. */
-	struct apply_list removed; /* Created by earlier values, and deleted before the apply. */
+	struct apply_list removed; /* Objects that only earlier values files needed. They are deleted before the apply. */
 	bool takes_over;           /* Some fields belong to other field managers, so the apply is forced. */
 };
 
 void deploy_objects_release(struct deploy_objects *objects);
 
-/* A step holds the settings that running servers can change only gradually. */
+/* A step holds the settings that running servers can change only gradually, with one rollout for each step. */
 struct deploy_step {
 	enum manifest_tls tls;
 	enum manifest_acls acls;
@@ -60,14 +64,18 @@ struct deploy_step {
 };
 
 /*
- * This struct describes a change of the values nodeAddresses and hostPorts. consul/manifest/host_ports.h explains the
- * former ports.
+ * This struct describes a change to the keys nodeAddresses and hostPorts of the values file. Running pods still use
+ * their old ports after such a change. The objects keep these "former ports" usable (consul/manifest/host_ports.h).
  */
 struct deploy_changeover {
-	cJSON *ports_during;     /* The former ports while the servers are replaced, or NULL. */
-	cJSON *ports_after;      /* The former ports in the final objects, or NULL. */
-	bool needs_cleanup;      /* The two lists differ, so the objects are applied again after the rollout. */
-	bool agents_must_follow; /* The client agents still use a manifest for different values. */
+	/* Ports that the values no longer specify, but that servers or agents use during the rollout, or NULL. */
+	cJSON *ports_during;
+	/* The same list after the rollout, without the ports that only the replaced servers used, or NULL. */
+	cJSON *ports_after;
+	/* `ports_during` and `ports_after` differ, so the objects are applied again after the rollout. */
+	bool needs_cleanup;
+	/* Running client agents have another gossip port than the values specify, and need a new manifest. */
+	bool agents_must_follow;
 };
 
 /*
@@ -75,8 +83,9 @@ struct deploy_changeover {
  * existing objects and from itself, so it must not be moved.
  */
 struct deploy_wanted {
-	struct deploy_request request;      /* The request, completed from the remains of an earlier cluster. */
-	struct cluster_settings definition; /* Every setting that has an option. */
+	/* The request, with omitted settings filled in from the Secrets and PVCs of an earlier cluster. */
+	struct deploy_request request;
+	struct cluster_settings definition; /* The resulting value of every setting that has a command-line option. */
 	struct manifest_settings settings;
 	struct deploy_objects objects;
 	struct deploy_renewal renewal;
@@ -113,25 +122,28 @@ int deploy_want(const struct deploy_request *request, const struct deploy_existi
 void deploy_wanted_release(struct deploy_wanted *wanted);
 
 /*
- * Renders the wanted objects with the settings of an intermediate step. The objects of the first step also include all
- * former ports.
+ * Renders the wanted objects with the settings of an intermediate step. If `is_first` is true, the objects also keep
+ * open the ports that the servers use until they are replaced (`ports_during` in struct deploy_changeover).
  */
 void deploy_render_step(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
 			const struct deploy_step *step, bool is_first, struct deploy_objects *ret);
 
-/* Returns whether an apply creates or changes the object, according to the API server's test or else to a prediction. */
+/*
+ * Returns whether applying the object would create or change it. The answer comes from the server-side dry run if there
+ * was one, and is otherwise predicted.
+ */
 bool deploy_object_changes(const struct apply_object *object);
 
 /* Returns whether applying the objects requires replacing servers, for a new template or to continue an interrupted rollout. */
 bool deploy_would_restart(const struct deploy_objects *objects, const struct deploy_existing *existing);
 
 /*
- * Returns every setting that has an option. Each value comes from the request, or else from the existing cluster, or
- * else from the defaults. The result borrows from both arguments.
+ * Returns the value of every setting that has a command-line option. Each value comes from the request, or else from
+ * the existing cluster, or else from the defaults. The result borrows from both arguments.
  */
 struct cluster_settings deploy_definition(const struct deploy_request *request, const struct deploy_existing *existing);
 
-/* Updates ends_s and window_s of renewal from the certificates in existing. */
+/* Updates renewal->ends_s and renewal->window_s from the certificates in `existing`. */
 void deploy_find_first_expiry(const struct deploy_existing *existing, struct deploy_renewal *renewal);
 
 /*

@@ -98,8 +98,9 @@ static bool knows_token_of_file(const struct restore_run *run)
 
 /*
  * Finds the leader and counts the cluster's current data. Like the restore, counting needs a tunnel, and it needs
- * nearly the same permissions. Problems that would stop the restore therefore appear before the plan is shown. Servers
- * that reject the token may not report which server is the leader.
+ * nearly the same permissions. Problems that would stop the restore therefore appear before the plan is shown. A server
+ * that rejects the token may not report whether it is the leader. For such a server, that check is made only after the
+ * count has succeeded.
  */
 static int read_present(struct restore_run *run, struct err *err)
 {

@@ -331,9 +331,9 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 }
 
 /*
- * Releases the holds only up to the newest snapshot that was shown, so snapshots are held again after a later data
- * loss. Losses that exceed --max-holds are also released, because the next job would otherwise hold their snapshots
- * instead.
+ * Allows the jobs to delete the snapshots that they hold (keep) because of a data loss. The release covers only the
+ * snapshots up to the newest one that was shown, so a later data loss causes a new hold. It also covers snapshots that
+ * are not held only because --max-holds was reached, because the next job would otherwise start to hold those.
  */
 int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 {

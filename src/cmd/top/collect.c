@@ -25,7 +25,7 @@ struct collection {
 
 	/* the current step */
 	char *step;
-	uint64_t bytes;  /* that the step has transferred */
+	uint64_t bytes;  /* the number of bytes that the step has transferred */
 	int64_t ends_ms; /* when the step is expected to end; 0 if that is unknown */
 };
 
@@ -70,7 +70,7 @@ static void on_temporary_pod(void *context, const char *server_name)
 
 /* -------------------------------------------------------------------------------------------- the servers */
 
-/* Servers that have the same error share one gap. */
+/* Adds the volumes that could not be read to report->gaps. Servers that have the same error share one entry. */
 static void add_volume_gaps(struct top_report *report)
 {
 	_cleanup_strv_ struct strv reasons = STRV_INIT;
@@ -143,7 +143,10 @@ static int read_new_snapshot(struct collection *run, const struct raft_files *fi
 	return 0;
 }
 
-/* If a snapshot cannot be read, the next server's snapshot is tried. Fails only when interrupted. */
+/*
+ * Reads a snapshot from a server's volume. If it cannot be read, the next server's snapshot is tried. Fails only when
+ * interrupted.
+ */
 static int read_from_volume(struct collection *run, struct err *err)
 {
 	struct top_report *report = run->report;

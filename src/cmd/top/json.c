@@ -58,7 +58,7 @@ static cJSON *strings_json(const struct strv *strings)
 	return list;
 }
 
-/* Builders are laid out like the JSON that they produce. */
+/* The following functions are formatted like the JSON that they produce. */
 /* clang-format off */
 
 static cJSON *server_json(const struct raft_files *files)

@@ -37,10 +37,10 @@ struct top_report {
 
 struct top_request {
 	bool wants_fresh;  /* take a new snapshot even if that is not known to be safe */
-	int64_t sample_ms; /* 0 skips the sample */
+	int64_t sample_ms; /* how long to watch for writes; 0 skips that step */
 };
 
-/* Observes the cluster, and shows the progress. Parts that cannot be read become gaps. */
+/* Observes the cluster, and shows the progress. Parts that cannot be read are listed in report->gaps. */
 int top_collect(const struct cmd_context *context, const struct top_request *request, struct top_report *report,
 		struct err *err) __attribute__((warn_unused_result));
 

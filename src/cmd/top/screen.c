@@ -14,9 +14,9 @@
 enum {
 	BAR_WIDTH = 8,
 	COLUMN_GAP = 3,
-	PREFIX_ROWS = 6, /* the number of prefixes that is wanted by default */
-	DETAIL_ROWS = 3, /* the number of names in each list by default */
-	WIDE_ROWS = 20,  /* the same with -o wide */
+	PREFIX_ROWS = 6, /* the number of key prefixes to aim for without -o wide */
+	DETAIL_ROWS = 3, /* the number of names in each list without -o wide */
+	WIDE_ROWS = 20,  /* the number of names in each list with -o wide */
 	NAME_WIDTH_MIN = 20,
 };
 
@@ -44,7 +44,7 @@ static char *quantity_text(uint64_t bytes)
 	return xasprintf("%.*f%s", unit > 0 && size < 9.95, size, units[unit]);
 }
 
-/* Returns "270,000" as a new string. */
+/* Returns `count` with thousands separators, such as "270,000", as a new string. */
 static char *count_text(uint64_t count)
 {
 	_cleanup_free_ char *thousands = count >= 1000 ? count_text(count / 1000) : NULL;
@@ -162,7 +162,7 @@ static void add_servers(const struct screen *screen)
 struct data_table {
 	const struct screen *screen;
 	struct table *table;
-	int64_t whole; /* the growth that fills a bar */
+	int64_t whole; /* the growth, in bytes, for which a bar is drawn at full length */
 };
 
 /* Returns a printable copy of name. A long name loses its middle, because the end of a prefix is what distinguishes it.
@@ -246,7 +246,10 @@ static bool has_changed(const struct measure *measure)
 	return measure->now.count != measure->before.count || measure->now.bytes != measure->before.bytes;
 }
 
-/* Returns whether something is large enough for a separate row. */
+/*
+ * Returns whether `measure` gets a separate row. It must have changed and, without -o wide, amount to at least 1% of
+ * data->whole.
+ */
 static bool is_noticeable(const struct data_table *data, const struct measure *measure)
 {
 	return has_changed(measure) && (data->screen->wide || 100 * llabs(measure_growth(measure)) >= data->whole);
@@ -276,7 +279,10 @@ static void add_prefixes(const struct data_table *data)
 	}
 }
 
-/* Returns the names that break down a kind, or NULL. */
+/*
+ * Returns the breakdown of a kind of data: by service, by check output, or by the tokens' auth method. Returns NULL for
+ * other kinds.
+ */
 static const struct tally *details_of(const struct space *space, int kind)
 {
 	if (kind == SNAPSHOT_SERVICES)
@@ -295,7 +301,10 @@ static char *detail_label(int kind, const char *name)
 	return xstrdup(name);
 }
 
-/* A small kind has no rows of details. Its own row names its largest item instead. */
+/*
+ * Adds the row for a kind of data, and rows for its largest items. A kind that is too small for such rows names its
+ * largest item in its own row instead.
+ */
 static void add_kind(const struct data_table *data, int kind)
 {
 	const struct space *space = &data->screen->report->space;
@@ -321,7 +330,10 @@ static void add_kind(const struct data_table *data, int kind)
 	}
 }
 
-/* By default, the small kinds that users rarely ask about share one row. */
+/*
+ * Returns whether a kind of data gets its own row. By default, the small kinds that users rarely ask about share one
+ * row.
+ */
 static bool has_own_row(const struct data_table *data, int kind)
 {
 	const struct space *space = &data->screen->report->space;
@@ -429,7 +441,7 @@ static void add_data(const struct screen *screen)
 
 /* ---------------------------------------------------------------------------------------------- writes */
 
-/* Takes ownership of name. A negative rate is unknown. */
+/* Adds a row to the table of writes, and takes ownership of `name`. A negative `rate` is shown as unknown. */
 static void add_write_row(const struct screen *screen, struct table *table, double rate, const char *what, char *name)
 {
 	add_taken(table, TERM_PLAIN, rate < 0 ? xstrdup("?") : rate_text(rate));

@@ -14,8 +14,8 @@ static int decode(const cJSON *secret, const char *key, char **ret_token, struct
 }
 
 /*
- * The Secret has no token until ACLs are bootstrapped, and no recovery token if an earlier version of deploy
- * created it.
+ * Stores the tokens from the Secret in `access`. The Secret has no token until ACLs are bootstrapped, and no recovery
+ * token if an earlier version of deploy created it.
  */
 static void take_secret(struct access *access, const char *name, const char *key, const cJSON *secret)
 {
@@ -40,7 +40,7 @@ static void take_failure(struct access *access, struct err *failure)
 	static const char other_via[] = "or provide a token with --token-file FILE or CONSUL_HTTP_TOKEN";
 	struct err *err = &access->err;
 
-	/* Other failures may be temporary, so the next call reads the Secret again. */
+	/* A failure other than "forbidden" or "not found" may be temporary, so the next call reads the Secret again. */
 	access->looked = failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND;
 	err_move(err, failure);
 	if (access->looked)
@@ -65,7 +65,10 @@ int access_find_token(struct access *access, struct kube_client *client, const c
 		take_failure(access, &call->err);
 	else
 		take_secret(access, name, owner->token_key ? owner->token_key : "token", call->json);
-	/* The chart's job creates the Secret after the servers have a leader. */
+	/*
+	 * The Helm chart's ACL job creates the Secret only after the servers have a leader, so the next call looks for
+	 * it again.
+	 */
 	if (owner->token_secret && access->err.kind == ERR_NOT_FOUND)
 		access->looked = false;
 	return 0;

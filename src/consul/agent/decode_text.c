@@ -196,7 +196,7 @@ static void apply_tag(struct member *member, const char *tag)
 	else if (str_equal(key, "read_replica") || str_equal(key, "nonvoter"))
 		member->read_replica = true;
 	else if (str_equal(key, "bootstrap") && str_equal(equals + 1, "1"))
-		member->expect = 1; /* Such a server has no `expect` tag. */
+		member->expect = 1; /* A server with bootstrap_expect 1 has the tag `bootstrap` instead of `expect`. */
 }
 
 static int read_member(const struct columns *table, struct member *ret, struct err *err)

@@ -10,7 +10,8 @@
 enum { LENGTH_BYTES = 2, HEADER_BYTES = 12, LABEL_MAX = 63, QUESTION_MAX = 255, FLAG_RA = 0x80, RCODE_MASK = 0xf };
 
 /*
- * Appends a query for SRV records, because they exist with both IPv4 and IPv6. Returns false if name is not a DNS name.
+ * Appends a DNS query to `out`. It asks for SRV records, which exist whether the addresses are IPv4 or IPv6. Returns
+ * false if `name` is not a DNS name.
  */
 static bool add_question(const char *name, struct buf *out)
 {

@@ -15,9 +15,10 @@
 
 /* Describes one operation: its HTTP API request, its CLI command, and the ACL permission that it requires. */
 struct operation_row {
-	const char *what;       /* The verb that follows "refuses to" in errors, such as "force-leave". */
-	const char *any_server; /* Describes an empty argument in errors. NULL if the argument is required. */
-	const char *right;      /* The required ACL permission. */
+	const char *what; /* The verb that follows "refuses to" in errors, such as "force-leave". */
+	/* What an empty argument means, for errors: "another server". NULL if the argument is required. */
+	const char *any_server;
+	const char *right; /* The required ACL permission. */
 
 	enum kube_method method;
 	const char *path;
@@ -162,8 +163,8 @@ static const struct operation_row get_autopilot = {
 /* -------------------------------------------------------------------------------------------- errors */
 
 /*
- * Marks an attempt that failed before the operation was sent as untouched. Error kinds that would be mistaken for an
- * outcome of the operation are changed to ERR_UNREACHABLE.
+ * Sets attempt->untouched for an attempt that failed before the operation was sent. Error kinds that would be mistaken
+ * for an outcome of the operation are changed to ERR_UNREACHABLE.
  */
 static int not_sent(struct attempt *attempt, struct err *err)
 {
@@ -314,8 +315,8 @@ static void add_path(const struct attempt *attempt, struct buf *path)
 }
 
 /*
- * Reads the current settings and appends their index to path. *ret_body receives the changed settings, or NULL if
- * nothing changes.
+ * Reads autopilot's current settings, and appends "?cas=" and their ModifyIndex to `path`. *ret_body receives the
+ * changed settings, or NULL if nothing changes.
  */
 static int edit(struct attempt *attempt, struct buf *path, char **ret_body, struct err *err)
 {

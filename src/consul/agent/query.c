@@ -16,7 +16,10 @@
 
 #define SHOWN_BYTES 200 /* The maximum length of an agent's error quoted in an err. */
 
-/* The raft query comes before the self query, so that the peers do not have to be decoded from self. */
+/*
+ * The `raft` query comes before the `self` query. Both responses list the Raft peers, and the list in `self` is decoded
+ * only if the peers are still unknown.
+ */
 const struct query_question query_questions[QUERY_QUESTIONS] = {
 	[QUERY_MEMBERS] = {
 	    .name = "members",
@@ -162,12 +165,16 @@ bool query_is_refused(const struct agent_view *view)
 #define TICK_MS ((int64_t)100)
 
 enum {
-	/* The wait for a server on a NotReady node. Kubernetes is slow to notice a node's recovery. */
+	/*
+	 * The time to wait for a server on a NotReady node. It is not 0, because Kubernetes is slow to notice that a
+	 * node has recovered.
+	 */
 	LOST_TICKS = 5,
 	ALL_LOST_TICKS = 30, /* Replaces LOST_TICKS if no server has responded, because Kubernetes may be wrong. */
 	FAILED_TICKS = 15,   /* The wait for a server that most other servers report as failed. */
 	OLD_TICKS = 20,      /* After this time, servers that have responded are queried again. */
-	SLOW_TIMES = 4,      /* Each limit is at least this multiple of the slowest response time. */
+	/* Each of these waits lasts at least this many times as long as the slowest response took. */
+	SLOW_TIMES = 4,
 	ROOM_TICKS = 10,
 	AT_ONCE = 64,
 	/*
@@ -459,7 +466,10 @@ static void start_again(struct query_run *run)
 	run->round->all->left++;
 }
 
-/* Returns whether the last response arrived long ago while a server has still not responded. */
+/*
+ * Returns whether the responses so far may be outdated: no query has finished for OLD_TICKS, and a server has still not
+ * responded to its first query.
+ */
 static bool are_answers_old(const struct round *round)
 {
 	if (!is_over(round, round->last_done, OLD_TICKS))
@@ -577,9 +587,9 @@ bool query_token_is_unknown(const struct agent_view *view)
 }
 
 /*
- * Replaces the first response with the second if the server responded the second time. The recovery token is not
- * allowed to read the Raft configuration, so the peers come from self. In that case, peers_err explains why the
- * recovery token was used.
+ * Replaces `view` with `second`, the result of a retry with another token or with none, if the server responded to the
+ * retry. The recovery token is not allowed to read the Raft configuration, so the peers then come from the `self`
+ * query. In that case, peers_err receives the error of the first attempt, which explains the retry.
  */
 static void take_second(struct agent_view *view, struct agent_view *second)
 {

@@ -49,8 +49,8 @@ static const char script_head[] =
     "}\n";
 
 /*
- * Queries that need a leader come last. They are skipped if the response to self, which is in $o, shows that there is
- * no leader.
+ * Queries that need a leader come last. They are skipped if the response to the `self` query, which is in $o, shows
+ * that there is no leader.
  */
 static const char script_leader[] = "case $o in *'\"leader_addr\":\"\"'*|*'leader_addr = \n'*) l=no ;; *) l= ;; esac\n"
                                     "held() { printf 'No cluster leader\\n%s %s text 1\\n' \"$b\" \"$1\"; }\n";
@@ -206,7 +206,9 @@ static void start_one(struct query_exec *query, struct kube_exec *exec, const ch
 	kube_exec_start(query->client, exec, query->deadline_ms, done, context);
 }
 
-/* Without a shell, `env` sets the variables. */
+/*
+ * Appends the query's CLI command to `argv`. The command runs without a shell, so `env` sets its environment variables.
+ */
 static void add_command(const struct query_exec *query, const struct query_question *question, struct strv *argv)
 {
 	if (query->environment.count > 0)

@@ -45,7 +45,7 @@ struct query_tunnel {
 	struct question_call mesh;      /* The result is used only if the server is the leader. */
 	struct kube_tunnel_call handshake;
 	bool is_shaking;
-	/* A second tunnel, for a handshake with an HTTPS port that only the server itself reported. */
+	/* A second tunnel, to fetch the certificate if the server reports an HTTPS port other than the expected one. */
 	struct kube_tunnel *beside;
 	struct kube_tunnel_call beside_handshake;
 	struct loop_timer *held; /* The timer for HELD_MS. */
@@ -142,8 +142,8 @@ static void ask_more(struct query_tunnel *query)
 /* ---------------------------------------------------------------------------------------------- ending */
 
 /*
- * Returns whether only one of the plain port and the HTTPS port works. The queries must then be repeated on the HTTPS
- * port, because only that shows how clients are affected.
+ * Returns whether exactly one of the two ports works: the plain HTTP port that was queried, or the HTTPS port of the
+ * handshake. The queries must then be repeated on the HTTPS port, because clients use that port.
  */
 static bool has_shortcut_failed(const struct query_tunnel *query)
 {
@@ -155,7 +155,7 @@ static void finish(struct query_tunnel *query)
 {
 	struct agent_view *view = query->target->view;
 
-	close_tunnel(query); /* Close it now instead of waiting for the other servers. */
+	close_tunnel(query); /* Close this server's tunnel now, instead of when all servers have finished. */
 	if (has_shortcut_failed(query)) {
 		agent_view_release(view);
 		view->via = VIA_TUNNEL;
@@ -239,7 +239,8 @@ static void on_handshake(void *context, struct kube_tunnel_call *call)
 	struct agent_view *view = query->target->view;
 
 	if (query->beside && call == &query->handshake)
-		return; /* The server has reported a different HTTPS port. */
+		/* `beside` fetches the certificate instead, from the HTTPS port that the server has reported. */
+		return;
 	take_certificate(view, call->certificate);
 	view->certificate_beside = view->certificate.known;
 	query->is_shaking = false;

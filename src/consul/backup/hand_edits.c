@@ -70,8 +70,8 @@ cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live)
 	cJSON *container;
 
 	/*
-	 * If another field manager owns the command, a tool has applied the whole CronJob, so these are not manual
-	 * edits.
+	 * If another field manager owns the container's `command`, a tool has applied the whole CronJob, so the fields
+	 * in `edited` are not manual edits.
 	 */
 	if (!edited || json_get(edited, "command") || str_equal(list_of_saver(wanted), list_of_saver(live)))
 		return NULL;

@@ -34,8 +34,8 @@ static int64_t port_of(const struct service_view *service, const struct kube_con
 }
 
 /*
- * Returns a Service that forwards to the port, or NULL. The StatefulSet's own Service is preferred, because the
- * cluster's owner may delete any other Service.
+ * Returns a Service that forwards to the port, or NULL. The Service in the StatefulSet's spec.serviceName is preferred,
+ * because any other Service is more likely to be deleted.
  */
 static const struct service_view *find_service(const struct cluster_state *state, const struct server *server,
                                                int64_t port)

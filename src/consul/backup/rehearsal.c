@@ -9,8 +9,8 @@
 static const struct access by_tunnel = { .via = VIA_TUNNEL };
 
 /*
- * Returns true if the server exited without being killed. If SIGKILL stopped the server, the snapshot may still be
- * valid.
+ * Returns true if the server exited without being killed. A server that SIGKILL stopped, for example for lack of
+ * memory, does not show that the snapshot is invalid.
  */
 static bool has_exited_by_itself(const struct temporary_pod *pod)
 {
@@ -22,8 +22,8 @@ static bool has_exited_by_itself(const struct temporary_pod *pod)
 }
 
 /*
- * Improves err using the server's log, and returns -1. If Consul cannot load the data, it panics. The client then sees
- * only a broken tunnel, and the reason is in the log.
+ * Adds the reason from the server's log to `err`, and returns -1. If Consul cannot load the data, it panics. The plugin
+ * then sees only a broken tunnel, and the reason is in the log.
  */
 static int explain(struct temporary_pod *pod, struct err *err)
 {

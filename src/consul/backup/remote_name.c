@@ -36,8 +36,8 @@ static bool is_harmless(const char *key, const char *value)
 }
 
 /*
- * Returns the value at the start of `text` as a new string. rclone ends an unquoted value at a colon, but a URL is
- * returned whole, because all of it would be visible in the CronJob.
+ * Returns the setting's value at the start of `text` as a new string. rclone ends an unquoted value at a colon. A URL
+ * is nevertheless returned whole, because a secret after its colon would also be visible in the CronJob.
  */
 static char *value_at(const char *text)
 {
@@ -48,7 +48,10 @@ static char *value_at(const char *text)
 	return xstrndup(text, str_starts_with(text + length, "://") ? strcspn(text, ",") : length);
 }
 
-/* Checks every ",KEY=" in the remote, even inside quotes or in the path. */
+/*
+ * Fails if a setting in `remote` may contain a secret. Every ",KEY=" counts as a setting, even inside quotes or in the
+ * path.
+ */
 static int check_settings(const char *remote, const char *option, struct err *err)
 {
 	for (const char *comma = strchr(remote, ','); comma; comma = strchr(comma + 1, ',')) {

@@ -17,7 +17,10 @@ static bool cut_suffix(char *text, const char *suffix)
 	return true;
 }
 
-/* Parses the part of the name that holds the numbers, and removes it from the end of `text`. */
+/*
+ * Parses the counts and the Raft index (".k100-s12-...") at the end of `text`, and removes that part. Missing numbers
+ * are set to -1.
+ */
 static void cut_numbers(char *text, int64_t *numbers)
 {
 	char *part = strrchr(text, '.');

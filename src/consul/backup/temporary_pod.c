@@ -11,8 +11,8 @@
 #define REQUEST_MS  ((int64_t)5 * 1000)
 
 /*
- * A quota includes the previous temporary pod until that pod has terminated, so quota errors are tolerated for this
- * long.
+ * A ResourceQuota counts the previous temporary pod until that pod has terminated, so quota errors are tolerated for
+ * this long.
  */
 #define QUOTA_MS ((int64_t)20 * 1000)
 
@@ -221,8 +221,8 @@ char *temporary_pod_end(struct temporary_pod *pod)
 }
 
 /*
- * The propagation policy is needed because the API server keeps the pods of a deleted Job by default. If the request
- * fails, the pod exits on its own.
+ * Deletes the Job or the pod. The propagation policy is needed because the API server keeps the pods of a deleted Job
+ * by default. If the request fails, the pod exits on its own.
  */
 void temporary_pod_close(struct temporary_pod *pod)
 {

@@ -57,7 +57,10 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	}
 	if (try_pod(batch, daemon_set, &test, err) < 0)
 		return -1;
-	/* A quota error is ignored, because quotas are checked last and do not limit these volumes. */
+	/*
+	 * A quota error is ignored. The API server checks quotas last, so the pod has passed all other checks, and
+	 * quotas do not limit these volumes.
+	 */
 	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
 		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
 	if (refusal)
@@ -91,7 +94,10 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 	return 0;
 }
 
-/* Existing agents keep their labels, because a change would restart them. */
+/*
+ * Decides whether the agents get the label app=consul, which exempts them from the injector's webhook. New agents
+ * follow the servers. Existing agents keep their labels, because a change would restart them.
+ */
 static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *daemon_set)
 {
 	if (live->err.kind == ERR_NOT_FOUND ? injector_shares_label(set)

@@ -34,8 +34,8 @@ static void plan_names(const struct deploy_existing *existing, const struct mani
 		    existing->tls.known && !strv_contains(&existing->certified_names, names.items[i]);
 
 		/*
-		 * After an interrupted run, the certificate in the Secret may contain a name that some servers do not
-		 * present yet.
+		 * A name that is new in the values counts as added even if the certificate in the Secret has it. After
+		 * an interrupted deploy, some servers may not have loaded that certificate yet.
 		 */
 		if (is_missing || (has_servers && !strv_contains(&before, names.items[i])))
 			strv_add(&renewal->added, names.items[i]);
@@ -67,8 +67,9 @@ static bool ends_soon(const char *pem, int64_t now_s)
 }
 
 /*
- * Returns how many seconds before its expiry the agents' certificate is due for renewal. The certificate cannot outlive
- * its CA, and an external issuer renews a short-lived CA only in the last third of the CA's lifetime.
+ * Returns how many seconds before its expiry the agents' certificate is due for renewal. With an external issuer, this
+ * is at most a third of the CA's lifetime. An earlier renewal would gain nothing, because the certificate cannot
+ * outlive its CA, and the issuer renews a short-lived CA only in that last third.
  */
 static int64_t agents_window_s(const struct deploy_existing *existing)
 {
@@ -144,7 +145,10 @@ static bool verifies(const char *certificate, const char *authorities)
 	return certificate_verify(certificate, authorities, CERTIFICATE_ANY_TIME, &reason) == 0;
 }
 
-/* Returns whether the client agents' certificate is from a CA that the servers no longer trust. */
+/*
+ * Returns whether the client agents' certificate is from a CA that the servers no longer trust, and if so, lists its
+ * replacement in wanted->changes.
+ */
 static bool plan_agents_trust(const struct deploy_request *request, const struct deploy_existing *existing,
                               const char *signer, struct deploy_wanted *wanted)
 {

@@ -91,7 +91,10 @@ static void add_former_ports(const cJSON *values, const cJSON *pod, struct forme
 		add_unwanted_host_ports(container, &wanted, &former->open);
 }
 
-/* Returns the former ports as new JSON, or NULL if there are none. */
+/*
+ * Returns the ports that running pods use but `values` no longer specifies, as new JSON, or NULL if there are none.
+ * Without `with_servers`, only the pods of client agents are considered.
+ */
 static cJSON *find_former_ports(const struct deploy_existing *existing, const cJSON *values, bool with_servers)
 {
 	_cleanup_(former_ports_release) struct former_ports former = { 0 };
@@ -114,7 +117,10 @@ bool deploy_changes_addresses(const struct deploy_existing *existing, const stru
 	                         live.wan_gossip != goal.wan_gossip);
 }
 
-/* Returns whether this run replaces the servers, and can apply the objects once more afterwards. */
+/*
+ * Returns whether this deploy replaces the servers itself, so that it can apply the objects again afterwards, without
+ * the servers' old ports.
+ */
 static bool finishes_changeover(const struct deploy_existing *existing, const struct deploy_wanted *wanted)
 {
 	const bool continues = str_equal(json_string_at(existing->set, "spec.updateStrategy.type"), "OnDelete");

@@ -19,8 +19,8 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 	present.image = json_string_at(manifest_consul_container(set), "image");
 	present.datacenter = json_string_at(config, "datacenter");
 	/*
-	 * An interrupted TLS change continues toward the mode in the annotation. After a rollback, an intermediate TLS
-	 * mode is treated as enabled.
+	 * An interrupted TLS change continues toward the mode in the annotation MANIFEST_ANNOTATION_TLS. Without that
+	 * annotation, as after a rollback, an intermediate TLS mode is treated as enabled.
 	 */
 	present.tls = tristate_of(manifest_tls_named(goal, manifest_tls_of(config)) != MANIFEST_TLS_OFF);
 	present.acls = tristate_of(acls != MANIFEST_ACLS_OFF);
@@ -28,8 +28,8 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 		present.acl_policy = acls == MANIFEST_ACLS_DENY ? ACL_POLICY_DENY : ACL_POLICY_ALLOW;
 	present.mesh = tristate_of(manifest_mesh_of(config));
 	/*
-	 * If the configuration comes from the ConfigMap of an earlier release, the user added the telemetry setting, so
-	 * it does not imply --metrics.
+	 * If the configuration comes from the ConfigMap of an earlier release, a telemetry setting in it was added by
+	 * the user, and does not mean that the cluster was deployed with --metrics.
 	 */
 	present.metrics = tristate_of(existing->annotated && json_at(config, "telemetry.prometheus_retention_time"));
 	present.storage_size = json_string_at(claim, "spec.resources.requests.storage");
@@ -112,7 +112,10 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.bootstrap_expect = deploy_has_servers(existing)
 		                        ? json_int_at(existing->shared, "bootstrap_expect", replicas)
 		                        : replicas,
-		/* Servers that are already allowed to run with Consul's own user ID keep that ID. */
+		/*
+		 * In a namespace where OpenShift assigns user IDs, the pods use those IDs, unless the servers already
+		 * run as CONSUL_USER.
+		 */
 		.platform_ids =
 		    existing->assigns_ids && json_int_at(pod, "securityContext.runAsUser", 0) != CONSUL_USER,
 		.reloads = existing->annotated && json_bool_at(existing->config, "auto_reload_config", false),
@@ -150,8 +153,8 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 		const char *key = setting->field.name;
 
 		/*
-		 * If the file omits a key, the cluster keeps its value. The user is told, because reverting a commit
-		 * that added the key changes nothing.
+		 * If the values file omits a key, the cluster keeps its current value. This is reported, because a user
+		 * who removes a key from the file may expect the default to return.
 		 */
 		if (request->values && !str_equal(after, usual) && str_equal(before, after))
 			strv_addf(&wanted->unsaid, "%s: %s", key, after);
@@ -159,8 +162,8 @@ void deploy_define(const struct deploy_existing *existing, struct deploy_wanted 
 			continue;
 		strv_addf(&wanted->changes, "%s: %s -> %s", key, before, after);
 		/*
-		 * A weaker setting needs confirmation only if it comes from the values file. An option is deliberate,
-		 * but a line in a file is easily overlooked.
+		 * A change that weakens a setting needs confirmation only if it comes from the values file. A
+		 * command-line option is deliberate, but a line in a file is easily overlooked.
 		 */
 		if (json_get(request->keys, key) && str_equal(before, setting->strong_text))
 			strv_addf(&wanted->losses, "%s: %s -> %s: %s", key, before, after, setting->weakening);

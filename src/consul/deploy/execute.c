@@ -200,7 +200,7 @@ static int apply_objects(const struct deploy_ops *ops, const struct deploy_round
 
 /*
  * Records in the history that the stage has started. Fails if a stage that must not repeat has already run, because the
- * run would otherwise never finish.
+ * deploy would otherwise plan and run that stage forever.
  */
 static int note_start(struct executor *executor, const struct deploy_stage *stage, struct err *err)
 {
@@ -257,8 +257,8 @@ static int approve(struct executor *executor, bool *ret_is_current, struct err *
 	struct deploy_round *round = executor->round;
 	struct deploy_plan *plan = &round->plan;
 	/*
-	 * The servers may appear unhealthy because another run is changing them, so a refusal based on their state is
-	 * postponed until the Lease is held.
+	 * The servers may appear unhealthy because another invocation of the plugin is changing them. A refusal that is
+	 * based on their state is therefore postponed until this invocation holds the Lease.
 	 */
 	const bool is_postponed = plan->obstacle != OBSTACLE_REQUEST && !executor->is_locked;
 	bool has_asked = false, has_locked = false;
@@ -299,7 +299,10 @@ int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *re
 		if (is_current && run_stage(&executor, &plan->stages[0], err) < 0)
 			return -1;
 	}
-	/* The final stages observe the cluster themselves, and no longer depend on the plan. */
+	/*
+	 * The first stage is final, so no new plan is computed. The remaining stages run in sequence, and each observes
+	 * the cluster itself.
+	 */
 	ARRAY_FOR_EACH (stage, plan->stages, request->does_not_wait ? 1 : plan->count)
 		if (run_stage(&executor, stage, err) < 0)
 			return -1;

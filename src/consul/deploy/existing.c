@@ -404,8 +404,9 @@ static void add_unknown(cJSON *rendered, const struct apply_list *known, struct 
 }
 
 /*
- * Fills existing->objects, and determines their API paths. Objects that belong only to the previous values are located
- * without API discovery, because cert-manager may have been uninstalled.
+ * Fills existing->objects, and determines their API paths. Objects that only the previously stored values needed are
+ * located without API discovery. One of them may be a Certificate, and discovery would fail for it if cert-manager has
+ * been uninstalled.
  */
 static int locate_objects(const struct deploy_source *source, const struct deploy_request *request,
                           struct deploy_existing *existing, struct err *err)

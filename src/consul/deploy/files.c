@@ -330,7 +330,10 @@ static void keep_replaced(struct apply_object *object, struct strv *warnings)
 
 		if (!in_file || !text || str_equal(in_file, text) || !was_replaced(object->live, item->string))
 			continue;
-		/* Applying the live value unchanged in "data" does not conflict with any field manager. */
+		/*
+		 * Replace the file's value with the live value in "data". Applying an unchanged value does not conflict
+		 * with any field manager.
+		 */
 		json_set(values, item->string, NULL);
 		if (!json_member(object->json, "data"))
 			json_set(object->json, "data", cJSON_CreateObject());

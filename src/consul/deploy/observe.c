@@ -71,7 +71,8 @@ static int observe_volumes(const struct deploy_ops *ops, const struct deploy_req
 	volumes->template_changes &= is_live;
 	/*
 	 * The cleanup after an interrupted volume replacement needs confirmation. It is skipped if the user cannot
-	 * confirm, so that a script can repeat its deploy. `health` reports these leftovers.
+	 * confirm, so that a script that repeats its deploy does not fail at the prompt. `health` reports what is left
+	 * to clean up.
 	 */
 	volumes->has_former_id &= request->can_confirm;
 	volumes->has_registrations &= request->can_confirm;
@@ -130,7 +131,10 @@ static int observe_servers(const struct deploy_ops *ops, const struct deploy_his
 	}
 	if (changes_volumes && observe_volumes(ops, request, observed, err) < 0)
 		return -1;
-	/* Once the run has changed the cluster, the inspection is skipped, because each stage checks its own steps. */
+	/*
+	 * Once this deploy has changed the cluster, ops->inspect is skipped, because each stage checks its own steps
+	 * before it performs them.
+	 */
 	if (request->only_renders || deploy_has_changed(history))
 		return 0;
 	return ops->inspect(ops->context, round, err);

@@ -28,7 +28,7 @@ int deploy_reads_send(struct deploy_reads *reads, const struct deploy_source *so
 	__attribute__((warn_unused_result));
 void deploy_reads_release(struct deploy_reads *reads);
 
-/* Reads the configuration and the values out of existing->set. */
+/* Extracts Consul's configuration and the stored values from existing->set, and stores them in `existing`. */
 int deploy_take_set(const struct deploy_request *request, struct deploy_existing *existing, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -95,8 +95,8 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 
 /*
  * Renders the objects, and preserves the fields that users and other tools have set in them (consul/manifest/merge.h).
- * Adds the overwritten fields to losses, and the differing fields that are preserved to kept. The servers keep older
- * names of Consul settings until their pod template changes for another reason.
+ * Adds the overwritten fields to `losses`, and the differing fields that are preserved to `kept`. If Consul has renamed
+ * a setting, the servers keep its older name until their pod template changes for another reason.
  */
 void deploy_render(const struct deploy_request *request, const struct deploy_existing *existing,
 		   struct manifest_settings settings, struct deploy_objects *ret, struct strv *losses, struct strv *kept);
@@ -107,7 +107,10 @@ void deploy_render(const struct deploy_request *request, const struct deploy_exi
 int deploy_read_members(const struct deploy_source *source, const struct deploy_request *request,
 			struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
-/* Sets wanted->changeover, and the former ports in wanted->settings. The values must be set already. */
+/*
+ * Sets wanted->changeover, and stores in wanted->settings the old ports that pods still use. wanted->settings.values
+ * must be set already.
+ */
 void deploy_want_addresses(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
 /* Returns whether the servers switch between pod and node addresses, or get different ports. */

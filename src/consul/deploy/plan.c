@@ -82,7 +82,10 @@ void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stag
 {
 	struct deploy_plan *plan = planner->plan;
 
-	/* A refusal that waiting cannot resolve replaces an earlier refusal, because it is more useful to report. */
+	/*
+	 * A more permanent refusal replaces an earlier one, because it is more useful to report. Lower values of
+	 * `obstacle` are more permanent.
+	 */
 	if (!err_is_set(&plan->refusal) || obstacle < plan->obstacle) {
 		err_release(&plan->refusal);
 		err_move(&plan->refusal, reason);

@@ -77,8 +77,8 @@ static void list_writes(struct stage_planner *planner, struct deploy_stage *stag
 		if (!was_written(planner->plan, object->resource))
 			strv_add(&stage->writes, object->resource);
 	/*
-	 * published is NAME-ca, the first ConfigMap among the objects. It cannot be rendered until the issuer has
-	 * written the Secret, so it is listed here explicitly.
+	 * `published` is the ConfigMap NAME-ca, the first ConfigMap among the objects. It cannot be rendered until the
+	 * issuer has written the TLS Secret, so it is added to stage->writes explicitly.
 	 */
 	if (wanted->awaits_issuer && wanted->publishes && stage->step.tls != MANIFEST_TLS_OFF && !published->live &&
 	    !was_written(planner->plan, published->resource))
@@ -108,7 +108,10 @@ static struct deploy_step final_step(const struct deploy_wanted *wanted)
 
 /* ------------------------------------------------------------------------------------- a former cluster */
 
-/* Stopped servers all start at the same time, so they can usually start directly with the final objects. */
+/*
+ * Plans the recreation of a deleted StatefulSet. Stopped servers all start at the same time, so they need no gradual
+ * rollout, and can usually start directly with the settings that the request asks for.
+ */
 int plan_recreation(struct stage_planner *planner, struct err *err)
 {
 	const struct deploy_existing *existing = planner->existing;
@@ -148,8 +151,9 @@ static enum manifest_acls next_acls(enum manifest_acls live, enum manifest_acls 
 }
 
 /*
- * Returns whether the servers may be running different pod templates. After this run has applied the StatefulSet, the
- * function checks only the update strategy, because the status lags behind.
+ * Returns whether the servers may be running different pod templates. After this deploy has applied the StatefulSet,
+ * its status may be outdated, so the function then checks only for the update strategy OnDelete, which marks an
+ * unfinished rollout.
  */
 static bool is_unsettled(const struct stage_planner *planner)
 {
@@ -200,8 +204,8 @@ static int check_acl_version(const struct stage_planner *planner, struct err *er
 }
 
 /*
- * Returns whether the next rollout changes the servers' addresses. The first rollout does so, together with all other
- * settings.
+ * Returns whether the rollout that is planned next changes the servers' addresses. Only the first rollout of a plan
+ * can, because it applies all settings that need no gradual change.
  */
 static bool changes_addresses(const struct stage_planner *planner)
 {
@@ -257,8 +261,8 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 }
 
 /*
- * Predicts the steps of the first rollout. Later rollouts are not predicted, because they start after all servers have
- * just restarted.
+ * Predicts the steps of the first rollout. Later rollouts are not predicted, because every server will have restarted
+ * by then, so the state observed now no longer applies.
  */
 static void predict_rollout(struct stage_planner *planner, struct deploy_stage *stage)
 {

@@ -126,8 +126,8 @@ static int check_path(const struct upgrade *upgrade, const struct deploy_history
 }
 
 /*
- * Adds a warning if the image tags indicate an unsupported upgrade. This is not a refusal, because the former image may
- * never have run, and the new image may be the fix.
+ * Adds a warning if the image tags indicate an unsupported upgrade. This is not a refusal, because the servers may
+ * never have started with `former_image`, and `image` may be meant to repair them.
  */
 static void warn_of_tags(const char *former_image, const char *image, struct strv *warnings)
 {

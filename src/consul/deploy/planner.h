@@ -42,8 +42,8 @@ void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stag
 
 /*
  * Simulates the steps toward the goal on the predicted state, and adds the resulting restarts, writes, losses and
- * refusal to the stage. is_lenient is true for a stage that repairs or finishes a rollout. Such a stage is refused in
- * advance only if it endangers the data or if a pod cannot start.
+ * refusal to the stage. `is_lenient` is true for a stage that repairs or finishes a rollout. The simulation refuses
+ * such a stage only if the stage endangers the data or if a pod cannot start.
  */
 void stage_predict(struct stage_planner *planner, struct deploy_stage *stage, const struct goal *goal, bool is_lenient);
 

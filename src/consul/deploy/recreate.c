@@ -124,7 +124,8 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 
 /*
  * Restores the StatefulSet's metadata from a ControllerRevision, which has the annotations but not the labels. The
- * labels are taken from the stored values, because they would otherwise appear to have been removed.
+ * labels are taken from the values stored in an annotation, because deploy would otherwise conclude that a user has
+ * removed them.
  */
 static void take_metadata(cJSON *metadata, const cJSON *revision)
 {
@@ -151,8 +152,8 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 	if (!is_recorded)
 		take_metadata(metadata, revision);
 	/*
-	 * If the templates differ, it is unknown who set which field, so all fields are marked as explicitly set and
-	 * are kept.
+	 * If the revision's template differs from the one in `set`, it is unknown who set which field. All fields are
+	 * then marked as explicitly set, so that the deploy keeps them.
 	 */
 	if (!cJSON_Compare(template, json_at(set, "spec.template"), true))
 		json_set(metadata, "managedFields",
@@ -195,7 +196,10 @@ static int64_t former_replicas(const cJSON *set, const struct left *left, const 
 		return recorded > pods ? recorded : pods;
 	if (pods <= 0)
 		return claims > 0 ? claims : MANIFEST_REPLICAS;
-	/* An even number of pods may mean that the last pod has just been deleted to get a new volume. */
+	/*
+	 * With an even number of pods, the last pod may just have been deleted to get a new volume. That pod is counted
+	 * if the PVCs or bootstrap_expect indicate more servers.
+	 */
 	return pods + (pods % 2 == 0 && (claims > pods || json_int_at(existing->shared, "bootstrap_expect", 0) > pods));
 }
 

@@ -76,8 +76,8 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 }
 
 /*
- * An interrupted rollback resumes with the revision stored in its annotation. Rolling back a second time would return
- * to the newer template.
+ * Reads the revision to roll back to into existing->earlier. An interrupted rollback resumes with the revision named in
+ * the StatefulSet's annotation, because the previous revision is by then the template that is being rolled back.
  */
 int deploy_read_earlier(const struct deploy_source *source, struct deploy_existing *existing, struct err *err)
 {

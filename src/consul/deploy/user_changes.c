@@ -163,8 +163,9 @@ cJSON *deploy_render_present(const struct deploy_request *request, const struct 
 /* ---------------------------------------------------------------------------------------- merging */
 
 /*
- * Replaces *json with a version that includes the fields that users have set in live. present and plain are the arrays
- * of objects from which merge->before and merge->plain are taken.
+ * Replaces *json with a version that includes the fields that users have set in `live`. merge->before is taken from
+ * `present`, the objects as a deploy without options would render them. merge->plain is taken from `plain`, the wanted
+ * objects rendered without the values file.
  */
 static void merge_object(struct merge *merge, const cJSON *present, const cJSON *plain, const char *resource,
                          cJSON **json, const cJSON *live)
@@ -185,8 +186,8 @@ static cJSON *render_plain(const struct deploy_request *request, const struct de
 }
 
 /*
- * Returns whether the servers' pod template would remain unchanged. present is NULL if the template contains no
- * configuration.
+ * Returns whether the servers' pod template would remain unchanged with `settings`. `present` holds the objects as a
+ * deploy without options would render them, and is NULL if the template contains no configuration.
  */
 static bool stays(const struct deploy_request *request, const struct deploy_existing *existing,
                   const struct manifest_settings *settings, const cJSON *present)

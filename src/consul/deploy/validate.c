@@ -40,7 +40,7 @@
 
 void validation_release(struct validation *validation)
 {
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it misses that the next line clears the pointer */
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the analyzer misses that the pointer is cleared below */
 	free(validation->words);
 	*validation = (struct validation)VALIDATION_INIT;
 }
@@ -319,8 +319,8 @@ static const char *missing_shell(const cJSON *pod, const char *message)
 }
 
 /*
- * Returns whether the pod only runs `consul version`. In that case, the plugin does not know how the servers start
- * Consul.
+ * Returns whether the pod only runs `consul version`. The plugin then does not know how the servers start Consul, so a
+ * failure of that command does not prove that the image is unusable.
  */
 static bool only_starts(const cJSON *pod)
 {

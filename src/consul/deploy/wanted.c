@@ -114,8 +114,8 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 		object = apply_list_add_like(list, TAKE(json), like);
 		object->create_only = apply_is_kind(object, "Secret");
 		/*
-		 * New keys must not be mixed with existing ones, because a certificate must match its CA, and the
-		 * tokens must match each other.
+		 * If another deploy creates one of these Secrets first, the apply must fail. Keys from two deploys must
+		 * not be mixed, because a certificate must match its CA, and the tokens must match each other.
 		 */
 		object->must_be_new = has_keys && existing->gossip.known;
 		if (!apply_is_kind(object, "StatefulSet"))

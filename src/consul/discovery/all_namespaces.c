@@ -13,8 +13,8 @@ void found_clusters_release(struct found_clusters *clusters)
 }
 
 /*
- * Adds the workloads in list that run Consul servers to ret. Objects that cannot be decoded are skipped, because their
- * health could not be checked.
+ * Adds the workloads in `list` that run Consul servers to `ret`. Objects that cannot be decoded are skipped, because a
+ * later health check would fail to decode them too.
  */
 static void take_list(const cJSON *list, enum kube_workload workload, struct found_clusters *ret)
 {

@@ -16,8 +16,8 @@ static struct command_target target_of(const struct search *search)
 }
 
 /*
- * Fails if the namespace does not exist, which is possible only if list contains no StatefulSet. Only users who may
- * read namespaces get this error.
+ * Fails if `call`, the request for the namespace, shows that the namespace does not exist. It does exist if `list`
+ * contains a StatefulSet. For users who may not read namespaces, the check always passes.
  */
 static int check_namespace(struct command_target target, const cJSON *list, struct kube_call *call, struct err *err)
 {
