@@ -72,8 +72,8 @@ static int finish_output(FILE *output, struct err *err)
 }
 
 /*
- * Raises the limit on open files, because each tunnel needs up to five descriptors. The usual soft limit of 1024 exists
- * only for programs that use select().
+ * Raises the limit on open files, because each tunnel needs up to five descriptors. This is safe, because the usual
+ * soft limit of 1024 only protects programs that use select(), and the plugin uses poll().
  */
 static void allow_many_descriptors(void)
 {

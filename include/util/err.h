@@ -54,7 +54,7 @@ enum err_cause {
 	ERR_CAUSE_AGENT_FAILED,      /* A Consul agent failed to perform an operation, or failed to start. */
 	ERR_CAUSE_OPTION,            /* An option has an unusable value. `detail` is the option name without dashes. */
 	ERR_CAUSE_NO_SUCH_OBJECT,    /* The API server reported NotFound for an object. `detail` is like "pods/NAME". */
-	ERR_CAUSE_REVERTED,          /* Another tool overwrote a change that this run made to the StatefulSet. */
+	ERR_CAUSE_REVERTED,          /* Another tool overwrote the running command's change to the StatefulSet. */
 };
 
 struct err {
@@ -91,14 +91,14 @@ int err_label(struct err *err, const char *format, ...) __attribute__((nonnull, 
 int err_set_cause(struct err *err, enum err_cause cause, const char *detail);
 
 /*
- * Returns the first of the error's parts that has this cause, or otherwise the error itself if it has the cause.
- * Returns NULL if there is no match.
+ * Returns the error that has this cause. The two errors that err_join stored in err->parts are checked first, and then
+ * err itself. Returns NULL if there is no match.
  */
 const struct err *err_with_cause(const struct err *err, enum err_cause cause) __attribute__((nonnull));
 
 /*
- * Replaces the message of err, resets its cause, and stores copies of two errors as its parts. `first` or `second` may
- * be err itself. Returns -1.
+ * Combines two errors into err. Replaces the message of err, resets its cause, and stores copies of `first` and
+ * `second` in err->parts. `first` or `second` may be err itself. Returns -1.
  */
 int err_join(struct err *err, const struct err *first, const struct err *second, const char *message)
 	__attribute__((nonnull));

@@ -85,7 +85,7 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
  */
 void term_add_wrapped(struct buf *out, const char *text, size_t width, const char *indent);
 
-/* Works like term_add_wrapped, but breaks at any space. Use it for text that is not shown to the user, such as roff. */
+/* Works like term_add_wrapped, but may break a line at any space, even inside a command. */
 void term_add_filled(struct buf *out, const char *text, size_t width, const char *indent);
 
 /*

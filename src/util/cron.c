@@ -7,7 +7,7 @@
 #include "util/str.h"
 
 #define DAY_S    ((int64_t)24 * 3600)
-#define DAYS_MAX (8 * 366 + 1) /* Two leap days can be eight years apart. */
+#define DAYS_MAX (8 * 366 + 1) /* cron_previous looks back this far. Leap days can be eight years apart. */
 
 static const char *const month_names[] = { "JAN", "FEB", "MAR", "APR", "MAY", "JUN",
 	                                   "JUL", "AUG", "SEP", "OCT", "NOV", "DEC" };

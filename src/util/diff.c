@@ -22,14 +22,16 @@ struct lines {
 struct diff {
 	struct lines a, b;
 	/*
-	 * `forward` and `backward` point to the middles of two arrays that are indexed by diagonal. Each element is the
-	 * number of lines of `a` that the best path on that diagonal has passed.
+	 * Myers' algorithm searches forward from the start and backward from the end of the texts. A path is a sequence
+	 * of edits that has consumed x lines of `a` and y lines of `b`, and its diagonal is x - y. `forward` and
+	 * `backward` are indexed by diagonal, which can be negative, so they point to the middles of their arrays. Each
+	 * element is the largest x that was reached on that diagonal.
 	 */
 	ptrdiff_t *forward, *backward;
 	size_t effort; /* The number of comparisons that are still allowed. */
 };
 
-/* A box is a part of the problem, which compares the lines [a, a_end) with the lines [b, b_end). */
+/* A box selects the lines to compare: [a, a_end) of the first text, and [b, b_end) of the second text. */
 struct box {
 	size_t a, a_end, b, b_end;
 };
@@ -83,7 +85,10 @@ static bool same(const struct diff *diff, size_t a, size_t b)
  */
 enum { NOWHERE = -1 };
 
-/* Returns the furthest x that can be reached on diagonal k with one more removal or addition. */
+/*
+ * Returns the largest x (number of lines of the first text consumed) that can be reached on diagonal k with one more
+ * removal or addition, or NOWHERE. struct diff explains diagonals.
+ */
 static ptrdiff_t step(const ptrdiff_t *reached, ptrdiff_t k, ptrdiff_t edits, ptrdiff_t a_count, ptrdiff_t b_count)
 {
 	ptrdiff_t removal = NOWHERE, addition = NOWHERE;
@@ -105,8 +110,8 @@ static bool same_from(const struct diff *diff, const struct box *box, bool backw
 }
 
 /*
- * Extends the paths of one direction to the given number of edits. If a path meets a path from the other direction,
- * stores the meeting point and returns true.
+ * Extends the paths of the forward or backward search to the given number of edits. If a path meets a path of the
+ * opposite search, stores the meeting point in *ret_a and *ret_b, and returns true.
  */
 static bool advance(struct diff *diff, const struct box *box, bool backward, ptrdiff_t edits, size_t *ret_a,
                     size_t *ret_b)
@@ -123,7 +128,7 @@ static bool advance(struct diff *diff, const struct box *box, bool backward, ptr
 			x++;
 		reached[k] = x;
 		diff->effort -= diff->effort > (size_t)(x - began) ? (size_t)(x - began) + 1 : diff->effort;
-		/* The other direction has values only for every second diagonal. */
+		/* After n edits, the opposite search has values only for the diagonals -n, -n + 2, … n. */
 		if (x == NOWHERE || other < -others_edits || other > others_edits || (other - others_edits) % 2 != 0 ||
 		    others[other] == NOWHERE || x + others[other] < a_count)
 			continue;
@@ -150,8 +155,8 @@ static void mark(struct lines *lines, size_t from, size_t to)
 }
 
 /*
- * Marks the changed lines by splitting the box recursively until one side is empty. Each split halves the number of
- * edits, so the recursion is shallow.
+ * Marks the changed lines in the box. The box is split recursively until it has no lines of one of the two texts. Each
+ * split halves the number of edits, so the recursion is shallow.
  */
 static void compare(struct diff *diff, struct box box)
 {
@@ -210,8 +215,8 @@ static void skip_changed(const struct lines *lines, size_t *at)
 }
 
 /*
- * Returns the box of the next hunk, and advances *a and *b past its changes. Changes are merged into one hunk if their
- * context lines touch or overlap.
+ * Returns the line ranges of the next hunk, and advances *a and *b past its changes. Changes are merged into one hunk
+ * if their context lines touch or overlap.
  */
 static struct box next_hunk(const struct diff *diff, size_t *a, size_t *b)
 {
@@ -267,7 +272,11 @@ bool diff_add(const char *a, const char *b, struct buf *out)
 
 	lines_split(&diff.a, a);
 	lines_split(&diff.b, b);
-	/* The paths meet after at most half of all edits, and each edit adds one diagonal on each side. */
+	/*
+	 * `reached` holds one entry per diagonal for the forward search, and one for the backward search. The searches
+	 * meet after at most half of all edits, and each edit widens a search by one diagonal in both directions, so
+	 * about one diagonal per line is enough.
+	 */
 	diagonals = diff.a.count + diff.b.count + 8;
 	reached = xcalloc(2 * diagonals, sizeof(*reached));
 	diff.forward = reached + diagonals / 2;

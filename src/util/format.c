@@ -8,9 +8,9 @@
 #include "util/buf.h"
 #include "util/mem.h"
 
-#define NAMES_SHOWN 8  /* Further names are only counted. */
-#define WORD_MAX    64 /* Longer words are not compared. */
-#define NEAR_ENOUGH 3  /* The largest accepted distance, also assigned if one word contains the other. */
+#define NAMES_SHOWN 8  /* list_names shows this many names, and only counts the rest. */
+#define WORD_MAX    64 /* format_edit_distance does not compare longer words. */
+#define NEAR_ENOUGH 3  /* The largest edit distance at which format_nearest considers two words similar. */
 
 char *list_names(const struct strv *names)
 {

@@ -14,7 +14,10 @@
 
 enum { NUMBER_LENGTH_MAX = 64, CODE_MAX = 0x10ffff, REPLACEMENT = 0xfffd };
 
-/* JSON text may be nested more deeply than HCL, because each block label becomes an additional level. */
+/*
+ * This is the nesting limit for text in JSON syntax. It is higher than HCL_DEPTH_MAX, because each label of an HCL
+ * block is an additional level in the equivalent JSON.
+ */
 #define JSON_DEPTH_MAX 1000
 
 struct reader {

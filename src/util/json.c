@@ -447,8 +447,8 @@ static const char *next_number(const char *at, const char *end, const char **ret
 }
 
 /*
- * Stores the original digits of each inexact number. This relies on the numbers having the same order in the tree and
- * in the text.
+ * For each number that a double may not represent exactly, copies the digits from the text to `valuestring`. This
+ * relies on the numbers having the same order in the tree and in the text.
  */
 static void keep_digits(cJSON *json, const char **text, const char *end)
 {

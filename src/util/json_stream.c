@@ -2,7 +2,10 @@
 
 #include <string.h>
 
-/* These constants give the number of open brackets around an item, around an item's member, and around a part. */
+/*
+ * These constants give the number of brackets that are open just before an item of the array, a member of an item, and
+ * a part begin. util/json_stream.h explains items and parts.
+ */
 enum { DEPTH_OF_ITEM = 1, DEPTH_OF_MEMBER = 2, DEPTH_OF_PART = 3 };
 
 static int fail_malformed(struct err *err)

@@ -710,7 +710,7 @@ static int walk_filter(struct printer *printer, const struct jsonpath_node *node
 static int walk_identifier(struct printer *printer, const struct jsonpath_node *node, const struct values *in,
                            struct values *out, struct err *err)
 {
-	/* An "end" that matches a range is never evaluated, so this "end" has no range. */
+	/* The "end" that closes a range is never evaluated, so an "end" that arrives here has no matching range. */
 	if (str_equal(node->text, "end"))
 		return err_set(err, ERR_INVALID, "not in range, nothing to end");
 	if (!str_equal(node->text, "range"))
@@ -788,8 +788,9 @@ static bool has_word(const struct jsonpath_node *section, const char *word)
 }
 
 /*
- * Returns the index of the section whose "end" closes a range. `first` is the index of the first section inside that
- * range. Returns section_count if the range has no "end".
+ * Returns the index of the section whose "end" closes a range. A section is one "{…}" of the template, or the plain
+ * text between two of them. `first` is the index of the first section inside the range. Returns section_count if the
+ * range has no "end".
  */
 static size_t find_end(const struct printer *printer, size_t first)
 {
@@ -804,7 +805,7 @@ static size_t find_end(const struct printer *printer, size_t first)
 	return printer->section_count;
 }
 
-/* Prints the sections in the range [first, last) once for each value. */
+/* Prints the template's sections from `first` up to, but not including, `last`, once for each value in `in`. */
 static int print_range(struct printer *printer, size_t first, size_t last, const struct values *in, struct err *err)
 {
 	for (size_t v = 0; v < in->count; v++) {

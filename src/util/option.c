@@ -256,8 +256,8 @@ static int parse_option(struct parser *parser, const char *word, struct err *err
 }
 
 /*
- * Parses one argument. As in kubectl, errors from the flag parser begin with "Error", whereas some errors about a value
- * begin with "error".
+ * Parses one argument. An error gets the label "Error", as kubectl's flag errors do, unless it already has a label. For
+ * example, wrong_choice sets the lowercase label "error".
  */
 static int parse_word(struct parser *parser, const char *word, struct err *err)
 {

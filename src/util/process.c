@@ -180,8 +180,8 @@ static void finish(struct process *process, int status)
 }
 
 /*
- * Polls for the child's exit after the pipe is closed. The child usually exits soon afterwards. With shares_output, the
- * child never had the pipe, so polling may continue for longer.
+ * Polls for the child's exit after the pipe for its standard output is closed. The child usually exits soon afterwards.
+ * With shares_output, the child does not write to the pipe, so polling may last as long as the child runs.
  */
 static void reap(void *context)
 {

@@ -132,7 +132,7 @@ static void add_log(struct drawing *drawing, const struct term_live *live, const
 	}
 }
 
-/* Draws the permanent line log_line, unless it is NULL, followed by the block. */
+/* Redraws the block. If log_line is not NULL, it is first printed above the block, and is never redrawn. */
 static void draw(struct term_live *live, const char *log_line, const char *block)
 {
 	struct drawing drawing = { .text = BUF_TEXT };

@@ -81,8 +81,8 @@ static bool is_operator(const char *word)
 }
 
 /*
- * Returns whether a line must not end between the word from `word` to `end` and the word at `next`. Without the
- * program's option table, the word after any option has to be treated as that option's value.
+ * Returns whether a line break is forbidden between the current word, which spans `word` to `end`, and the word at
+ * `next`. This code does not know which options take a value, so it treats the word after any option as its value.
  */
 static bool is_bound(const char *word, const char *end, const char *next)
 {
@@ -252,8 +252,8 @@ static const char *command_end(const char *text)
 		if (!*next || closes || (end - text > 1 && strchr(",;:.", end[-1])) || *next == '(')
 			return end;
 		/*
-		 * A word from `prose` can also be the name of an object or a context. It is treated as a name if it
-		 * follows -n, is the last word, or is followed by an option.
+		 * A word from `prose` normally ends the command. However, it can also be the name of an object or a
+		 * context, so it stays in the command if it follows -n, is the last word, or is followed by an option.
 		 */
 		if (str_is_one_of(word, prose) && !str_starts_with(text, "-n ") && *after && !is_option(after))
 			return end;

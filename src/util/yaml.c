@@ -147,8 +147,8 @@ cJSON *yaml_plain(const char *text)
 #define TAG_PREFIX  "tag:yaml.org,2002:"
 
 /*
- * `node` is NULL until the anchored node has been read completely. This detects an alias inside the node, which would
- * make the node contain itself.
+ * This struct holds a YAML anchor (&name). `node` is NULL until the anchored node has been read completely. An alias
+ * that finds NULL is therefore inside that node, and would make the node contain itself.
  */
 struct anchor {
 	char *name;
@@ -205,8 +205,8 @@ static const char *explain(const struct reader *reader)
 }
 
 /*
- * Converts libyaml's error. libyaml counts lines from 0. To match kubectl, the number is converted to a 1-based line
- * for scanner errors, whereas parser errors report the preceding line.
+ * Converts libyaml's error. libyaml counts lines from 0. Like kubectl, this function adds 1 for a scanner error but not
+ * for a parser error, which therefore reports the line before the problem.
  */
 static int fail_parser(struct reader *reader)
 {
@@ -603,7 +603,7 @@ static int parse(const char *text, size_t length, size_t max_documents, cJSON **
 	return read_text(&reader, max_documents, ret_documents);
 }
 
-/* JSON is also parsed as YAML here, because only libyaml reports line numbers. */
+/* Unlike in yaml_parse, JSON text also goes through libyaml here, because the error needs the keys' line numbers. */
 int yaml_check_keys(const char *text, size_t length, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;

@@ -28,7 +28,10 @@ struct kube_pod_test {
 	const struct kube_call *call; /* The request. call->json is the pod after admission control modified it. */
 };
 
-/* The caller sets batch and namespace_name, and initializes the remaining field to NULL. */
+/*
+ * This struct holds what the dry runs in one namespace share. The caller sets `batch` and namespace_name, and
+ * initializes `review` to NULL.
+ */
 struct kube_dry_run {
 	struct kube_batch *batch;
 	const char *namespace_name;

@@ -46,8 +46,8 @@ int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_ho
     __attribute__((warn_unused_result));
 
 /*
- * kube_lease_take calls this function periodically while it waits for another holder. `holder` is the escaped name of
- * that holder, quiet_ms is the time without a renewal so far, and left_ms is the maximum remaining time.
+ * kube_lease_take calls this function periodically while someone else holds the Lease. `holder` is the escaped name of
+ * that holder. quiet_ms is how long the holder has not renewed the Lease, and left_ms is the time until it expires.
  */
 typedef void kube_lease_waiting(void *context, const char *holder, int64_t quiet_ms, int64_t left_ms);
 

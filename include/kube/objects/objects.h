@@ -214,8 +214,8 @@ struct kube_claim {
 	int64_t created_at;
 	bool deleting;
 	/*
-	 * The caller sets has_old_key if `rotate` changed the gossip key while no server was using this PVC. The
-	 * decoder does not set this field.
+	 * has_old_key is true if the `rotate` command changed the gossip key while no server was using this PVC. The
+	 * caller sets this field, not the decoder.
 	 */
 	bool has_old_key;
 };
@@ -285,8 +285,8 @@ int64_t kube_statefulset_at_once(const struct kube_statefulset *set);
 bool kube_statefulset_updates_all(const struct kube_statefulset *set);
 
 /*
- * Returns true if the pod has the newest revision. Also returns true if a revision is unknown, or if Kubernetes does
- * not update all pods automatically.
+ * Returns true if the pod has the newest revision. Also returns true if the revision of the pod or the StatefulSet is
+ * unknown, or if Kubernetes does not update all pods automatically (OnDelete or a partition).
  */
 bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct kube_pod *pod);
 

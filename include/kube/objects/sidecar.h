@@ -1,8 +1,9 @@
 /*
  * kube/objects/sidecar.h - disables service mesh sidecar injection for short-lived pods. Sends no requests.
  *
- * An injected proxy never exits, so its pod would never complete. Other injectors ignore these labels and annotations,
- * so code that reads such a pod must look up its own container by name.
+ * An injected proxy never exits, so its pod would never complete. Injection is disabled with labels and annotations
+ * that only the common meshes understand. Another injector may still add a container, so code that reads such a pod
+ * must look up its own container by name.
  */
 #ifndef KUBE_SIDECAR_H
 #define KUBE_SIDECAR_H

@@ -45,7 +45,7 @@ struct kube_exec {
 	size_t input_length;
 	kube_sink *sink;         /* Receives stdout without a size limit. If NULL, stdout is stored in `output`. */
 	void *sink_context;
-	int64_t idle_ms;         /* If not 0, the deadline is at least this long after the sink's last chunk. */
+	int64_t idle_ms;         /* If not 0, each chunk that `sink` receives extends the deadline to now + idle_ms. */
 
 	/* These fields receive the result. */
 	struct buf output;       /* Standard output, even if the command failed. */

@@ -74,8 +74,8 @@ void kube_tunnel_free(struct kube_tunnel *tunnel); /* Cancels the tunnel's reque
 void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
 
 /*
- * Returns true if the last kube_tunnel_warm found that the latency to the API server is high. In that case, all_at_once
- * is worth its cost.
+ * Returns true if the last kube_tunnel_warm found that the latency to the API server is high. In that case, the round
+ * trips that the tunnel option all_at_once saves outweigh the cost of its extra connections.
  */
 bool kube_tunnel_is_far(struct kube_client *client);
 
@@ -102,7 +102,7 @@ struct kube_tunnel_call {
 	int file;
 	kube_sink *sink;  /* Receives the body of a 200 response without a size limit. If NULL, body_out is used. */
 	void *sink_context;
-	int64_t idle_ms; /* If not 0, the deadline is at least this long after the last chunk of `file` or `sink`. */
+	int64_t idle_ms; /* If not 0, each chunk of `file` or `sink` extends the deadline to now + idle_ms. */
 	bool wants_certificate; /* With HTTPS, store the server's certificate in `certificate`. */
 	bool wants_chain;       /* Also store the intermediate CAs that the server presents. */
 	/*

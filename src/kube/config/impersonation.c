@@ -17,7 +17,10 @@ void impersonation_release(struct impersonation *as)
 
 static int add_header(struct strv *lines, const char *name, const char *value, struct err *err)
 {
-	/* libcurl would drop a blank header, and the request would then run with different permissions. */
+	/*
+	 * libcurl would drop a blank header, and the request would then run with permissions other than the requested
+	 * ones.
+	 */
 	if (value[strspn(value, " ")] == '\0')
 		return err_set(err, ERR_CONFIG, "nothing to impersonate: the value of %s is blank", name);
 	if (str_has_control(value))

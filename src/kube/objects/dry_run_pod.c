@@ -77,7 +77,10 @@ int kube_dry_run_pod(struct kube_dry_run *run, const char *owner_kind, cJSON *po
 	_cleanup_free_ char *text = json_text_take(pod);
 	const char *controller;
 
-	/* The permission is checked first, because a denied impersonation attempt triggers alerts in audit logs. */
+	/*
+	 * Check the permission to impersonate before using it, because a denied impersonation attempt can trigger
+	 * alerts from the audit logs.
+	 */
 	if (!run->review)
 		run->review = kube_batch_review(run->batch, &impersonate);
 	if (kube_batch_wait_for(run->batch, run->review, err) < 0)

@@ -316,8 +316,9 @@ static int refuse(const struct kube_lease *lease, struct err *err)
 }
 
 /*
- * Updates the time since the other holder's last renewal, and fails if the holder has renewed the Lease. asked_ms is
- * the time at which the request for lease->object was sent.
+ * Updates `watch` with the time for which the other holder has not renewed the Lease. Fails if that holder has renewed
+ * it since the first read, which shows that the holder is still active. asked_ms is the time at which the request for
+ * lease->object was sent.
  */
 static int watch_holder(const struct kube_lease *lease, struct watch *watch, int64_t asked_ms, struct err *err)
 {
@@ -356,7 +357,10 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 	}
 	if (claim(lease, deadline_ms, err) < 0)
 		return -1;
-	/* Renew a new Lease immediately, so that a missing update permission is reported before any change is made. */
+	/*
+	 * If the Lease was just created, write it again. This tests the update permission that renewals need, so that
+	 * its absence is reported before the command changes anything.
+	 */
 	if (is_new && claim(lease, deadline_ms, err) < 0)
 		return -1;
 	*ret_taken = true;
@@ -370,7 +374,7 @@ static bool is_transient(const struct kube_lease *lease, const struct err *probl
 	       (watch->seen && err_is_transient(problem));
 }
 
-/* Moves `problem` to `err`, and adds which operation on the Lease failed. Returns -1. */
+/* Moves `problem` to `err`, and adds to the message which operation (`what`) on the Lease failed. Returns -1. */
 static int explain_failure(const struct kube_lease *lease, const char *what, struct err *problem, struct err *err)
 {
 	if (problem->kind == ERR_REFUSED || problem->kind == ERR_INTERRUPTED)
@@ -440,7 +444,10 @@ int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_wa
 	int status;
 
 	assert(!lease->held);
-	/* All attempts use the same acquireTime, because an attempt whose response was lost may have succeeded. */
+	/*
+	 * Choose acquireTime once for all attempts. If a write succeeds but its response is lost, the next attempt
+	 * recognizes the Lease as its own by this time.
+	 */
 	replace_string(&lease->acquired, micro_time());
 	status = take(lease, &watch, deadline_ms, waiting, context, err);
 	lease->held = status == 0;
@@ -534,8 +541,9 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 
 	assert(lease->acquired);
 	/*
-	 * A renewal that is already in progress may time out because it waited for a login, so allow a second attempt.
-	 * loop_run needs no deadline, because each request has its own timeout.
+	 * A background renewal may already be in progress, and may time out because it had to wait for the user to log
+	 * in. In that case, a second attempt follows. loop_run needs no deadline, because each request has its own
+	 * timeout.
 	 */
 	for (int tries = lease->is_renewing ? 2 : 1; tries > 0; tries--) {
 		renew_if_due(lease, deadline_ms);

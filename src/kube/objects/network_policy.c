@@ -81,8 +81,9 @@ static bool allows(const cJSON *rule, const struct kube_connection *connection, 
 }
 
 /*
- * Returns true if the policy applies to this direction. policyTypes can be missing only in a policy from a file, in
- * which case Kubernetes' defaults are used.
+ * Returns true if the policy applies to this direction. The API server always fills in policyTypes, but a policy that
+ * was read from a file may lack it. Kubernetes' defaults then apply: Ingress always, and Egress if there are egress
+ * rules.
  */
 static bool has_type(const cJSON *spec, bool is_ingress)
 {

@@ -84,7 +84,7 @@ static int decode_list(const cJSON *json, const char *path, const struct json_fi
 	return 0;
 }
 
-/* This limit is larger than any realistic number of pods. */
+/* kube_scaled_value rejects numbers above this limit, which is larger than any realistic number of pods. */
 #define SCALED_MAX 1000000
 
 int64_t kube_scaled_value(const char *text, int64_t total, bool round_up)

@@ -31,7 +31,10 @@ const cJSON *kube_mount_of_path(const cJSON *container, const char *path)
 	return found;
 }
 
-/* Returns the key that a secret or configMap volume source mounts as `file`, or NULL. */
+/*
+ * Returns the key that a secret or configMap volume source mounts as `file`, or NULL. A source without `items` mounts
+ * every key under its own name, but such a source is ignored if needs_item is true.
+ */
 static const char *key_of_file(const cJSON *source, const char *file, bool needs_item)
 {
 	const cJSON *items = json_get(source, "items");

@@ -119,7 +119,10 @@ static cJSON *template_of(const cJSON *revision)
 	cJSON *template = cJSON_Duplicate(json_at(revision, "data.spec.template"), true);
 	cJSON *metadata = json_member(template, "metadata");
 
-	/* Removes the patch directive, and an empty field that the API server adds. */
+	/*
+	 * Removes the "$patch" directive that a ControllerRevision stores with the template, and the null
+	 * creationTimestamp that the API server adds.
+	 */
 	json_set(template, "$patch", NULL);
 	if (cJSON_IsNull(json_get(metadata, "creationTimestamp")))
 		json_set(metadata, "creationTimestamp", NULL);

@@ -97,7 +97,7 @@ bool kube_nodes_may_grow(const cJSON *nodes)
 	JSON_FOR_EACH (node, nodes) {
 		const char *id = json_string_at(node, "spec.providerID");
 
-		/* These distributions set a providerID on every node, even without a cloud provider. */
+		/* kind, k3s and RKE2 set a providerID even without a cloud provider, so their IDs do not count. */
 		if (!str_is_empty(id) && !str_starts_with(id, "kind://") && !str_starts_with(id, "k3s://") &&
 		    !str_starts_with(id, "rke2://"))
 			return true;

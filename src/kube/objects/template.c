@@ -126,7 +126,10 @@ void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
 			add_files(needs, source);
 	}
 	add_variables(needs, json_get(spec, "initContainers"));
-	/* Init containers do not run again when a container restarts. */
+	/*
+	 * The objects collected so far are needed only by a new pod, because init containers do not run again when a
+	 * regular container restarts.
+	 */
 	for (size_t i = 0; i < needs->count; i++)
 		needs->items[i].for_variables = false;
 	add_variables(needs, json_get(spec, "containers"));

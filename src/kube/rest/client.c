@@ -1,4 +1,7 @@
-/* The client starts and cancels requests. Each request then handles its own sending, response and retries. */
+/*
+ * This file has two layers. struct kube_client starts and cancels calls. Each running call has a struct kube_request,
+ * which sends it, receives the response and retries if necessary.
+ */
 #include "kube/rest/client.h"
 
 #include <assert.h>
@@ -189,7 +192,7 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 
 	/*
 	 * libcurl also reports an oversized header line as CURLE_OUT_OF_MEMORY, but only after it has received the
-	 * status line.
+	 * status line. Without a status, memory has therefore really run out.
 	 */
 	if (code == CURLE_OUT_OF_MEMORY && status == 0)
 		return err_set(err, ERR_FAILED, "%s %s: kubectl-consul ran out of memory",

@@ -46,7 +46,7 @@ const struct kube_resource_type *kube_resource_type(enum kube_resource resource)
 	return &types[resource];
 }
 
-/* Returns the path of the list, followed by `text` and the URL-escaped `value`. */
+/* Returns the path of the resource's list, followed by `text` (unescaped) and `value` (URL-escaped). */
 static char *path_with(enum kube_resource resource, const char *namespace_name, const char *text, const char *value)
 {
 	const struct kube_resource_type *type = &types[resource];

@@ -349,8 +349,8 @@ int kube_status_error(const struct connection_flags *connection, long http_statu
 /* ---------------------------------------------------------------------------------------- upgrades */
 
 /*
- * Returns true if a message such as 'pods "consul-0" is forbidden: ' gives no reason, or only reports an RBAC problem
- * with a binding.
+ * Returns true if a message such as 'pods "consul-0" is forbidden: ' does not say which permission is missing. This is
+ * the case if nothing follows the colon, or if only an "RBAC: …" remark about a role binding follows.
  */
 static bool lacks_reason(const char *message)
 {

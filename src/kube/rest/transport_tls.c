@@ -205,8 +205,8 @@ static int find_way(struct transport_tls *tls, const struct kube_config *config,
 	if (!easy)
 		abort();
 	/*
-	 * Parsed objects cannot be used with an HTTPS proxy, because libcurl would also call on_context for the
-	 * connection to the proxy.
+	 * The parsed certificates cannot be used with an HTTPS proxy. libcurl would also call on_context for the
+	 * connection to the proxy, which would then get the certificates that are meant for the API server.
 	 */
 	tls->is_shared = find_libssl() && config->proxy.kind != KUBE_PROXY_HTTPS &&
 	                 curl->easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_context) == CURLE_OK;
@@ -251,8 +251,9 @@ static void copy_blob(CURL *easy, CURLoption option, const char *pem)
 }
 
 /*
- * The certificate is always passed as PEM text, because libcurl compares that text before it reuses a connection.
- * Session resumption is disabled, because a resumed session keeps its original certificate.
+ * The certificate is always passed as PEM text, because libcurl compares that text to decide whether it may reuse a
+ * connection. TLS session resumption is disabled, because a resumed session would keep using the previous client
+ * certificate after the credentials have changed.
  */
 void transport_tls_apply_client(const char *certificate_pem, const char *key_pem, CURL *easy)
 {

@@ -16,7 +16,8 @@
 #define INTERNAL_PREFIX "Internal error occurred: "
 
 /*
- * Returns the exit code, or -1 if the Status has none. The code is stored only in the cause whose reason is ExitCode.
+ * Returns the exit code, or -1 if the Status has none. Kubernetes stores the code as the message of the entry in
+ * details.causes whose reason is ExitCode.
  */
 static int exit_code_of(const cJSON *status)
 {

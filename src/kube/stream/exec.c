@@ -155,7 +155,10 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 	}
 }
 
-/* A normal run finishes when the exit status arrives. If the stream ends before that, the result is unknown. */
+/*
+ * Handles the end of the stream. A command normally finishes earlier, when its exit status arrives, so the result of
+ * the command is unknown here.
+ */
 static void on_end(void *context, const struct err *cause)
 {
 	struct run *run = context;
@@ -205,7 +208,10 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	run->deadline_ms = deadline_ms;
 	loop_timer_set(run->deadline, deadline_ms);
 	run->websocket = kube_websocket_open(client, path, protocols, &events, run);
-	/* The input is sent after the upgrade. Queuing it cannot fail, because the queue is empty. */
+	/*
+	 * The input is only queued here, and is sent after the WebSocket upgrade. Queuing cannot fail, because the
+	 * queue is still empty.
+	 */
 	status = send_input(run);
 	assert(status == 0);
 	(void)status;

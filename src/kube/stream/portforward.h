@@ -20,7 +20,7 @@
 struct portforward {
 	uint16_t ports[PORTFORWARD_LANES_MAX];
 	size_t lanes;
-	unsigned char prefix[2 * PORTFORWARD_LANES_MAX]; /* For each channel, the number of port bytes read so far. */
+	unsigned char prefix[2 * PORTFORWARD_LANES_MAX]; /* Per channel, how many bytes of the port number were read. */
 };
 
 enum portforward_kind {

@@ -49,7 +49,10 @@ static void act_soon(struct kube_tunnel *tunnel)
 	loop_timer_set(tunnel->soon, clock_monotonic_ms());
 }
 
-/* The `done` callback is deferred to on_soon, where it can safely free the tunnel. */
+/*
+ * This function does not call the `done` callback. on_soon calls it later, when the callback can safely free the
+ * tunnel.
+ */
 void tunnel_end_request(struct tunnel_request *request, struct err *err)
 {
 	struct kube_tunnel *tunnel = request->tunnel;
@@ -58,7 +61,7 @@ void tunnel_end_request(struct tunnel_request *request, struct err *err)
 	detach(&tunnel->waiting, request);
 	loop_timer_set(request->timer, CLOCK_NEVER);
 	if (err_is_set(&request->sink_err)) {
-		/* The pod name is not added to a sink's error. */
+		/* The sink's error takes precedence. It is unrelated to the pod, so the pod name is not added. */
 		err_release(err);
 		err_move(&request->call->err, &request->sink_err);
 	} else if (err_is_set(err)) {
@@ -267,7 +270,10 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 		tunnel_fail(tunnel, &err);
 }
 
-/* If the WebSocket closed normally, libcurl decides whether each response is complete. */
+/*
+ * Handles the end of the WebSocket. An error fails all requests. After a normal close, each lane passes the end of the
+ * stream on to libcurl, which decides whether its response is complete.
+ */
 static void on_end(void *context, const struct err *err)
 {
 	struct kube_tunnel *tunnel = context;
@@ -371,8 +377,8 @@ static bool is_idle(const struct lane *lane)
 }
 
 /*
- * Returns true if no lane can serve a waiting request, now or later. After the WebSocket has closed, the lanes only
- * finish their current requests.
+ * Returns true if the lanes are of no further use: none is running a request, and none can take a waiting request. A
+ * lane cannot take a request after the WebSocket has closed.
  */
 static bool is_used_up(const struct kube_tunnel *tunnel)
 {

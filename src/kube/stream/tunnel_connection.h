@@ -135,10 +135,13 @@ void tunnel_request_free(struct tunnel_request *request);
 /* Finishes the request, and takes ownership of err. An empty error means that a response was received. */
 void tunnel_end_request(struct tunnel_request *request, struct err *err);
 
-/* Finishes a completed TLS handshake call as soon as its last bytes have been sent. */
+/*
+ * Finishes a request that only performs a TLS handshake (call->handshake_port), after libcurl has completed the
+ * handshake. If the last handshake bytes are still queued, the request finishes when they have been sent.
+ */
 void tunnel_end_handshake(struct tunnel_request *request);
 
-/* Returns a request that was not sent to the front of the queue. */
+/* Puts a request that could not be sent back at the front of the queue. */
 void tunnel_put_back(struct tunnel_request *request);
 
 /* Fails all requests with err. */

@@ -256,7 +256,7 @@ static void set_url(struct tunnel_request *request)
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);
 	curl->easy_setopt(request->easy, CURLOPT_CONNECT_TO, request->lane->connect_to);
-	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* No address is ever reused. */
+	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* Each lane has a new address. */
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETFUNCTION, lane_open_socket);
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETDATA, request->lane);
 	curl->easy_setopt(request->easy, CURLOPT_PROXY, "");

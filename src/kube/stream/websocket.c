@@ -145,7 +145,10 @@ static void watch(struct kube_websocket *websocket)
 
 static void connect_anew(struct kube_websocket *websocket);
 
-/* Retries on a new connection if nothing has been sent yet, because the request cannot run twice in that case. */
+/*
+ * Handles a connection that broke during a write. If nothing has been sent yet, the server cannot have run the request,
+ * so it is retried once on a new connection. Otherwise the WebSocket fails.
+ */
 static void on_broken_write(struct kube_websocket *websocket)
 {
 	if (websocket->has_sent || websocket->was_replaced) {
@@ -279,8 +282,9 @@ static void connect_anew(struct kube_websocket *websocket)
 }
 
 /*
- * Returns true if the server rejected the subprotocol, which Kubernetes signals with 400 or 403 without a Status. A
- * request is never retried after a 101 or a gateway's 5xx, because the command may be running.
+ * Returns true if the server rejected the subprotocol, which Kubernetes signals with 400 or 403 without a Status. The
+ * caller then retries with another subprotocol. A 101 or a gateway's 5xx must never lead to that retry, because the
+ * command may already be running.
  */
 static bool is_about_protocol(const struct handshake_answer *answer)
 {
@@ -510,7 +514,10 @@ int kube_websocket_send(struct kube_websocket *websocket, unsigned char channel,
 		               KUBE_WEBSOCKET_QUEUE_MAX);
 	if (frames_send(websocket->frames, channel, bytes, length, err) < 0)
 		return -1;
-	/* Inside a callback, the function that invoked the callback sends the message afterwards. */
+	/*
+	 * Wait for the socket to become writable. This is unnecessary inside a callback (depth > 0), because the
+	 * function that invoked the callback sends the queued messages afterwards.
+	 */
 	if (websocket->depth == 0)
 		watch(websocket);
 	return 0;

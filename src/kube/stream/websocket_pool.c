@@ -9,8 +9,8 @@
 #include "websocket_pool.h"
 
 /*
- * libcurl closes the oldest idle connections when this limit is exceeded. The limit is high because these connections
- * are still needed even if libcurl considers them idle.
+ * This is the size of libcurl's connection cache. When the cache is full, libcurl closes the oldest connections that it
+ * considers idle. The plugin still needs those connections, so the limit is high enough never to be reached.
  */
 #define CONNECTIONS_MAX 100000L
 
@@ -56,9 +56,9 @@ static void fail(struct connection *connection, CURLcode code)
 }
 
 /*
- * Marks the connection as in use by attempting a read, which must find no data. Until the first use, libcurl treats a
- * connection as idle, and closes it if it has unread bytes such as TLS 1.3 session tickets. Returns false if the
- * connection is unusable.
+ * Attempts a read, so that libcurl regards the connection as in use. Until then, libcurl treats the connection as idle,
+ * and closes it if it has unread bytes such as TLS 1.3 session tickets. No request has been sent yet, so the read must
+ * find no data. Returns false if the connection is unusable.
  */
 static bool claim(struct connection *connection, CURLcode *ret_code)
 {

@@ -1,9 +1,10 @@
 /*
  * websocket_pool.h - declares a client's connection pool, which the websocket*.c and tunnel*.c files share.
  *
- * A connection is a CURLOPT_CONNECT_ONLY handle. libcurl sets up TCP and TLS, and data is then transferred with
- * curl_easy_send and curl_easy_recv. The handle stays in its multi handle for its whole lifetime, because removing it
- * closes the connection. A "warm" connection is one that was opened in advance and is not yet in use.
+ * A connection is a libcurl easy handle with CURLOPT_CONNECT_ONLY. libcurl sets up TCP and TLS, and data is then
+ * transferred with curl_easy_send and curl_easy_recv. The easy handle stays in its multi handle for its whole lifetime,
+ * because removing it closes the connection. A "warm" connection is one that was opened in advance and is not yet in
+ * use.
  */
 #ifndef KUBE_WEBSOCKET_POOL_H
 #define KUBE_WEBSOCKET_POOL_H
@@ -21,7 +22,7 @@
 struct connection;
 
 struct kube_websocket_pool {
-	const struct connection_flags *connection; /* The client's connection options, for hints. */
+	const struct connection_flags *connection; /* The client's connection options, for commands in hints. */
 	struct loop *loop;
 	struct kube_transport *transport;
 	struct kube_multi *multi;        /* Runs the connections to the API server. */
@@ -62,7 +63,10 @@ struct connection *connection_take_warm(struct kube_websocket_pool *pool, connec
 bool connection_is_ready(const struct connection *connection);
 int connection_fd(const struct connection *connection);
 
-/* Returns the generation (kube_transport_generation) of the credentials that the connection uses. */
+/*
+ * Returns the generation of the credentials that the connection uses. The generation (kube_transport_generation)
+ * increases whenever the credential plugin provides new credentials.
+ */
 unsigned connection_generation(const struct connection *connection);
 
 /* Returns a borrowed pointer to the connection's error, or NULL if there is no error. */
