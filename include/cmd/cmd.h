@@ -214,7 +214,10 @@ void cmd_end_line(const struct cmd_context *context, const struct err *err);
  */
 void cmd_suggest(const char *word, const char *const *candidates, struct strv *list);
 
-/* Sets ERR_USAGE with MESSAGE, and "Did you mean this?" with the suggestions if there are any. Returns -1. */
+/*
+ * Sets an ERR_USAGE error with `message`. If there are suggestions, appends them after "Did you mean this?". Returns
+ * -1.
+ */
 int cmd_unknown(struct err *err, const char *message, const struct strv *suggestions);
 
 /* Calls cmd_unknown for a word that is not a subcommand of `group`, or not a top-level command if `group` is NULL. */

@@ -77,8 +77,8 @@ struct deploy_options {
 };
 
 /*
- * The option tables of `deploy` and `diff` both start with the options from the table of settings. They are filled
- * before main starts, and do not change afterwards.
+ * The option tables of `deploy` and `diff` both start with the options from settings_table
+ * (consul/manifest/settings.h). The two tables are filled before main starts, and do not change afterwards.
  */
 #define DEPLOY_OPTIONS_MAX 64
 extern struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];

@@ -35,20 +35,24 @@ extern const struct option schedule_option_table[];
 	OPTION(type_, member_.image, OPTION_STRING, "rclone-image", .key = "rcloneImage", .value_name = "IMAGE",       \
 	       .help = "Container image that provides rclone and sh. Defaults to " RCLONE_IMAGE ".")
 
-/* Records in the request which options the user passed, for the options where zero or false is a valid value. */
+/*
+ * Records in `request` which options the user passed. This is needed for options for which zero or false is a valid
+ * value, because the value alone does not show whether they were passed.
+ */
 void schedule_note_given(struct schedule_request *request, const struct option_words *words);
 
 /* Validates the options without sending any requests. Fails with ERR_USAGE. */
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Tests access to the remote and to the servers, using temporary pods created from the template. If permission to test
- * the servers is denied, only prints a warning. Any failure of the remote's test is an error.
+ * Uses temporary pods created from `template` to test whether a snapshot job can access the remote and the servers. If
+ * the user lacks permission to test access to the servers, only prints a warning. Any failure to access the remote is
+ * an error.
  */
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Prints the lines of a script's output that start with "warning: ". */
+/* Prints those lines of a snapshot script's output that start with "warning: ". */
 void schedule_print_warnings(const struct cmd_context *context, const char *output);
 
 /* Prints that the schedule has not saved a snapshot yet, and the command that starts a job now. */
@@ -57,8 +61,8 @@ void schedule_notify_no_backup(const struct cmd_context *context, const struct c
 /* ------------------------------------------------------------ schedule_present.c: no server needs to run */
 
 /*
- * Reads the schedule, like schedule_read_last. If there is none and the user did not specify the cluster's name, looks
- * up that name and reads again.
+ * Reads the schedule, like schedule_read_last. If there is none and the user did not specify the cluster's name,
+ * discovers which cluster the namespace contains, and reads the schedule of that cluster.
  */
 int schedule_find(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));

@@ -200,8 +200,8 @@ static void on_end(void *context, const struct process_end *end)
 }
 
 /*
- * Adds Consul's environment variables, which override any values that the user has set for other clusters. Consul
- * treats an empty variable as unset.
+ * Adds Consul's environment variables, which override any values that the user has set for other clusters. To unset a
+ * variable, it is set to an empty string, which Consul treats as unset.
  */
 static void add_variables(const struct forward *forward, const char *token, struct strv *variables)
 {
@@ -212,8 +212,8 @@ static void add_variables(const struct forward *forward, const char *token, stru
 	          options->address_format == ADDRESS_FORMAT_HOST_PORT ? address_without_scheme(address) : address);
 	strv_addf(variables, "CONSUL_HTTP_SSL=%s", forward->endpoint.https ? "true" : "false");
 	/*
-	 * The certificate is not verified, as in the plugin's own tunnels, because the tunnel ends at the pod's
-	 * loopback address.
+	 * As in the plugin's own tunnels, the certificate is not verified, because the tunnel leads through the API
+	 * server directly to the pod's loopback address.
 	 */
 	if (forward->endpoint.https)
 		strv_add(variables, "CONSUL_HTTP_SSL_VERIFY=false");

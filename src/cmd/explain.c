@@ -145,7 +145,10 @@ static void add_words(const struct cmd_context *context, struct buf *out)
 	buf_addc(out, '\n');
 }
 
-/* Appends the text with word wrapping. Indented lines are for pasting, so they continue only after a backslash. */
+/*
+ * Appends the text with word wrapping. Indented lines are meant to be pasted, so they are not wrapped, except that a
+ * long kubectl command is continued with a backslash.
+ */
 static void add_explanation(const char *text, const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;

@@ -288,7 +288,7 @@ static int notify_left(struct failover *failover, const struct cluster_state *fi
 	cmd_end_line(context, err);
 	if (failover->count == 0)
 		return -1;
-	if (err->kind != ERR_TIMEOUT) /* A timeout error already contains this information. */
+	if (err->kind != ERR_TIMEOUT) /* A timeout's message already lists the missing events. */
 		failover_screen_left(&last->drill, &context->messages_term, &out);
 	fputs(buf_text(&out), context->messages);
 	if (err->kind != ERR_INTERRUPTED)

@@ -395,7 +395,10 @@ static int check_repeatedly(struct health *health, int *ret_exit_code, struct er
 	if (options->wait)
 		deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
 	if (watch(health, deadline_ms, ret_exit_code, err) == 0) {
-		/* With --wait, machine-readable output is printed only once, from a final check. */
+		/*
+		 * With --wait, machine-readable output is printed only once, so run a final check after the wait has
+		 * ended.
+		 */
 		if (options->wait && !health_output_is_screen(&health->output))
 			return check_once(health, ret_exit_code, err);
 		return 0;
@@ -470,8 +473,8 @@ static bool asks_for_nagios(char *const *words)
 }
 
 /*
- * Reports an error in the nagios format. A monitoring system reads one line from standard output even after an error,
- * and would interpret exit code 1 as a warning.
+ * Reports an error in the nagios format. The usual error report does not work here, because a monitoring system reads
+ * one line from standard output even after an error, and would interpret exit code 1 as a warning.
  */
 static int fail_health(const struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
 {

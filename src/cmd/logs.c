@@ -195,7 +195,10 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 	log_lines_add(lines, unfolded ? unfolded : text, index, after);
 }
 
-/* Returns true if no server's log can be read, and there is no reason to wait for one. */
+/*
+ * Returns true if no server's log can be read, and retrying cannot help: either --follow is not set, or permission was
+ * denied.
+ */
 static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
 {
 	for (size_t i = 0; i < logs->source_count; i++)

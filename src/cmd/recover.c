@@ -213,8 +213,8 @@ static struct goal all_vote(const struct recover_run *run)
 }
 
 /*
- * Makes the other servers join, after the cluster has elected a leader. No plan is shown, because those servers may
- * still be restarting.
+ * Makes the other servers join, after the cluster has elected a leader. The steps are not shown in advance, because
+ * they depend on those servers, which may still be restarting.
  */
 static int complete(struct recover_run *run, struct err *err)
 {
@@ -236,8 +236,8 @@ static int complete(struct recover_run *run, struct err *err)
 }
 
 /*
- * Returns true if a server must join again. The "leave" message from a server's previous pod can arrive late through
- * gossip, after all servers have become voters.
+ * Returns true if a server must join the cluster again. This can happen even after all servers have become voters,
+ * because the "leave" message from a server's previous pod can arrive late through gossip.
  */
 static bool must_join_again(const struct recover_run *run, const struct cluster_state *state)
 {
@@ -249,8 +249,8 @@ static bool must_join_again(const struct recover_run *run, const struct cluster_
 }
 
 /*
- * Waits briefly for the verdict HEALTHY and prints the result, even if the deadline has passed. The pod of a new voter
- * needs a few seconds to become ready.
+ * Waits briefly for the verdict HEALTHY, because the pod of a new voter needs a few seconds to become ready. Then
+ * prints the cluster's health. Both happen even if the command's deadline has passed.
  */
 static int report(struct recover_run *run, bool may_join, struct err *err)
 {
@@ -336,8 +336,8 @@ static int carry_out(struct recover_run *run, struct err *err)
 /* --------------------------------------------------------------------------------------------- the plan */
 
 /*
- * Adds notes about what applications will lose. The registrations of a server that has lost its data are already lost,
- * even though the catalog still lists them.
+ * Adds notes about what applications will lose. Services that were registered with a server that has lost its data
+ * cannot be recovered, even though the catalog still lists them.
  */
 static int note_applications(struct recover_run *run, struct err *err)
 {

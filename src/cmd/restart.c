@@ -156,8 +156,8 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 		return change_run(context, &change, err);
 	}
 	/*
-	 * Select servers only by their revision, not by their age, so that a second run skips the servers that are
-	 * already updated.
+	 * When rolling out an update that a partition holds back, select servers only by their revision, not by their
+	 * age. A second run then skips the servers that are already updated.
 	 */
 	change.goal.created_before = 0;
 	change.goal.held_revision = state.set.update_revision;

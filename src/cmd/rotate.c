@@ -116,8 +116,9 @@ static bool changes_ca(const struct rotate_run *run)
 typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, struct err *err);
 
 /*
- * Calls the function `rotate` with the in-progress annotation set. The annotation is removed only if the rotation
- * finishes, or is refused before it changes anything. If a CA rotation pauses, the annotation records the pause.
+ * Calls the function `rotate` while the StatefulSet has the annotation that marks a rotation as in progress. The
+ * annotation is removed only if the rotation finishes, or is refused before it changes anything. If a CA rotation
+ * pauses, the annotation records the pause.
  */
 static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
 {
@@ -146,8 +147,9 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 }
 
 /*
- * Finds the clients that need the new CA, and decides whether to pause for them. Without a terminal, the rotation
- * pauses only with --pause, because a script would assume that the rotation had finished.
+ * Finds the clients that need the new CA, and decides whether to pause the rotation so that the user can update them.
+ * Without a terminal, the rotation pauses only with --pause, because a script would mistake a paused rotation for a
+ * finished one.
  */
 static void find_clients(struct rotate_run *run, const struct cluster_state *state)
 {
@@ -208,8 +210,8 @@ static int run_gossip_key(struct rotate_run *run, struct cluster_state *state, s
 }
 
 /*
- * Returns the arguments of the `rotate` command for a rotation, as a new string, even if the user ran an older form
- * such as `deploy --rotate-ca`.
+ * Returns the arguments of the `rotate` command that performs `rotation`, as a new string. The result uses `rotate`
+ * even if the user ran an older form such as `deploy --rotate-ca`.
  */
 static char *words_to_go_on(const struct rotate_run *run, const struct rotation *rotation, const char *const *omitted)
 {
@@ -402,8 +404,8 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		live_end(&run.live, run.cluster);
 	}
 	/*
-	 * Print the steps for the clients even if the gossip key rotation failed afterwards, because the next run
-	 * cannot tell that the CA is new.
+	 * Print the instructions for updating the clients even if a later gossip key rotation failed. This is the only
+	 * chance, because the next run cannot tell that the CA is new.
 	 */
 	if (run.renewed.is_paused)
 		print_pause(&run);

@@ -61,7 +61,8 @@ void complete_render(const struct completion *completion, struct buf *out);
 void completion_release(struct completion *completion);
 
 /*
- * Completion waits at most this long for the API server. The limit applies only to operations that can be interrupted.
+ * Completion waits at most this long for the API server. The limit cannot stop a blocking call; COMPLETE_GIVE_UP_MS
+ * covers that case.
  */
 #define COMPLETE_LOOKUP_MS 800
 

@@ -43,9 +43,9 @@ struct change {
 	int (*check)(void *context, struct err *err);
 	void *check_context;
 
-	bool continues;                 /* The command may already have changed something. */
+	bool continues;                 /* The command may have changed something before this change. */
 	bool brief;                     /* Omit the final verdict, because the caller prints it. */
-	bool omits_step_numbers;        /* Omit step numbers, which would not match the plan shown. */
+	bool omits_step_numbers;        /* Omit step numbers in progress lines: they would differ from the plan shown. */
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
 };
 
@@ -120,9 +120,9 @@ int change_approve(struct change_run *run, change_read_again *read_again, void *
 int change_hint_health(const struct change_run *run, struct err *err);
 
 /*
- * Reads the servers' service registrations into `state`, and adds notes that describe what applications lose if `fate`
- * happens to the agents in `pods`. If `pods` is NULL, `fate` applies to all servers. This function is for commands that
- * have no goal.
+ * Reads the servers' service registrations into `state`, and adds notes that describe what applications will lose.
+ * `fate` specifies what happens to the agents in `pods`, such as a crash. If `pods` is NULL, `fate` applies to all
+ * servers. This function is for commands that do not describe their change with a struct goal.
  */
 int change_note_applications(const struct change_run *run, struct cluster_state *state, const struct strv *pods,
 			     enum agent_fate fate, struct strv *notes, struct err *err) __attribute__((warn_unused_result));

@@ -22,10 +22,10 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 		struct strv *lines, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Hands the StatefulSet fields that the change took over back to their owner (consul/run/partition_override.h), and
- * adds notes about what the user must still do. Call it after a change, whether the change succeeded or failed. Blocks
- * while it observes the cluster. Fails if that observation fails, if a partition cannot be restored, or if it is
- * interrupted.
+ * Restores the StatefulSet's update strategy if the change overrode it, and makes the owner (such as Helm) the field
+ * manager of `replicas` again; see consul/run/partition_override.h. Adds notes about what the user must still do. Call
+ * it after a change, whether the change succeeded or failed. Blocks while it observes the cluster. Fails if that
+ * observation fails, if a partition cannot be restored, or if it is interrupted.
  */
 int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct strv *lines, struct err *err)
 	__attribute__((warn_unused_result));
@@ -40,8 +40,8 @@ void owner_print(const struct strv *lines, FILE *file, const struct term *term);
 bool owner_is_other(const struct cluster_state *state);
 
 /*
- * Warns that the owner will revert a change to objects that `deploy` generated and the owner applies. Prints nothing if
- * there is no owner.
+ * Warns that the owner, such as Argo CD or Flux, will revert this change. This happens if `deploy` generated the
+ * objects, but the owner applies them. Prints nothing if there is no owner.
  */
 void owner_warn(const struct cmd_context *context, const struct owner *owner);
 

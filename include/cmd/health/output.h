@@ -29,8 +29,8 @@ enum health_format {
 };
 
 /*
- * Lists the format names in the order of enum health_format, and is NULL-terminated. The format that takes a template
- * ends in "=". Shell completion offers these names.
+ * Lists the format names in the order of enum health_format, and is NULL-terminated. The name "jsonpath=" includes the
+ * "=", because a template follows it. Shell completion offers these names.
  */
 extern const char *const health_format_names[];
 

@@ -18,8 +18,8 @@
 void preflight_screen(const struct preflight *preflight, bool only_problems, const struct term *term, struct buf *out);
 
 /*
- * Appends the numbered stages, except routine stages. Each stage lists its writes, its restarts and what applications
- * lose.
+ * Appends the numbered stages, except those that are not expected to change anything (is_routine). Each stage lists the
+ * objects that it writes, the servers that it restarts, and what applications will lose.
  */
 void stages_screen(const struct deploy_plan *plan, const struct term *term, struct buf *out);
 

@@ -319,7 +319,7 @@ void complete_words(const struct program *program, char *const *words, struct co
 	tables = tables_of(ret_completion->command);
 	walk = walk_words(&tables, &ret_completion->before, &ret_completion->used);
 	if (walk.wanting) {
-		strv_release(&ret_completion->used); /* An option's value may repeat an operand. */
+		strv_release(&ret_completion->used); /* An option's value may equal an operand, so offer those too. */
 		want_value(program, walk.wanting, ret_completion);
 	} else if (*word == '-' && !walk.only_operands) {
 		want_option(program, &tables, word, ret_completion);

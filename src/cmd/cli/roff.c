@@ -66,7 +66,7 @@ static const char *const escapes[0x80] = {
 
 void man_text(const char *text, struct buf *out)
 {
-	bool word_begins = true; /* After wrapping, any word can start a line, where "." is a request. */
+	bool word_begins = true; /* roff reads a leading "." as a command, and any word may start a line. */
 
 	while (*text) {
 		uint32_t code = 0;

@@ -100,7 +100,10 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 		return err_hint(err,
 		                "pass --through servers, or set up client agents; see: kubectl consul explain clients");
 	}
-	/* The node's address differs from pod to pod, so it goes into the printed pod spec instead of the Secret. */
+	/*
+	 * The plugin's own agents are reached through a Service, whose address goes into the Secret. Other agents are
+	 * reached at the node's address, which differs from pod to pod, so it goes into the printed pod spec instead.
+	 */
 	if (run->secret.uses_agent)
 		json_set(is_ours ? texts : run->values, is_ours ? KEY_ADDRESS : "node_address", json_string(address));
 	if (client_secret_is_edited(secret, KEY_ADDRESS))
@@ -157,8 +160,8 @@ static void split_url(cJSON *object, const char *address_key, const char *ssl_ke
 }
 
 /*
- * Applies the address format. CONSUL_HTTP_SSL belongs with the address, so it is left unchanged if the user has edited
- * the address.
+ * Writes the address as a URL or as HOST:PORT, according to --address-format or the existing Secret. If the user has
+ * edited the address in the Secret, CONSUL_HTTP_SSL is also left unchanged, because it must match that address.
  */
 static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts, struct strv *advice)
 {

@@ -68,8 +68,8 @@ int client_check_network(const struct client_run *run, struct err *err)
 	struct kube_flow flow = { .protocol = "TCP", .port = uses_agent ? PORT_HTTP : (int)run->port };
 
 	/*
-	 * Agents that the plugin did not create are reached through a host port. Kubernetes does not define how
-	 * NetworkPolicies affect host ports.
+	 * Skip the check for agents that the plugin did not create. They are reached through a host port, and
+	 * Kubernetes does not define how NetworkPolicies affect host ports.
 	 */
 	if (uses_agent && !statefulset_is_ours(&run->state.set))
 		return 0;

@@ -171,7 +171,8 @@ static bool has_work(const struct preview *preview)
 }
 
 /*
- * Reads the service registrations, and records which ones the plan promises to keep, so that the run can verify them.
+ * Reads the service registrations. Records which servers' registrations can be copied, and which services must be
+ * registered again after the change, so that the run can verify both later.
  */
 static int read_registrations(struct change_run *run, struct cluster_state *state, struct err *err)
 {
@@ -189,8 +190,9 @@ static int read_registrations(struct change_run *run, struct cluster_state *stat
 static int make_plan(struct change_run *run, struct preview *preview, struct err *err)
 {
 	/*
-	 * Adjust the state for changes that have not happened yet: the partition has not been overridden, and a dry run
-	 * of `deploy` has not applied the new pod template.
+	 * Adjust the state for changes that precede the steps but have not happened yet. A restart that overrides a
+	 * partition will switch the StatefulSet to OnDelete, and a dry run of `deploy` has not applied the new pod
+	 * template.
 	 */
 	if (run->change->goal.held_revision)
 		replace_string(&preview->state.set.update_strategy, xstrdup("OnDelete"));
@@ -475,7 +477,7 @@ static int save_snapshot(struct change_run *run, struct err *err)
 
 static bool was_agreed(const struct preview *agreed, const struct step *step)
 {
-	if (step->kind == STEP_TRANSFER_LEADER) /* The leader can change at any time. */
+	if (step->kind == STEP_TRANSFER_LEADER) /* Needs no confirmation: the leader can change at any time. */
 		return true;
 	for (size_t i = 0; i < agreed->steps.count; i++)
 		if (step_equal(&agreed->steps.items[i], step))
@@ -518,8 +520,8 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 		return -1;
 	run->has_changed |= now.last.kind == DECISION_REFUSE || run->copied.count < copied;
 	/*
-	 * A plan that ended in a wait could not show all of its steps, so only the deletion of a PVC needs a new
-	 * confirmation.
+	 * If the confirmed plan ended in a wait, it could not show the steps after that wait. The confirmation then
+	 * also covers new steps, except for the deletion of a PVC.
 	 */
 	for (size_t i = 0; i < now.steps.count; i++)
 		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)
@@ -567,7 +569,10 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- the run */
 
-/* Runs the command's checks, saves the snapshot and overrides the partition, as far as the change requires them. */
+/*
+ * Runs the command's own checks, saves the snapshot, and overrides the StatefulSet's partition. Each of these steps is
+ * skipped unless the change requests it.
+ */
 static int prepare(struct change_run *run, struct err *err)
 {
 	const struct change *change = run->change;
@@ -580,8 +585,9 @@ static int prepare(struct change_run *run, struct err *err)
 }
 
 /*
- * Hands the StatefulSet fields that the run took over back to their owner (such as Helm), even after the timeout has
- * expired. `status` is the result of the run so far. If `status` is a failure, this function also returns a failure.
+ * Restores the update strategy that the run overrode, and makes the tool that manages the StatefulSet (such as Helm)
+ * the field manager of `replicas` again; see owner_finish. This happens even after the timeout has expired. `status` is
+ * the result of the run so far. If `status` is a failure, this function also returns a failure.
  */
 static int finish(struct change_run *run, const struct preview *agreed, int status, struct strv *notes, struct err *err)
 {
@@ -627,8 +633,8 @@ static int carry_out(struct change_run *run, struct preview *agreed, struct err 
 }
 
 /*
- * Finishes a run in which the servers need no change. An earlier run may have taken over fields that must still be
- * returned to the StatefulSet's owner.
+ * Finishes a run in which the servers need no change. An earlier run may have overridden the StatefulSet's update
+ * strategy or become the field manager of `replicas`, and that must still be undone.
  */
 static int finish_only(struct change_run *run, const struct preview *preview, struct err *err)
 {

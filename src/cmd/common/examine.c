@@ -12,8 +12,8 @@
 #define ALL_MS     ((int64_t)12 * 1000)
 
 /*
- * Returns whether the servers need further investigation. A restarted container does not change the verdict, but its
- * cause is worth finding.
+ * Returns whether the servers need further investigation. That includes a restarted container, which does not change
+ * the verdict, but whose cause is worth finding.
  */
 static bool is_wrong(const struct assessment *assessment)
 {
@@ -24,9 +24,9 @@ static bool is_wrong(const struct assessment *assessment)
 }
 
 /*
- * Fills `questions` with the further lookups about clients that the findings need, and returns false if there are none.
- * An informational finding causes lookups only in a deep check, or if it concerns a failing health check or an
- * unregistered service.
+ * Fills `questions` with the additional information about clients that must be read to explain the findings. Returns
+ * false if nothing must be read. An informational finding causes such reads only in a deep check
+ * (state->diagnostics.is_deep), or if it concerns a failing health check or an unregistered service.
  */
 static bool find_questions(const struct cluster_state *state, const struct findings *findings,
                            struct client_questions *questions)

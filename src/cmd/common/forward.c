@@ -8,8 +8,8 @@
 
 #define ASK_TIMEOUT_MS ((int64_t)10 * 1000)
 /*
- * This is the interval for polling the pod and for trying to find another server. A server that is leaving keeps
- * responding for 5 more seconds.
+ * This is the interval for polling the pod and for trying to find another server. It is short enough to switch in time,
+ * because a server that is leaving keeps responding for 5 more seconds.
  */
 #define INTERVAL_MS ((int64_t)1000)
 

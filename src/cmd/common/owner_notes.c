@@ -54,10 +54,10 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 }
 
 /*
- * Returns whether the partition can be restored safely. Below a partition, a recreated pod gets the old template, and
- * an older Consul version might be unable to read a newer version's data. Therefore, the partition is restored only if
- * all servers have the update, or if no server works with the update. In the second case, the user must correct the
- * update at its source.
+ * Returns whether the partition can be restored safely. A recreated pod whose ordinal is below the partition gets the
+ * old template, and an older Consul version might be unable to read a newer version's data. Therefore, the partition is
+ * restored only if all servers have the new template, or if no server runs successfully with it. In the second case,
+ * the user must correct the template in the tool that applied it, such as Helm.
  */
 static bool may_hold_again(const struct cluster_state *state)
 {

@@ -115,8 +115,8 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 }
 
 /*
- * Returns whether the apply would remove fields from the live object. In a client-side dry run, apply_send detects only
- * added and changed fields.
+ * Returns whether the apply would remove fields from the live object. This separate check is needed because, in a
+ * client-side dry run, apply_send detects only added and changed fields.
  */
 static bool loses_fields(const struct apply_object *object)
 {

@@ -15,7 +15,8 @@
 #define ISSUE_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS      ((int64_t)1000)
 /*
- * This is the interval for checking why the Secret is still missing. A working issuer creates the Secret in less time.
+ * This is the interval for checking why the issuer has not created the certificate's Secret yet. A working issuer
+ * creates the Secret before the first check.
  */
 #define EXPLAIN_MS ((int64_t)5000)
 
@@ -80,8 +81,8 @@ int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *want
 }
 
 /*
- * A renewal needs all servers, and this deploy may be about to repair a broken server. Therefore, a refused renewal is
- * tried again at the end of the deploy.
+ * A renewal requires all servers to be available, and this deploy may be about to repair a broken server. Therefore, a
+ * refused renewal is tried again at the end of the deploy.
  */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
@@ -148,8 +149,8 @@ static int renew_all(struct deploy_run *run, const struct deploy_wanted *wanted,
 }
 
 /*
- * Fails if the CA expires soon and before the issuer renews the certificate. The plan has already warned about this CA,
- * but in the last weeks before the expiry, a warning is not enough.
+ * Fails if the CA expires soon, and the issuer will not renew the certificate before then. The plan has already warned
+ * about this CA, but in the last weeks before the expiry, a warning is not enough.
  */
 static int check_early_expiry(const struct deploy_run *run, const struct early_expiry *expiry, struct err *err)
 {
@@ -163,7 +164,10 @@ static int check_early_expiry(const struct deploy_run *run, const struct early_e
 	return err_hint(err, EARLY_EXPIRY_FIX "%s%s", command ? ": " : "", command ? command : "");
 }
 
-/* An imminent expiry is an error, because a warning in a successful CI job is easily missed. */
+/*
+ * A certificate that is about to expire causes an error instead of a warning, because a warning in a successful CI job
+ * is easily missed.
+ */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)
 {
 	struct deploy_renewal *renewal = &wanted->renewal;

@@ -1,11 +1,14 @@
-/* This module handles certificates during a deploy. It changes their names, renews them, and waits for an issuer. */
+/*
+ * This module handles certificates during a deploy. It updates the DNS names in them, renews them, and waits for an
+ * external issuer.
+ */
 #ifndef CMD_DEPLOY_CERTIFICATE_H
 #define CMD_DEPLOY_CERTIFICATE_H
 
 #include "run.h"
 
 /*
- * Adds a warning to wanted if the CA expires before the external issuer renews the certificate. Fails only when
+ * Adds a warning to `wanted` if the CA expires before the external issuer renews the certificate. Fails only when
  * interrupted.
  */
 int deploy_warn_of_early_expiry(const struct deploy_run *run, struct deploy_wanted *wanted, struct err *err)

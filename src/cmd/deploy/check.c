@@ -52,7 +52,7 @@ void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *ro
 
 /* ---------------------------------------------------------------------------------------------- preflight */
 
-/* Runs the preflight checks, and fails with ERR_REFUSED if they find at_least problems or more. */
+/* Runs the preflight checks, and fails with ERR_REFUSED if the number of problems is `at_least` or more. */
 static int run_checks(struct deploy_run *run, const struct preflight_request *request, size_t at_least, struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -71,7 +71,10 @@ static int run_checks(struct deploy_run *run, const struct preflight_request *re
 	ARRAY_FOR_EACH (check, found.items, found.count)
 		if (!all && check->is_warning && deploy_is_news(run, check->text))
 			cmd_notify(context, "Warning: %s; %s", check->text, check->hint);
-	/* For an existing cluster, the plan already reports which start checks were skipped. */
+	/*
+	 * Record which checks of whether the pods can start could not be made. For an existing cluster, the plan
+	 * already reports them.
+	 */
 	if (!request->exists)
 		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
 	if (problems < at_least)
@@ -85,7 +88,10 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 	_cleanup_free_ char *way = upgrade_way(upgrade);
 	_cleanup_free_ char *next =
 	    upgrade->refusal ? deploy_next_versions(cluster_target(run->cluster), run->options, upgrade) : NULL;
-	/* If the refused image is the only problem, the caller reports it with a shorter message. */
+	/*
+	 * A refused upgrade counts as one problem. If it is the only problem, the checks do not fail, because the
+	 * caller reports the refusal with a shorter message.
+	 */
 	const size_t at_least = upgrade->refusal && run->options->mode != DEPLOY_PREFLIGHT ? 2 : 1;
 
 	request.namespace_name = run->cluster->namespace_name;
@@ -97,8 +103,8 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 }
 
 /*
- * Returns the preflight request for the round. Adds the objects for the servers and for the snapshot schedule to
- * objects, which the request borrows.
+ * Returns the preflight request for the round. Fills the list `objects` with the objects for the servers and for the
+ * snapshot schedule. The request borrows that list.
  */
 static struct preflight_request request_for(const struct deploy_run *run, const struct deploy_round *round,
                                             struct apply_list *objects)

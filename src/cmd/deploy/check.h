@@ -21,8 +21,8 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
 
 /*
  * Runs the checks in consul/preflight/preflight.h, unless --skip-preflight is set. If the checks find problems, prints
- * them and fails with ERR_REFUSED. With --preflight, prints all results. The function adds the run's namespace and
- * cluster name, and the details of upgrade, to request.
+ * them and fails with ERR_REFUSED. With --preflight, prints all results. The function completes `request` with the
+ * run's namespace and cluster name, and with the details from `upgrade`.
  */
 int deploy_preflight(struct deploy_run *run, struct preflight_request request, const struct upgrade *upgrade, struct err *err)
 	__attribute__((warn_unused_result));

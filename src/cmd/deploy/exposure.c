@@ -28,7 +28,10 @@ int deploy_test_exposure(const struct deploy_run *run, const struct deploy_objec
 	return 0;
 }
 
-/* Adds a request for the object NAME + suffix to the batch. Returns NULL without a request if exists is false. */
+/*
+ * Adds a request to the batch for the object whose name is settings->name followed by `suffix`. If `exists` is false,
+ * adds no request and returns NULL.
+ */
 static struct kube_call *start_read(struct kube_batch *batch, const struct manifest_settings *settings, bool exists,
                                     enum kube_resource resource, const char *suffix)
 {

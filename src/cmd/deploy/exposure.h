@@ -17,7 +17,7 @@ int deploy_test_exposure(const struct deploy_run *run, const struct deploy_objec
 
 /*
  * Prints the addresses at which the cluster is reachable from outside Kubernetes, if there are any. Adds a sentence to
- * notes for each problem found, and for the checks that were not made.
+ * `notes` for each problem found, and for the checks that were not made.
  */
 void deploy_print_exposure(const struct deploy_run *run, const struct manifest_settings *settings, struct strv *notes);
 

@@ -1,6 +1,6 @@
 /*
- * This file implements `deploy -f`, which applies the user's own objects. There are no stages, because Kubernetes
- * replaces the servers.
+ * This file implements `deploy -f`, which applies the user's own objects. Unlike other deploys, it has no stages,
+ * because Kubernetes, not the plugin, replaces the servers.
  */
 #include "consul/deploy/files.h"
 
@@ -174,8 +174,8 @@ static int show(struct deploy_run *run, struct pass *pass, struct err *err)
 }
 
 /*
- * Reads and checks the pass, asks for confirmation, and takes the Leases. On success, the pass was read after the last
- * prompt and with the Leases held.
+ * Fills and checks `pass`, asks for confirmation, and takes the Leases. The cluster may change during a prompt or a
+ * wait for a Lease, so `pass` is read again after each of them.
  */
 static int approve(struct deploy_run *run, struct pass *pass, struct err *err)
 {

@@ -22,8 +22,9 @@
 #include "servers.h"
 
 /*
- * Protects the object from pruning, because an earlier render for GitOps may have contained it. `kubectl apply --prune`
- * selects objects by the annotation or the label that this function removes.
+ * Protects the object from pruning. Earlier output of `deploy -o` may have contained the object, so a GitOps tool could
+ * delete it once it is missing from Git. `kubectl apply --prune` selects objects by the annotation or the label that
+ * this function removes.
  */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
@@ -42,9 +43,10 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
 }
 
 /*
- * Determines whether the servers are still waiting for their first keys, as they do after the first sync, and takes the
- * Lease. Missing keys are treated as lost if a server has started, or if the record ConfigMap exists, because the
- * plugin writes the record after the keys.
+ * Determines whether the servers are still waiting for their first keys, as they do after the GitOps tool's first sync,
+ * and takes the Lease. Missing keys are treated as lost, rather than not yet created, if a server has started or if the
+ * record ConfigMap (consul/deploy/record_configmap.h) exists. The plugin writes that ConfigMap only after it has
+ * created the keys.
  */
 static int find_servers(struct deploy_run *run, struct err *err)
 {
@@ -90,8 +92,8 @@ static int apply_keys(struct deploy_run *run, struct deploy_round *round, struct
 }
 
 /*
- * Transfers the plugin's state annotations to the current field manager. Earlier releases wrote them with a field
- * manager whose fields Flux removes.
+ * Transfers the annotations in which the plugin keeps its state (consul/run/state_annotations.h) to the field manager
+ * MANIFEST_STATE_MANAGER. Earlier releases wrote them with a field manager whose fields Flux removes.
  */
 static int adopt_state(const struct deploy_run *run, struct err *err)
 {
@@ -127,8 +129,8 @@ static int add_snapshot_token(const struct deploy_run *run, struct err *err)
 }
 
 /*
- * Prints a notice if the snapshot schedule has had no successful job yet. The GitOps tool creates the CronJob, so this
- * command is the first to see a new schedule.
+ * Prints a notice if the snapshot schedule has had no successful job yet. The notice is printed here because the GitOps
+ * tool creates the CronJob, so no earlier command of the plugin has seen the new schedule.
  */
 static void notify_of_new_schedule(const struct deploy_run *run)
 {
@@ -142,8 +144,8 @@ static void notify_of_new_schedule(const struct deploy_run *run)
 }
 
 /*
- * Waits for the servers, and completes their setup. The GitOps tool determines when ACLs are enabled, so the servers
- * may not have ACLs yet.
+ * Waits for the servers, and completes their setup. ACLs are set up only if the live configuration enables them,
+ * because the GitOps tool may not have synced that setting yet.
  */
 static int complete_setup(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {

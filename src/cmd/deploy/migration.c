@@ -83,7 +83,10 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 	status = find_leader(run, json_string_at(set->json, "metadata.name"), &state, &leader, err);
 	if (status == 0 && !leader)
 		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
-	/* Flux must not remove the annotation during a reconciliation while migration is disabled. */
+	/*
+	 * The annotation is the only record that migration must be enabled again. Transfer it to a field manager whose
+	 * fields Flux does not remove.
+	 */
 	if (status == 0 && !on)
 		status = state_annotations_adopt(run->cluster->client, set->path, deploy_deadline_ms(run), err);
 	if (status == 0)

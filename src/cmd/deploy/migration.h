@@ -9,10 +9,15 @@
 
 #include "run.h"
 
-/* Adds the annotation to set before it is applied, if migration is enabled or was enabled before an interrupted run. */
+/*
+ * Adds an annotation to `set` before it is applied. The annotation records that upgrade migration must be enabled again
+ * after the rollout. It is added only if migration is enabled, or was enabled before an interrupted run.
+ */
 int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err) __attribute__((warn_unused_result));
 
-/* Enables or disables upgrade migration if set has the annotation. This function blocks. */
+/*
+ * Enables or disables upgrade migration if `set` has the annotation from deploy_mark_migration. This function blocks.
+ */
 int deploy_switch_migration(struct deploy_run *run, const struct apply_object *set, bool on, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -1,4 +1,4 @@
-/* Each of these functions implements one mode of the command. start.c chooses the mode. */
+/* Each of these functions implements one mode of `deploy`. start.c chooses the mode. */
 #ifndef CMD_DEPLOY_MODES_H
 #define CMD_DEPLOY_MODES_H
 

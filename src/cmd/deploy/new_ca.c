@@ -11,7 +11,8 @@
 #define CA_PATH "data|" MANIFEST_KEY_AUTHORITY
 
 /*
- * Returns whether clients that use the published CA cannot connect, because that CA has a different key or has expired.
+ * Returns whether clients that trust the CA in the ConfigMap NAME-ca cannot connect, because that CA has expired or has
+ * a different key than the servers' CA.
  */
 static bool disconnects_clients(const struct cluster_state *state)
 {

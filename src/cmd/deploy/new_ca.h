@@ -5,9 +5,9 @@
 #include "run.h"
 
 /*
- * If objects would change the CA in the ConfigMap NAME-ca, copies the new CA to the Secrets created by `client`, and to
- * the running agents created by `client agent`. Call this function before the objects are applied, so that the change
- * is detected again after an interrupted run.
+ * If applying `objects` would change the CA in the ConfigMap NAME-ca, copies the new CA to the Secrets created by
+ * `client`, and to the running agents created by `client agent`. Call this function before the objects are applied. If
+ * the run is interrupted, the ConfigMap then still has the old CA, so the next run detects the change again.
  */
 int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *objects, struct err *err)
 	__attribute__((warn_unused_result));

@@ -102,7 +102,8 @@ static int check_start(const struct deploy_run *run, struct deploy_round *round,
 	const struct apply_object *set = apply_list_find(&wanted->objects.applied, "StatefulSet", NULL);
 	_cleanup_strv_ struct strv objects = STRV_INIT;
 	/*
-	 * The result of the server-side dry run is preferred, because it includes the fields of other field managers.
+	 * Prefer the pod template from the server-side dry run, because it includes the fields that other field
+	 * managers have set.
 	 */
 	const struct startcheck_plan planned = { json_at(set->result ? set->result : set->json, "spec.template"),
 		                                 &objects, &wanted->objects.applied, &wanted->objects.removed };

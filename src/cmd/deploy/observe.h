@@ -8,8 +8,8 @@
 struct deploy_ops deploy_reading_ops(struct deploy_run *run);
 
 /*
- * Replaces the contents of round with the wanted cluster, without computing a plan. If is_new is true, existing objects
- * are ignored, and no connection to a cluster is needed.
+ * Replaces the contents of `round` with the description of the cluster that the user wants, without computing a plan.
+ * If `is_new` is true, existing objects are ignored, and no connection to a cluster is needed.
  */
 int deploy_read_wanted(struct deploy_run *run, bool is_new, struct deploy_round *round, struct err *err)
 	__attribute__((warn_unused_result));

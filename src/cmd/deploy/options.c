@@ -16,7 +16,10 @@ const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL
 
 #define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
-/* These options describe the wanted cluster, in addition to the options from the table of settings. */
+/*
+ * These options describe the wanted cluster. Further options of this kind come from settings_table
+ * (consul/manifest/settings.h).
+ */
 static const struct option cluster_options[] = {
 	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
@@ -77,7 +80,10 @@ static const struct option run_options[] = {
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 
-	/* Other commands replace these hidden options. src/manual/compatibility.md lists them. */
+	/*
+	 * The following options are hidden, because other commands have replaced them. src/manual/compatibility.md
+	 * lists them.
+	 */
 	DEPLOY_OPTION(diff, OPTION_FLAG, "diff", .hidden = true),
 	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = deploy_client_choices, .hidden = true),
 	DEPLOY_OPTION(rollback, OPTION_FLAG, "rollback", .hidden = true),
@@ -142,7 +148,7 @@ const struct values_options deploy_file_options[] = {
 
 /* ------------------------------------------------------------------------------- combinations */
 
-/* Returns the first option in names that the user specified, or NULL if there is none. */
+/* Returns the first option in the array `names` that the user specified, or NULL if there is none. */
 static const char *first_given(const struct cmd_context *context, const char *const *names, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
@@ -194,7 +200,7 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
-/* Returns whether the option applies only to the built-in objects. */
+/* Returns whether the option applies only to the objects that the plugin generates, and not to objects from -f. */
 static bool is_built_in(const struct option *option)
 {
 	static const char *const others[] = { "set-config",   "no-tls", "reset-acls", "tls-ca-cert", "tls-ca-key",
@@ -310,8 +316,8 @@ static enum deploy_mode mode_of(const struct cmd_context *context)
 }
 
 /*
- * Returns whether the command line overrides this option from the values file, either directly or through a conflicting
- * option.
+ * Returns whether the command line overrides the value that the values file sets for the option `name`, either with the
+ * same option or with a conflicting option.
  */
 static bool is_overruled(const struct cmd_context *context, const char *name)
 {

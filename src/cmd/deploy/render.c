@@ -41,7 +41,7 @@ int deploy_print_objects(struct deploy_run *run, struct deploy_objects *objects,
 	if (run->options->dry_run == CMD_DRY_RUN_SERVER && deploy_apply(run, objects, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (object, objects->applied.items, objects->applied.count) {
-		/* Existing Secrets are not applied, and their content is not shown. */
+		/* A Secret that already exists is never applied, so it is omitted from YAML and JSON output. */
 		const bool is_applied = !(object->create_only && object->live);
 		_cleanup_secret_ char *yaml = yaml_text(object->json);
 
@@ -87,8 +87,8 @@ static int prepare(struct deploy_run *run, struct deploy_round *round, struct er
 	if (is_connected && deploy_prepare(&ops, &run->request, &run->history, false, round, err) == 0)
 		return 0;
 	/*
-	 * An unreachable API server may already have a Consul cluster, and the objects for a new cluster would replace
-	 * its keys.
+	 * If the API server is unreachable, do not assume that the Consul cluster is new. The cluster may already
+	 * exist, and applying the objects for a new cluster would replace its keys.
 	 */
 	if (may_assume && err->kind == ERR_UNREACHABLE)
 		return err_add_hint(err, "to print the objects of a new cluster", "add --kubeconfig /dev/null");
@@ -124,8 +124,8 @@ static bool has_later_change(const struct deploy_plan *plan, const struct deploy
 }
 
 /*
- * Returns the objects of the first stage that applies objects. Running servers cannot skip a stage, so the tool that
- * applies the output must not get the objects of later stages.
+ * Returns the objects of the first stage that applies objects. Running servers must pass through every stage in order,
+ * so the tool that applies the printed output must not get the objects of later stages yet.
  */
 static struct deploy_objects *first_objects(struct deploy_round *round)
 {

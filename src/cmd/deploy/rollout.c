@@ -27,8 +27,8 @@ int deploy_pursue(void *context, const struct goal *goal, struct err *err)
 	};
 
 	/*
-	 * The start checks are skipped in a dry run, because the new template was not applied. The plan has already
-	 * checked that template.
+	 * A dry run skips the checks of whether new pods can start, because it has not applied the new template. The
+	 * deploy plan has already checked that template.
 	 */
 	change.goal.unchecked = change.dry_run || run->options->skip_preflight;
 	run->cluster->has_failing_store |= goal->sealed_only;
@@ -38,8 +38,8 @@ int deploy_pursue(void *context, const struct goal *goal, struct err *err)
 }
 
 /*
- * Prepares the StatefulSet for a rollout. Because the StatefulSet is applied last, it is tested with a server-side dry
- * run before any other object is applied.
+ * Prepares the StatefulSet for a rollout, and tests it with a server-side dry run. The StatefulSet is applied last, so
+ * without this test, the API server could reject it after the other objects have already been changed.
  */
 static int prepare_rollout(struct deploy_run *run, struct deploy_objects *objects, struct err *err)
 {
@@ -76,8 +76,8 @@ int deploy_apply_set(void *context, struct deploy_objects *objects, struct err *
 }
 
 /*
- * Returns whether a rollback to the former StatefulSet is possible. Returns false if a server runs a newer minor
- * version than the former image, or if the servers cannot be observed.
+ * Returns whether a rollback to `former`, the StatefulSet from before the change, is possible. Returns false if a
+ * server runs a newer minor version than the image in `former`, or if the servers cannot be observed.
  */
 static bool can_go_back(const struct deploy_run *run, const cJSON *former)
 {
@@ -89,8 +89,8 @@ static bool can_go_back(const struct deploy_run *run, const cJSON *former)
 	if (!image || cluster_observe(run->cluster, OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, &failure) < 0)
 		return !image;
 	/*
-	 * When an upgrade is resumed, the former StatefulSet already has the new image. In that case, the servers run
-	 * two different minor versions.
+	 * If this run resumes an interrupted upgrade, `former` already has the new image, so a rollback to it would not
+	 * undo the upgrade. `back.mixed` detects this case, because the servers then run two different minor versions.
 	 */
 	upgrade_judge(&state, image, &back);
 	return !back.refusal && !back.mixed;
@@ -130,7 +130,7 @@ static int wait_until_observed(struct deploy_run *run, char **ret_revision, stru
 			*ret_revision = xstrdup_null(json_string_at(live, "status.updateRevision"));
 			return 0;
 		}
-		/* After the timeout, the rollout loop continues to wait for the controller. */
+		/* A timeout is not an error here, because the rollout itself also waits for the controller. */
 		if (poller_is_last(&poller))
 			return 0;
 	}

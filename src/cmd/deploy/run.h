@@ -24,10 +24,10 @@ struct deploy_run {
 	struct strv said;      /* The keys of the messages already printed; see deploy_is_news. */
 	struct strv agreed;    /* The questions that the user has confirmed. */
 	struct strv validated; /* Images and settings that Consul has accepted, or could not check. */
-	struct strv unchecked; /* The skipped preflight checks that no plan reports. */
+	struct strv unchecked; /* Warnings about skipped checks, except those that the plan reports. */
 	struct strv written;   /* The objects that any stage writes, which are never reported as unchanged. */
 	size_t stage_count;    /* The number of stages shown to the user, or 0 if no list was shown. */
-	size_t created, unchanged; /* The object counts that are not yet printed on a terminal. */
+	size_t created, unchanged; /* The numbers of objects that print_numbers has yet to report on a terminal. */
 	bool is_predicted;        /* In a diff, a dry run was forbidden, so the API server has not tested all changes. */
 	bool has_applied;         /* Objects were applied, so unchanged objects are not printed again. */
 	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
@@ -38,13 +38,13 @@ struct deploy_run {
 	char *asked_secret;       /* The name of the Secret for a Certificate that this run created. */
 
 	/* The following members record the changes that the run has made to an existing StatefulSet. */
-	cJSON *sent_set;       /* The StatefulSet as the API server returned it, or NULL before the first apply. */
+	cJSON *sent_set;       /* The API server's response to the last apply of the StatefulSet, or NULL. */
 	int64_t sent_replicas; /* The number of replicas that the run has set, or 0 if it has not scaled. */
 };
 
 /*
- * Returns true only on the first call with this key. Every new plan produces the same messages, and the run uses this
- * function to print each message once.
+ * Returns true only on the first call with this key. A run computes its plan repeatedly, and each plan produces the
+ * same messages, so the run uses this function to print each message once.
  */
 bool deploy_is_news(struct deploy_run *run, const char *key);
 

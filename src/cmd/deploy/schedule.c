@@ -6,8 +6,8 @@
 #include "consul/manifest/merge.h"
 
 /*
- * Returns whether this key of the values file has a value that schedule_read omits from its result, such as an empty
- * string.
+ * Returns whether this key of the values file has a value, such as an empty string, for which the result of
+ * schedule_read has no key at all.
  */
 static bool is_absent(const cJSON *key)
 {
@@ -61,8 +61,9 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 }
 
 /*
- * Compares one object of the schedule with its live version. The values file defines the jobs, so manual edits to
- * fields from the file are overwritten, and are listed in wanted->losses. Fields that others have added are kept.
+ * Compares one object of the schedule with its live version. The values file takes precedence, so manual edits to
+ * fields that come from the file will be overwritten, and are listed in wanted->losses. Fields that other users or
+ * tools have added are kept.
  */
 static void compare(struct deploy_run *run, const struct apply_object *object, struct deploy_wanted *wanted)
 {
@@ -82,7 +83,10 @@ static void compare(struct deploy_run *run, const struct apply_object *object, s
 static void list_unsaid(const struct deploy_run *run, const cJSON *present, struct deploy_wanted *wanted)
 {
 	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
-	/* Kubernetes fills in the StorageClass of a PVC, so the current class is treated as the default. */
+	/*
+	 * `usual` holds the default values, which are not listed. Kubernetes fills in the StorageClass of a PVC, so the
+	 * current class is treated as the default.
+	 */
 	_cleanup_json_ cJSON *usual = json_object(
 	    "schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "maxHolds",
 	    json_int(SCHEDULE_MAX_HOLDS), "verify", json_bool(true), "rcloneImage", json_string(RCLONE_IMAGE),
@@ -100,8 +104,8 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 }
 
 /*
- * Returns a series ID that depends only on the cluster's identity, as a new string. A render for Git must be identical
- * every time.
+ * Returns the ID that identifies this schedule's files in the remote, as a new string. The ID depends only on the
+ * datacenter, namespace and name, because objects that are printed for Git must be identical every time.
  */
 static char *steady_series(const struct deploy_wanted *wanted)
 {
@@ -132,8 +136,9 @@ int deploy_render_schedule(const struct deploy_run *run, struct deploy_round *ro
 }
 
 /*
- * Reports an existing schedule that the values file does not define. Such a schedule keeps its old image, address and
- * token. Nothing is reported if the schedule cannot be read, because that permission is optional.
+ * Reports an existing snapshot schedule that the values file does not define. Deploy does not update such a schedule,
+ * so its jobs keep their old image, server address and token. Nothing is reported if the schedule cannot be read,
+ * because deploy does not require permission to read it.
  */
 static void note_other_schedule(const struct deploy_run *run, struct deploy_wanted *wanted)
 {
@@ -174,8 +179,8 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_round *round, boo
 		list_unsaid(run, present, wanted);
 	ARRAY_FOR_EACH (object, wanted->schedule.items, wanted->schedule.count) {
 		/*
-		 * If the cluster has ACLs and a schedule, the jobs' Secret is assumed to exist even if the user lacks
-		 * permission to read it.
+		 * If the cluster has ACLs and a schedule, the Secret with the snapshot jobs' token is assumed to exist
+		 * even if the user lacks permission to read it.
 		 */
 		const bool is_hidden = apply_is_kind(object, "Secret") && !existing->acl.known && present &&
 		                       manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF;

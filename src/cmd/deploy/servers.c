@@ -8,8 +8,8 @@
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 
 /*
- * SETUP_TIMEOUT_MS limits one attempt to create the tokens, and SETUP_GRACE_MS limits the retries. Retries are needed
- * because the servers may briefly have no leader.
+ * SETUP_TIMEOUT_MS limits one attempt to create the servers' ACL tokens, and SETUP_GRACE_MS limits the total time for
+ * retries. Retries are needed because the servers may briefly have no leader.
  */
 #define SETUP_TIMEOUT_MS  ((int64_t)30 * 1000)
 #define SETUP_GRACE_MS    ((int64_t)60 * 1000)
@@ -34,7 +34,10 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 
 struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls)
 {
-	/* These findings are omitted because deploy_warn_access prints the same information. */
+	/*
+	 * The health report omits the finding for each ACL mode, because deploy_warn_access prints the same
+	 * information.
+	 */
 	static const enum finding_id omitted[] = { [MANIFEST_ACLS_OFF] = FINDING_ACLS_OFF,
 		                                   [MANIFEST_ACLS_ALLOW] = FINDING_ACLS_ALLOW,
 		                                   [MANIFEST_ACLS_DENY] = FINDING_NONE };

@@ -13,7 +13,10 @@
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Returns the wait options for a cluster that uses the built-in objects. acls is the ACL mode of its servers. */
+/*
+ * Returns the wait options for a cluster whose objects the plugin generates (no -f). `acls` is the ACL mode of its
+ * servers.
+ */
 struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls);
 
 /* Prints the commands with which the user can wait for the servers after --wait=false. */

@@ -23,8 +23,8 @@ static void add_list(const struct deploy_run *run, const char *title, const stru
 }
 
 /*
- * Adds the wanted number of servers and PVC template to the StatefulSet that the diff shows. An apply does not change
- * these fields, but separate stages do.
+ * Writes the wanted number of servers and the wanted PVC template into the StatefulSet that the diff shows. The diff
+ * would otherwise miss these changes, because deploy makes them in separate stages, not in the apply.
  */
 static void complete_set(struct deploy_round *round)
 {
@@ -78,9 +78,9 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 }
 
 /*
- * Handles the refusals of the plan. `diff` fails if deploy would refuse the request itself, but only warns if the
- * refusal is caused by the servers' current health. The older --diff option only warns in both cases. A refused change
- * of the volumes is always an error.
+ * Decides whether a refusal in the plan is an error or only a warning. `diff` fails if deploy would refuse the request
+ * itself, but only warns if the refusal is caused by the servers' current health. The older `deploy --diff` only warns
+ * in both cases. A refused change of the volumes is always an error.
  */
 static int check_difference(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {
@@ -148,7 +148,10 @@ static int show_dry_run(struct deploy_run *run, struct deploy_round *round, stru
 	deploy_warn(run, &run->unchecked);
 	if (wanted->settings.acls == MANIFEST_ACLS_ALLOW)
 		deploy_warn_access(run, MANIFEST_ACLS_ALLOW);
-	/* The individual steps of a stage can be shown only if no earlier stage changes the servers. */
+	/*
+	 * The steps of a rollout or of scaling are computed from the servers' current state. They can therefore be
+	 * shown only if no earlier stage changes the servers.
+	 */
 	if (round->observed.existing.state != DEPLOY_LIVE || deploy_find_stage(plan, STAGE_VOLUMES) ||
 	    !deploy_find_stage(plan, STAGE_OBJECTS)->is_final)
 		return 0;

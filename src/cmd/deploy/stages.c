@@ -1,6 +1,6 @@
 /*
- * This file runs the stages on Kubernetes. It implements the remaining operations in struct deploy_ops
- * (consul/deploy/execute.h).
+ * This file runs the stages of a deploy on Kubernetes. It implements the operations in struct deploy_ops
+ * (consul/deploy/execute.h) that observe.c and rollout.c do not implement.
  */
 #include "apply.h"
 #include "certificate.h"
@@ -29,7 +29,7 @@ static int review(void *context, struct deploy_round *round, struct err *err)
 	return deploy_review(context, round, err);
 }
 
-/* Returns the number of stages that are shown to the user, counting from first to the end of the plan. */
+/* Returns the number of stages that are shown to the user, counting from the stage `first` to the end of the plan. */
 static size_t count_shown(const struct deploy_plan *plan, const struct deploy_stage *first)
 {
 	size_t count = 0;

@@ -7,8 +7,8 @@
 #define SAVE_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
 
 /*
- * Returns the arguments of a command that deploys the image, as a new string. The result is "upgrade IMAGE", or an
- * equivalent that matches the user's options and files.
+ * Returns the arguments of a command that deploys the image, as a new string. The result is normally "upgrade IMAGE".
+ * If the user passed --rollback, -f or a number of servers, it is the corresponding form of `upgrade` or `deploy`.
  */
 static char *image_arguments(const struct deploy_options *options, const char *image)
 {

@@ -110,8 +110,8 @@ static const struct apply_object *find_planned(const struct apply_list *objects,
 }
 
 /*
- * Returns whether the ServiceAccount of the StatefulSet already exists. A ServiceAccount that is not among objects is
- * assumed to exist.
+ * Returns whether the ServiceAccount of the StatefulSet already exists. A ServiceAccount that is not in the list
+ * `objects` is assumed to exist.
  */
 static bool has_account(const struct apply_list *objects, const cJSON *set)
 {

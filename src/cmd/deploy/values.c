@@ -4,7 +4,10 @@
 #include "modes.h"
 #include "util/yaml.h"
 
-/* Appends the values stored on the StatefulSet to the keys that are already in file, and prints the result as YAML. */
+/*
+ * Adds the values stored on the StatefulSet to the JSON object `file`, after its existing keys, and prints the result
+ * as YAML.
+ */
 static int print_values(const cJSON *set, cJSON *file, FILE *output, struct err *err)
 {
 	_cleanup_json_ cJSON *values = NULL, *server = NULL, *config = NULL;

@@ -27,8 +27,8 @@
 /* deploy fails if a server is stuck for this long, for example because its image cannot be pulled. */
 #define STUCK_MS 60000
 /*
- * Once all servers are voters, deploy waits this long for the verdict HEALTHY, because a member that has left may still
- * be listed.
+ * Once all servers are voters, deploy waits up to this long for the verdict HEALTHY. The verdict can be delayed,
+ * because the member list may still contain a server that has left.
  */
 #define SETTLE_MS 10000
 
@@ -44,7 +44,7 @@ struct set_wait {
 	bool answered; /* A server has reported a leader in at least one observation. */
 	int64_t started_ms;
 	struct poller poller; /* Its waiting_for member holds the summary of the last observation. */
-	int64_t most_steps;   /* The best progress so far; see note_progress. */
+	int64_t most_steps;   /* The highest progress score of any observation so far; see note_progress. */
 	uint64_t least_lag;
 	int64_t stuck_since_ms; /* CLOCK_NEVER if no server is stuck. */
 	int64_t done_since_ms;  /* CLOCK_NEVER if the rollout is not done. */
@@ -179,8 +179,8 @@ static void notify_event(void *context, const struct reconcile_event *event)
 }
 
 /*
- * Deletes the pods that block the update, but only if two consecutive observations show the problem. Servers that are
- * starting need some time to discover each other.
+ * Deletes the pods that block the update, but only if two consecutive observations show the problem. A single
+ * observation is not enough, because servers that are starting need some time to discover each other.
  */
 static int unblock(struct set_wait *wait, const struct observation *observation, struct err *err)
 {
@@ -252,8 +252,8 @@ static int set_up_acls(struct set_wait *wait, const struct observation *observat
 		return 0;
 	}
 	/*
-	 * If the servers of an existing cluster are ready, they already have their tokens, so the failure is only a
-	 * warning.
+	 * If the servers of an existing cluster are ready, they already have their tokens, so a failed ACL setup only
+	 * causes a warning.
 	 */
 	if (failure.kind == ERR_INTERRUPTED || !wait->existed || !observation->progress.done || wait->reset_acls)
 		return err_move(err, &failure);
@@ -277,8 +277,9 @@ static bool lasted(int64_t since_ms, int64_t milliseconds)
 }
 
 /*
- * Extends the deadline if the servers have made more progress than in any earlier observation. As a result, a server
- * that crashes repeatedly does not extend the deadline.
+ * Extends the deadline if the servers have made more progress than in any earlier observation. Progress is compared
+ * with the best observation, not with the previous one, so that a server that keeps crashing and recovering does not
+ * extend the deadline.
  */
 static void note_progress(struct set_wait *wait, const struct observation *observation)
 {

@@ -39,8 +39,8 @@ static enum verdict verdict_of(const struct health_one *one)
 }
 
 /*
- * Returns the sort rank of a verdict. UNKNOWN is as serious as CRITICAL, but ranks below it because it is less
- * informative.
+ * Returns the sort rank of a verdict. UNKNOWN is as serious as CRITICAL, but has a lower rank because it tells the user
+ * less.
  */
 static int badness(enum verdict verdict)
 {
@@ -78,8 +78,8 @@ static bool is_known(const struct health_all *all, const char *namespace_name, c
 
 /*
  * Adds the result `one` to the list, and takes ownership of it. `name` is the name of the cluster's workload. A cluster
- * that could not be checked is added with its failure, or is omitted if it is forbidden or no longer exists. Fails only
- * when interrupted.
+ * that could not be checked is added with its error message. However, it is omitted if the user lacks permission to
+ * read it, or if it no longer exists. Fails only when interrupted.
  */
 static int add(struct health_all *all, struct health_one *one, const char *name, struct err *failure, struct err *err)
 {

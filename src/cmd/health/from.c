@@ -34,9 +34,9 @@ static int check_options(const struct cmd_context *context, const struct health_
 }
 
 /*
- * Returns the index of the only cluster. If there are several, returns the index of the only cluster in the namespace
- * that the application's Consul address refers to, or else in the application's own namespace. Returns -1 if there is
- * no unique match.
+ * Chooses the Consul cluster that the application most likely uses, and returns its index in `found`. If `found` has
+ * several clusters, the choice is the only cluster in the namespace that the application's Consul address refers to. If
+ * the address refers to no namespace, the application's own namespace is used. Returns -1 if there is no unique match.
  */
 static ptrdiff_t choose_cluster(const struct found_clusters *found, const struct app *app)
 {
@@ -85,9 +85,9 @@ static int suggest_clusters(const struct consul_cluster *cluster, const struct f
 }
 
 /*
- * Finds and observes the servers. Users often pass the application's namespace to -n, or omit -n. If that namespace has
- * no servers, the function searches all namespaces. The user's own ACL token is never sent to a cluster that the user
- * did not select.
+ * Finds and observes the servers. Users often pass the application's namespace to -n, or omit -n. Therefore, if the
+ * selected namespace has no servers, the function searches all namespaces. If the user has supplied an ACL token, a
+ * cluster found this way is only suggested, so that the token is never sent to a cluster that the user did not select.
  */
 static int observe_servers(const struct cmd_context *context, struct consul_cluster *cluster, const struct app *app,
                            struct found_clusters *found, struct consul_cluster *other, struct cluster_state *state,

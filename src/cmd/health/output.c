@@ -69,8 +69,8 @@ bool health_output_can_watch(const struct health_output *output)
 /* ------------------------------------------------------------------------------------------- printing */
 
 /*
- * Appends the text with its control characters escaped, because they come from the cluster. Line breaks and tabs are
- * kept, because they come from the template.
+ * Appends jsonpath output with its control characters escaped, because they come from the cluster's data. Line breaks
+ * and tabs are kept, because they come from the user's template.
  */
 static void add_harmless(const char *text, struct buf *out)
 {

@@ -16,7 +16,7 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* Limits how long one read of Consul and the pods is relied on. If the removal takes longer, they are read again. */
+/* Consul's entries and the pods are read again during the removal if the last read is older than this. */
 #define FRESH_MS ((int64_t)30 * 1000)
 /* This is the interval between progress lines if the output is not a terminal. */
 #define LINE_EVERY_MS ((int64_t)5 * 1000)
@@ -271,7 +271,7 @@ static void show_progress(struct reap_run *run)
 	live_show(&run->base.live, block, line);
 }
 
-/* Reads the entries again, and removes dead entries until that data is older than FRESH_MS. */
+/* Reads the entries again, and removes the dead ones. Stops once the data from that read is older than FRESH_MS. */
 static int remove_round(struct reap_run *run, struct err *err)
 {
 	_cleanup_(survey_release) struct survey now = { .state = CLUSTER_STATE_INIT };

@@ -103,7 +103,10 @@ void app_screen(const struct app_report *report, const struct app *app, bool has
 		add_advice(APP_POD, &report->steps[APP_POD], term, out);
 	for (enum app_step_id id = APP_SERVERS; id < APP_STEPS; id++)
 		add_advice(id, &report->steps[id], term, out);
-	/* A pod that keeps crashing is often the effect of another failure, so its advice comes last. */
+	/*
+	 * A pod that keeps crashing is often the effect of another failure. In that case, the advice about the pod
+	 * comes last.
+	 */
 	if (!report->steps[APP_POD].is_independent)
 		add_advice(APP_POD, &report->steps[APP_POD], term, out);
 	add_log(report, app, term, out);

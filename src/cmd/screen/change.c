@@ -46,8 +46,8 @@ static bool same_arithmetic(const struct quorum *a, const struct quorum *b)
 }
 
 /*
- * Returns a table cell such as "3 -> 4" as a new string. The cell is "3" if the step changes none of the quorum
- * figures, and "?" if the figures are unknown.
+ * Returns a table cell such as "3 -> 4" as a new string. The cell is a single number if the step changes neither the
+ * voters, the quorum nor the failure tolerance. It is "?" if these numbers are unknown.
  */
 static char *change_of(const struct step *step, int64_t before, int64_t after)
 {
@@ -196,7 +196,7 @@ void change_screen_goal(const struct cluster_state *state, const struct goal *go
 		    out, term, "%s: all servers %s%s", name,
 		    goal->old_claims ? "have replicated the data and are voting" : "are updated and voting", end);
 		break;
-	case GOAL_UNBLOCK: /* `deploy` continues to wait, so there is nothing to report. */
+	case GOAL_UNBLOCK: /* `deploy` goes on waiting for the rollout, so there is no result to report yet. */
 		break;
 	}
 }

@@ -171,8 +171,8 @@ static void add_finding(struct findings_screen *screen, const struct finding *fi
 /* --------------------------------------------------------------------------------------- all findings */
 
 /*
- * Adds a summary of the findings that have this form, such as "2 warnings: TITLE; TITLE (see -o wide)". Each title or
- * code appears once.
+ * Adds a one-line summary, such as "2 warnings: TITLE; TITLE (see -o wide)", of the findings whose entry in
+ * screen->forms is `form`. Each title or finding code appears once.
  */
 static void add_counted(const struct findings_screen *screen, enum form form, const char *word)
 {

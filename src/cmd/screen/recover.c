@@ -118,7 +118,10 @@ static void add_step(struct buf *out, const struct term *term, int64_t *number, 
 	free(text);
 }
 
-/* Returns whether only the best server can become the leader, because the other remaining servers have older data. */
+/*
+ * Returns whether only recovery->best, the server with the newest data, can become the leader, because the other
+ * remaining servers have older data.
+ */
 static bool leads_alone(const struct recovery *recovery)
 {
 	const struct recovery_server *next = recovery->remaining > 1 ? &recovery->servers[1] : NULL;

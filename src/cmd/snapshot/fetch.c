@@ -4,8 +4,8 @@
 #include "util/clock.h"
 
 /*
- * A job runs for at most this long. The time in a file's name can therefore be at most this much later than the time of
- * the snapshot.
+ * A snapshot job runs for at most this long. Earlier releases named a file after the time at which its download
+ * finished, so the time in a file's name can be up to this much later than the time of the snapshot.
  */
 #define JOB_S ((int64_t)30 * 60)
 

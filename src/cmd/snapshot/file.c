@@ -21,7 +21,7 @@ struct reading {
 	struct snapshot_file *file;
 	struct snapshot_check *check;
 	int fd;
-	bool is_again; /* The file was already verified, so an error most likely comes from the visitor. */
+	bool is_again; /* This is a second read of a verified file, so an error most likely comes from file->visitor. */
 };
 
 static int fail(const struct reading *reading, const char *what, struct err *err)
@@ -182,7 +182,10 @@ int snapshot_file_print_saved(const struct cmd_context *context, const char *pat
 
 /* ---------------------------------------------------------------------------------------------- text */
 
-/* A snapshot does not record the default ACL policy of its cluster, so only the presence of tokens is checked. */
+/*
+ * A snapshot does not record the default ACL policy of its cluster, so any snapshot that contains ACL tokens is assumed
+ * to come from a protected cluster.
+ */
 const char *snapshot_file_open_warning(const struct snapshot_info *info, const struct self *server)
 {
 	if (info->counts[SNAPSHOT_TOKENS] == 0)

@@ -15,9 +15,9 @@ struct snapshot_file {
 	bool accepts_bare; /* Set by the caller if a state.bin without an archive is acceptable. */
 	char *shown; /* The name to use in messages, such as "standard input". */
 	struct snapshot_info info;
-	struct snapshot_services services; /* Filled only if `keep` was true. */
-	struct snapshot_credentials credentials; /* Filled only if `keep` was true. */
-	int fd;      /* A regular file with the whole snapshot, for pread. Usable only if `keep` was true. */
+	struct snapshot_services services; /* Filled only if snapshot_file_read had `keep` set. */
+	struct snapshot_credentials credentials; /* Filled only if snapshot_file_read had `keep` set. */
+	int fd;      /* A regular file with the whole snapshot, for pread. Requires `keep` in snapshot_file_read. */
 	FILE *copy;  /* A private, unnamed temporary copy of input that cannot be read twice, or NULL. */
 };
 

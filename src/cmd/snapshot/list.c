@@ -89,8 +89,8 @@ static void add_row(struct table *table, const struct stored_snapshot *item, boo
 }
 
 /*
- * A snapshot that is in both the PVC and the remote gets a single row. On a narrow terminal, the columns that
- * distinguish the rows are kept.
+ * A snapshot that is in both the PVC and the remote gets a single row. On a narrow terminal, some columns are omitted,
+ * but not the columns that are needed to tell the rows apart.
  */
 void places_print(const struct cmd_context *context, const struct stored_list *list, bool is_wide)
 {

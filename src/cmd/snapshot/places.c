@@ -31,8 +31,9 @@ static int read_object(const struct places *places, enum kube_resource resource,
 }
 
 /*
- * Builds a pod template when no schedule is used. The pod reads the remote `from`, or the PVC if `from` is NULL. The
- * files in the PVC are owned by the servers' user, so that pod uses the settings of the StatefulSet.
+ * Builds the template of a temporary pod for cases in which no schedule provides one. The pod reads the remote `from`,
+ * or the PVC if `from` is NULL. A pod that reads the PVC takes its settings from the StatefulSet, because the files in
+ * the PVC belong to the user that the servers run as.
  */
 static int make_template(const struct snapshot_remote *from, struct places *places, struct err *err)
 {
@@ -145,7 +146,7 @@ static int list_place(const struct cmd_context *context, struct places *places, 
 
 int places_read_remote_time(const struct cmd_context *context, struct places *places, const char *name, struct err *err)
 {
-	/* The names in a stored_list need no quoting. */
+	/* The file names in a stored_list contain no characters that need shell quoting. */
 	_cleanup_free_ char *line = xasprintf("read_remote_time %s", name), *output = NULL;
 
 	if (places_open(context, places, true, err) < 0 || temporary_pod_run(&places->pod, line, &output, err) < 0)
