@@ -16,8 +16,8 @@
 #include "util/err.h"
 
 /*
- * Returns true if the pods of this StatefulSet are Consul servers. config_maps is described in struct agent_source, and
- * may be NULL.
+ * Returns true if the pods of this StatefulSet are Consul servers. `config_maps` is an array of ConfigMaps, or NULL if
+ * none were read.
  */
 bool discover_runs_servers(const struct kube_statefulset *set, const cJSON *config_maps);
 

@@ -40,9 +40,9 @@ struct workload_input {
 void workload_missing(const struct workload_input *input, struct strv *ret_names);
 
 /*
- * Stores the workload that runs the servers in ret, which must be empty. If several StatefulSets share a headless
- * Service, through which servers find each other, stores the first of them. Otherwise ret remains empty if only
- * StatefulSets run servers.
+ * Stores the workload that runs the servers in `ret`, which must be empty. If several StatefulSets share a headless
+ * Service, through which servers find each other, stores the first of them. In any other case in which only
+ * StatefulSets run servers, `ret` remains empty.
  *
  * Fails if several workloads run servers, if the workload is not the one that the user specified, or if its kind is not
  * supported. The error lists the workloads.

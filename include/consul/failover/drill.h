@@ -114,7 +114,7 @@ typedef void drill_notify(void *context, const struct drill *drill, unsigned mar
 struct drill_options {
 	const char *pod;      /* The pod to crash, or NULL for the leader. */
 	int64_t deadline_ms;  /* On the clock of ops->now_ms. */
-	drill_notify *notify; /* All three callbacks are optional, and receive context. */
+	drill_notify *notify; /* The three callbacks are optional. Each is passed `context`. */
 
 	/* This callback reports why the crash is delayed: either a temporary refusal or a failed observation. */
 	void (*wait)(void *context, const char *text);

@@ -34,11 +34,12 @@
 /* ------------------------------------------------------------------------------------------ limits */
 
 #define RECENT_RESTART_S    ((int64_t)15 * 60)    /* A restart within this time is recent. */
-#define STABILIZATION_S     ((int64_t)60)         /* A non-voter is new for this long: autopilot's 10 s plus a margin. */
+#define STABILIZATION_S     ((int64_t)60)         /* A non-voter counts as new for this long: autopilot's 10 s plus a margin. */
 #define JOIN_S              ((int64_t)45)         /* The time a server may need to join (up to 30 s was measured). */
 #define STARTING_S          ((int64_t)60)         /* The time a new pod may need to start, or an agent to listen. */
 #define LAG_MAX_ENTRIES     ((uint64_t)250)       /* The default of autopilot's max_trailing_logs. */
-#define UNHEALTHY_S         ((int64_t)30)         /* Autopilot reports servers as unhealthy for a while after an election. */
+/* After an election, autopilot may report a server as unhealthy for this long. */
+#define UNHEALTHY_S         ((int64_t)30)
 #define LAST_CONTACT_MAX_MS ((int64_t)10 * 1000)  /* The longest election timeout with Consul's default settings. */
 #define REJOIN_AGE_MAX_S    ((int64_t)168 * 3600) /* The default of server_rejoin_age_max. */
 
@@ -54,7 +55,7 @@ struct server_info {
 	bool answered;
 	bool live;                   /* The server is alive for the purpose of the quorum, if it is a voter. */
 	const char *reserve;         /* Why it is a non-voter by design, such as "a read replica", or NULL. A static string. */
-	/* Autopilot considers this live voter unhealthy, and has known it for at least UNHEALTHY_S. */
+	/* Autopilot considers this live voter unhealthy, and first saw the server at least UNHEALTHY_S ago. */
 	bool unhealthy;
 	bool explained;              /* A finding already explains why the server does not work correctly. */
 	enum severity worst;
@@ -133,8 +134,9 @@ void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *st
 void diagnosis_release(struct diagnosis *diagnosis);
 
 /*
- * Raises the number of live voters if a working leader reports voters as healthy that could not be queried. Voters that
- * belong to the cluster's workloads are added only as far as needed for a quorum. Call this before the checks.
+ * Raises the number of live voters if a working leader reports voters as healthy that could not be queried. Voters
+ * outside the cluster's workloads are all added. Those inside may have stopped without the leader noticing yet, so they
+ * are added only as far as needed for a quorum. Call this before the checks.
  */
 void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 
@@ -240,14 +242,14 @@ bool server_is_out_of_memory(const struct server_info *info);
 bool server_has_former_entry(const struct server_info *info);
 
 /*
- * Returns another server that lists the running server in info as leaving or left, although that server did not leave.
- * Returns NULL if there is none.
+ * Returns another server whose member list shows the given running server as leaving or left, although the given server
+ * did not leave. Returns NULL if there is none.
  *
- * This happens when autopilot or a user forced the server's predecessor to leave, and gossip gave that message the
- * later Lamport time. The state lasts until the server joins again. If the leader has such a member list, the server
- * never becomes a voter. This was observed with Consul 1.8.7.
+ * This happens when autopilot or a user forced an earlier server with the same name to leave, and gossip gave that
+ * message a later Lamport time than the new server's join. The state lasts until the server joins again. If the leader
+ * has such a member list, the server never becomes a voter. This was observed with Consul 1.8.7.
  *
- * The function skips servers that the server in info lists as failed. In that case the server in info was only
+ * The function skips servers that the given server lists as failed. In that case the given server was only
  * disconnected, and rejoins by itself.
  */
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info);

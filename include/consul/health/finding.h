@@ -25,14 +25,20 @@ enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRI
 enum finding_class {
 	CLASS_NONE          = 0,
 	CLASS_NOT_RUNNING   = 1 << 0,  /* Explains why a server is not running, which can cause a loss of quorum. */
-	CLASS_KEEPS_APART   = 1 << 1,  /* Keeps running servers from working together, which can cause the next two classes. */
+	CLASS_KEEPS_APART   = 1 << 1,  /* Keeps running servers apart, which can cause CLASS_APART and CLASS_OUTAGE. */
 	CLASS_APART         = 1 << 2,  /* A server is not a full member of the cluster. */
 	CLASS_OUTAGE        = 1 << 3,  /* The cluster has no working leader. */
 	CLASS_OF_POD        = 1 << 4,  /* The finding gets the pod's events and container logs as evidence. */
 	CLASS_OF_EXIT       = 1 << 5,  /* The Consul container has exited. */
-	/* States only that servers do not work together. A recognized log line becomes the cause. */
+	/*
+	 * The finding states only that servers do not work together, and not why. A recognized log line becomes its
+	 * cause.
+	 */
 	CLASS_SYMPTOM       = 1 << 6,
-	/* Gets the servers' log lines as evidence unless its cause was observed, like a symptom. */
+	/*
+	 * Like CLASS_SYMPTOM, gets the servers' log lines as evidence unless the finding's cause was observed. The
+	 * lines never become the cause.
+	 */
 	CLASS_MAY_QUOTE     = 1 << 7,
 	CLASS_ALWAYS_QUOTES = 1 << 8,  /* Gets the servers' log lines even if its cause was observed. */
 	CLASS_NOT_BY_CHANGE = 1 << 9,  /* A change to the pod template, a ConfigMap or a Secret cannot cause the finding. */
@@ -104,8 +110,8 @@ struct finding {
 	enum cause_basis basis;
 	struct evidence *evidence; /* Observations in addition to the message. */
 	size_t evidence_count;
-	struct strv addresses; /* The addresses of affected clients, whose pods could provide more detail. */
-	bool is_about_checks;  /* The finding is about failing health checks, whose services could provide more detail. */
+	struct strv addresses; /* The addresses of affected clients, whose pods `health` may look up. */
+	bool is_about_checks;  /* The finding is about failing health checks, so `health` looks up their services. */
 	char *command;   /* The command to run next, or NULL. */
 	char *space_command; /* The `top` command, if memory or disk is filling up; otherwise NULL. */
 	bool is_lookup;  /* The command is not known to fix the problem. */

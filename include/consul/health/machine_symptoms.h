@@ -1,6 +1,6 @@
 /*
- * consul/health/machine_symptoms.h - summarizes what the servers' logs and member lists show about a machine. This
- * module sends no requests.
+ * consul/health/machine_symptoms.h - summarizes what the servers' logs and member lists show about a machine, which is
+ * a client agent outside Kubernetes that was set up by `client machine`. This module sends no requests.
  */
 #ifndef CONSUL_HEALTH_MACHINE_SYMPTOMS_H
 #define CONSUL_HEALTH_MACHINE_SYMPTOMS_H

@@ -28,8 +28,8 @@ bool clients_have_certificate(const struct manifest_settings *settings);
 
 /*
  * Returns a JSON array with the objects that run one client agent on each node: a ConfigMap, a Service and a DaemonSet,
- * all named NAME-agent. The pods use the security contexts of set, the servers' StatefulSet, because the namespace is
- * known to admit those.
+ * all named NAME-agent. The pods copy the security contexts of `set`, the servers' StatefulSet, because the namespace
+ * is known to admit pods with those contexts.
  */
 cJSON *clients_agent(const struct manifest_settings *settings, const cJSON *set) __attribute__((warn_unused_result));
 

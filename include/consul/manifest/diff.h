@@ -1,8 +1,8 @@
 /*
  * consul/manifest/diff.h - shows what an apply would change, as a unified diff of the YAML. Pure.
  *
- * Both objects come from the API server, and so include default values: they are live and result from
- * kube/apply/apply.h. Control characters are not escaped here. cmd/screen/deploy.h makes them visible.
+ * The two compared objects are the fields `live` and `result` in kube/apply/apply.h. Both come from the API server, and
+ * so include default values. Control characters are not escaped here. cmd/screen/deploy.h makes them visible.
  */
 #ifndef CONSUL_MANIFEST_DIFF_H
 #define CONSUL_MANIFEST_DIFF_H
@@ -27,8 +27,8 @@
 bool difference_add(const char *resource, const cJSON *live, const cJSON *wanted, struct buf *out);
 
 /*
- * Returns true if changing the StatefulSet live to the pod template of wanted would replace its pods. Returns false if
- * live is NULL. Any difference replaces the pods, even {} in place of a missing field. A null value is treated as a
+ * Returns true if giving the StatefulSet `live` the pod template of `wanted` would replace its pods. Returns false if
+ * `live` is NULL. Any difference replaces the pods, even {} in place of a missing field. A null value is treated as a
  * missing field.
  */
 bool difference_restarts(const cJSON *live, const cJSON *wanted);

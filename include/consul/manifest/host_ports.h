@@ -34,7 +34,10 @@ extern const struct values_field values_host_ports[];
 /* Returns the ports that are configured in values, which may be NULL. */
 struct host_ports host_ports_of(const cJSON *values);
 
-/* Adds the host ports of servers and agents to the list, in the form "8301/UDP". Adds nothing if they are disabled. */
+/*
+ * Adds the host ports of servers and agents to the list, in the form "8301/UDP". Adds nothing if host ports are
+ * disabled.
+ */
 void host_ports_list(const struct host_ports *ports, struct strv *list);
 
 /* Adds a message for each port in the values that is invalid or is used twice. */
@@ -59,7 +62,7 @@ void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template);
 
 #define HOST_PORTS_ANNOTATION_FORMER "kubectl-consul/former-ports"
 
-/* Initialize this struct with zeros. */
+/* The ports that running pods still use, although the values no longer specify them. Initialize it with zeros. */
 struct former_ports {
 	struct strv join; /* gossip ports of servers, at which a new server must also try to join: "8301" */
 	struct strv open; /* host ports that the NetworkPolicies must still allow: "8301/UDP" */

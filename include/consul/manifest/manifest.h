@@ -76,7 +76,7 @@ const char *manifest_tls_name(enum manifest_tls tls); /* "off", "accepted", "spo
 /* Returns the TLS mode with this name. If the name is unknown, returns the argument `otherwise`. */
 enum manifest_tls manifest_tls_named(const char *name, enum manifest_tls otherwise);
 
-/* Returns the next mode in the transition from the mode live to the mode wanted. */
+/* Returns the next mode in the transition from `live` to `wanted`. */
 enum manifest_tls manifest_next_tls(enum manifest_tls live, enum manifest_tls wanted);
 
 /*
@@ -127,7 +127,8 @@ struct manifest_settings {
 	struct manifest_secrets secrets;
 	const char *bundle; /* ca.crt from NAME-tls, for the ConfigMap NAME-ca; NULL omits that ConfigMap */
 	const cJSON *server_config; /* if not NULL, replaces the generated Consul configuration */
-	const cJSON *shared_config; /* added to the ConfigMap, for pods without configuration annotations; may be NULL */
+	/* the ConfigMap's base settings, for pods that read their configuration from it; may be NULL */
+	const cJSON *shared_config;
 	const cJSON *extra; /* the user's Consul settings (consul/manifest/user_config.h), or NULL */
 	const char *license_secret; /* the Secret with the Consul Enterprise license, or NULL to mount no license */
 	const char *probe; /* an earlier release's readiness script, kept until servers restart; NULL for the current script */
@@ -143,7 +144,7 @@ struct manifest_settings {
 	bool metrics; /* enables Prometheus metrics */
 	bool spreads; /* pods have topologySpreadConstraints; false for clusters created by earlier releases */
 	bool platform_ids; /* the platform assigns the pods' user and group IDs, as OpenShift does */
-	const cJSON *values; /* the values (consul/manifest/values.h), or NULL; they do not affect extra */
+	const cJSON *values; /* see consul/manifest/values.h; may be NULL; `extra` is not derived from them */
 	const cJSON *former_ports; /* see consul/manifest/host_ports.h; may be NULL */
 	int64_t replicas;
 	int64_t bootstrap_expect; /* the number of servers that must join before the first election */
@@ -184,8 +185,8 @@ void manifest_warn_replicas(int64_t replicas, struct strv *warnings);
 cJSON *manifest_render(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * Copies the immutable fields of the StatefulSet live into the rendered StatefulSet set. These fields are the PVC
- * templates, selector, serviceName and podManagementPolicy.
+ * Copies the immutable fields from `live`, the StatefulSet in the cluster, into `set`, the rendered StatefulSet. These
+ * fields are the PVC templates, selector, serviceName and podManagementPolicy.
  */
 void manifest_keep_immutable(cJSON *set, const cJSON *live);
 

@@ -72,7 +72,10 @@ bool siblings_may_exist(const struct cluster_state *state)
 
 /* ------------------------------------------------------------------------------------- StatefulSets */
 
-/* Returns true if is_it is true for a server in any member list. Servers with the status "left" are ignored. */
+/*
+ * Returns true if the callback `is_it` returns true for a server in any member list. Servers with the status "left" are
+ * ignored.
+ */
 static bool any_member(const struct cluster_state *state, bool (*is_it)(const struct member *member, const char *text),
                        const char *text)
 {
@@ -228,8 +231,8 @@ int siblings_find_by_pods(const cJSON *pods, struct cluster_state *state, struct
 /* ------------------------------------------------------------------------------------------- other clusters */
 
 /*
- * Returns true if set is a different Consul cluster: its servers and the selected StatefulSet's servers both report
- * Raft peers, but have no peer in common, and no member list contains a server of set.
+ * Returns true if `set` is a different Consul cluster: its servers and the selected StatefulSet's servers both report
+ * Raft peers, but have no peer in common, and no member list contains a server of `set`.
  */
 static bool is_stranger(const struct cluster_state *state, const struct kube_statefulset *set)
 {

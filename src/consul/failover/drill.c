@@ -98,7 +98,7 @@ static bool refuse_target(struct planner *planner, const char *pod)
 	return true;
 }
 
-/* Refuses the crash if the remaining servers would not form a quorum (safety rule 1). */
+/* Refuses the crash if the remaining servers would not form a quorum (safety rule 1 in consul/plan/plan.h). */
 static bool refuse_loss(struct planner *planner, const struct server_info *target)
 {
 	const struct quorum *quorum = &planner->assessment.quorum;
@@ -127,7 +127,7 @@ static bool refuse_loss(struct planner *planner, const struct server_info *targe
 	return true;
 }
 
-/* Refuses the crash if it could erase the last copy of the data (safety rule 7). */
+/* Refuses the crash if it could erase the last copy of the data (safety rule 7 in consul/plan/plan.h). */
 static bool refuse_to_erase(struct planner *planner, const struct server_info *target)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -192,7 +192,10 @@ static void refuse_to_wait(struct planner *planner)
 void drill_check(const struct cluster_state *state, const char *pod, const char **ret_pod,
                  struct decision *ret_decision)
 {
-	/* With this goal, the planner selects no server for an action, and waits for terminating pods. */
+	/*
+	 * The drill uses the planner only for its safety checks. With this goal, the planner selects no server for an
+	 * action, and waits for terminating pods.
+	 */
 	static const struct goal goal = { .kind = GOAL_REAP, .cannot_join = true };
 	struct planner planner = { .state = state, .goal = &goal, .decision = ret_decision };
 

@@ -70,7 +70,7 @@ static int choose(void *context, bool *ret_over, struct err *err)
 	return 0;
 }
 
-/* Fails if the chosen server would not start again after the crash (safety rule 8). */
+/* Fails if the chosen server would not start again after the crash (safety rule 8 in consul/plan/plan.h). */
 static int check_start(struct drill_run *run, struct err *err)
 {
 	const struct cluster_ops *ops = run->ops;

@@ -5,8 +5,8 @@
 #include "util/mem.h"
 
 /*
- * Returns whether no voters are known. Only then can a missing server explain the finding no-leader, because with known
- * voters that finding means that enough voters are alive.
+ * Returns whether no voters are known. Only then can a missing server be the cause of the finding no-leader. If the
+ * voters are known, no-leader is reported only when enough of them are alive.
  */
 static bool lacks_servers(const struct diagnosis *diagnosis)
 {
@@ -108,8 +108,8 @@ static bool share_server(const struct finding *a, const struct finding *b)
 }
 
 /*
- * Returns whether effect can be reported as a consequence of cause. An effect with an observed cause and a different
- * fix stays separate, so that its advice is not lost.
+ * Returns whether the finding `effect` can be reported as a consequence of the finding `cause`. If `effect` has its own
+ * observed cause and a different fix, it stays separate, so that its advice is not lost.
  */
 static bool can_follow(const struct finding *effect, const struct finding *cause)
 {

@@ -32,7 +32,10 @@ static size_t count_alive(const struct machines *machines, const struct agent_vi
 
 char *clients_summary(const struct inventory *inventory, const struct agent_view *members)
 {
-	/* Whether an application is ready says nothing about Consul, so applications have no label. */
+	/*
+	 * Applications have no label, and so are omitted from the summary, because their readiness says nothing about
+	 * Consul.
+	 */
 	static const char *const labels[COMPONENTS] = {
 		[COMPONENT_AGENT] = "agents",     [COMPONENT_INJECTOR] = "injector",
 		[COMPONENT_SYNC] = "sync",        [COMPONENT_CONTROLLER] = "controllers",

@@ -11,7 +11,10 @@
 
 /* A volume with less free space than this is treated as full, because one large write would not fit. */
 #define FULL_BYTES ((uint64_t)256 * 1024)
-/* A "disk full" error is current for this long, because the leader retries a failed write every ten seconds. */
+/*
+ * A "disk full" error in the log counts as current for this long. While the disk is full, the error recurs sooner,
+ * because the leader retries a failed write every ten seconds.
+ */
 #define FULL_SAID_S ((int64_t)25)
 
 /*
@@ -73,8 +76,8 @@ const struct log_error_count *condition_elections(const struct cluster_state *st
 }
 
 /*
- * Returns whether the server has loaded an expired RPC certificate. The HTTPS port shows the loaded certificate if RPC
- * uses the same file.
+ * Returns whether the server has loaded an expired RPC certificate. The plugin sees only the certificate that the HTTPS
+ * port presents, so the function can return true only if RPC and HTTPS use the same certificate file.
  */
 static bool has_loaded_expired(const struct cluster_state *state, const struct server *server)
 {
@@ -186,7 +189,10 @@ double server_memory_per_request(const struct server *server)
 	return request > 0 ? (double)server->diagnostics.memory.used / request : 0;
 }
 
-/* An empty server needs some tens of MiB, so exceeding a tiny request by less than that says nothing about the data. */
+/*
+ * The usage must be at least 1.5 times the request, and at least 64 MiB above it. Even a server without data needs some
+ * tens of MiB, so a smaller excess over a tiny request does not show that the data has grown.
+ */
 bool server_exceeds_memory_request(const struct server *server)
 {
 	const double factor = server_memory_per_request(server), used = (double)server->diagnostics.memory.used;

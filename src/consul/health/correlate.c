@@ -11,8 +11,8 @@
 #include "util/mem.h"
 
 /*
- * A leader sends a heartbeat at least every second, even with Consul's default timeouts, which are the longest
- * (raft_multiplier 5).
+ * A follower that has not heard from the leader for this long has missed several heartbeats. A leader sends one at
+ * least every second, even with Consul's default timeouts, which are the longest (raft_multiplier 5).
  */
 #define HEARTBEATS_MS ((int64_t)2000)
 
@@ -126,8 +126,8 @@ static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct 
 /* ---------------------------------------------------------------------------------- whose view counts */
 
 /*
- * Returns whether a has a longer Raft log than b. The term only breaks ties, because an isolated server raises its term
- * with each failed election.
+ * Returns whether `a` has a longer Raft log than `b`. The term only breaks ties, because an isolated server raises its
+ * term with each failed election.
  */
 static bool has_longer_log(const struct agent_view *a, const struct agent_view *b)
 {
@@ -266,9 +266,9 @@ static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
 }
 
 /*
- * Matches the remaining peers by elimination: a server that is not running and has no member or peer entry gets a peer
- * that belongs to no other server. This is needed when only one server has returned, and its own log is the only source
- * of the peers.
+ * Matches the remaining peers by elimination: a server that is not running and has no member or peer entry gets a
+ * nameless peer that belongs to no other server. This is needed when only one server is running again after an outage,
+ * so that its own Raft log is the only source of the peers.
  */
 static void join_anonymous_peers(struct diagnosis *diagnosis)
 {
@@ -357,9 +357,9 @@ static void find_reserves(struct diagnosis *diagnosis)
 }
 
 /*
- * Reduces the failure tolerance for each voter that autopilot considers unhealthy. It is unknown how long a voter has
- * been unhealthy, because in raft-autopilot 0.1.6 (state.go) StableSince is the time at which the current leader first
- * saw the server.
+ * Reduces the failure tolerance for each live voter that autopilot considers unhealthy, once its StableSince is at
+ * least UNHEALTHY_S ago. That does not mean that the voter has been unhealthy for so long: in raft-autopilot 0.1.6
+ * (state.go), StableSince is the time at which the current leader first saw the server.
  */
 static void infer_from_autopilot(struct diagnosis *diagnosis)
 {

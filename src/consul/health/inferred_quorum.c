@@ -8,7 +8,10 @@
 #include "consul/model/parse.h"
 #include "util/mem.h"
 
-/* A follower hears from a live leader several times per second. */
+/*
+ * Contact with the leader within this time counts as fresh. A follower hears from a live leader several times per
+ * second.
+ */
 #define FRESH_CONTACT_MS ((int64_t)1000)
 
 static void set_live_voters(struct quorum *quorum, int64_t live_voters)
@@ -68,7 +71,10 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 
 		if (!member || !is_vouched_for(diagnosis, peer, member))
 			continue;
-		/* Gossip and autopilot are slow to notice that a scale-down has removed a pod. */
+		/*
+		 * A member that is named like a pod of the cluster's workloads, but matches no server, may have been
+		 * removed by a scale-down. It is doubtful, because gossip and autopilot are slow to notice that.
+		 */
 		if (cluster_state_set_of_name(diagnosis->state, member->name))
 			doubtful++;
 		else
@@ -143,16 +149,16 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 	quorum.quorum = quorum.voters / 2 + 1;
 	set_live_voters(&quorum, live_voters);
 	/*
-	 * With fewer live voters, the leader must have voters outside the observed pods, so the quorum figures stay
-	 * unknown.
+	 * A leader exists, so it has a quorum. If fewer live voters than that were counted, some voters must be outside
+	 * the observed pods. The count is then incomplete, so the quorum figures stay unknown.
 	 */
 	if (live_voters >= quorum.quorum)
 		assessment->quorum = quorum;
 }
 
 /*
- * Adds the finding quorum-lost and returns true if too few servers can have data to form a quorum of the reported
- * peers. Returns false if that cannot be established.
+ * Adds the finding quorum-lost and returns true if so many servers run without data that the other servers are too few
+ * for a quorum of the reported peers. Returns false if that cannot be established.
  */
 static bool add_quorum_lost(struct diagnosis *diagnosis)
 {

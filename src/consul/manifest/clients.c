@@ -246,8 +246,9 @@ char *clients_host_path(const struct manifest_settings *settings)
 }
 
 /*
- * This container is needed because the kubelet creates a hostPath directory that is owned by root, and fsGroup does not
- * apply to such a directory.
+ * Returns an init container that makes `user` the owner of the directory with the agent's registrations. It is needed
+ * because the kubelet creates a hostPath directory that is owned by root, and fsGroup does not apply to such a
+ * directory.
  */
 static cJSON *chown_container(const cJSON *agent, int64_t user)
 {

@@ -11,7 +11,7 @@
 #include "util/str.h"
 #include "util/yaml.h"
 
-/* object may be NULL, because an object that does not exist yet is also compared. */
+/* `object` may be NULL, because the diff also covers Kubernetes objects that do not exist yet. */
 static cJSON *child_of(const cJSON *object, const char *key)
 {
 	return cJSON_IsObject(object) ? cJSON_GetObjectItemCaseSensitive(object, key) : NULL;
@@ -101,8 +101,8 @@ static void fold_string_data(cJSON *secret)
 }
 
 /*
- * Returns an object with the keys of data and masked values. A value that differs from its value in before is marked as
- * changed. Returns NULL if data is NULL.
+ * Returns an object with the keys of `data` and masked values. A value that differs from its value in `before` is
+ * marked as changed. Returns NULL if `data` is NULL.
  */
 static cJSON *masked(const cJSON *data, const cJSON *before)
 {

@@ -106,9 +106,10 @@ cJSON *host_ports_advertise_flag(const struct host_ports *ports)
 /* ------------------------------------------------------------------------------------------ client agents */
 
 /*
- * The join addresses include a port, because an agent would otherwise try to join at its own gossip port. The default
- * port is included so that the agent can still restart after nodeAddresses is disabled. With auto_encrypt, the agent
- * requests its certificate at ports.server.
+ * The join addresses include the servers' gossip port, because an agent would otherwise assume that the servers use the
+ * same gossip port as itself. A second address has Consul's default port, so that the agent can still restart after
+ * nodeAddresses is disabled. ports.server is set to the servers' RPC port, because an agent with auto_encrypt requests
+ * its certificate at that port.
  */
 void host_ports_configure_agent(const cJSON *values, cJSON *config)
 {
@@ -140,7 +141,10 @@ static cJSON *udp_port_container(const struct host_ports *ports, const cJSON *ag
 	                   json_object("requests", requests, NULL), NULL);
 }
 
-/* The gossip port is a flag, so that it always matches the pod's host port, even after the ConfigMap has changed. */
+/*
+ * The gossip port is passed as a command-line flag and not in the ConfigMap, so that it always matches the pod's host
+ * port, even after the ConfigMap has changed.
+ */
 void host_ports_add_to_agent(const cJSON *values, cJSON *pod_template)
 {
 	const struct host_ports ports = host_ports_of(values);

@@ -26,7 +26,7 @@ struct app_step {
 	char *detail;     /* A summary of a few words. */
 	char *cause;      /* An explanation in complete sentences, or NULL. */
 	struct strv next; /* The suggested commands, in the order in which to run them. */
-	bool is_independent; /* Whether the pod's failure cannot have been caused by the failure of another step. */
+	bool is_independent; /* For the "pod" step: its failure cannot be a consequence of another step's failure. */
 };
 
 enum app_verdict {

@@ -9,10 +9,10 @@
 
 struct log_quote {
 	const struct log_group *latest; /* The group with the most recent line. It is borrowed from the state. */
-	struct strv pods;               /* The pods that log the pattern. */
+	struct strv pods;               /* The pods whose logs have lines with this pattern. */
 	struct strv senders;            /* The client addresses in the recent lines. */
 	int64_t count;
-	struct log_times settled; /* The times of the lines since a server last started, over all these logs. */
+	struct log_times settled; /* When the lines appeared in all these logs, ignoring lines before the last server start. */
 	/*
 	 * Whether the lines keep appearing in at least one log. Lines about failed requests are also counted over all
 	 * logs together, because a Service distributes the requests among several agents.

@@ -1,6 +1,6 @@
 /*
- * consul/health/remedies/clients.h - helpers for the findings about the inventory's workloads, and the commands that
- * those findings suggest. This module sends no requests.
+ * consul/health/remedies/clients.h - helpers for the findings about client workloads (see
+ * consul/model/inventory/inventory.h), and the commands that those findings suggest. This module sends no requests.
  */
 #ifndef CONSUL_HEALTH_REMEDIES_CLIENTS_H
 #define CONSUL_HEALTH_REMEDIES_CLIENTS_H

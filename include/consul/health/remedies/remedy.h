@@ -137,8 +137,9 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
 
 /*
  * Returns a command that removes these failed client agents, as a new string. The caller must ensure that no running
- * pod has one of the names. With more than CLIENTS_NAMED_MAX names, the command removes all failed agents. However, if
- * a pod has the name of any failed agent, the command removes only the first CLIENTS_NAMED_MAX names.
+ * pod has one of the names. The command lists at most CLIENTS_NAMED_MAX names. If there are more, it looks up all
+ * failed agents and removes them, unless a pod has the name of any failed agent. In that case it removes only the first
+ * CLIENTS_NAMED_MAX names.
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
@@ -146,23 +147,26 @@ char *remedy_forget_clients(const struct cluster_state *state, const struct strv
 void remedy_explain(struct finding *finding);
 
 /*
- * Suggests `kubectl consul reap` to remove servers that no longer exist. names contains node names, peer IDs or peer
- * addresses. The command lists them only if `reap` would not remove the servers by itself, because they do not belong
- * to this StatefulSet.
+ * Suggests `kubectl consul reap` to remove servers that no longer exist. `names` contains node names, peer IDs or peer
+ * addresses. The names are omitted from the command if all of them belong to this StatefulSet, because `reap` finds
+ * such servers by itself.
  */
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding);
 
 /*
- * Suggests how to change an object whose owner, such as Helm, would revert a direct change
- * (consul/model/owners/owner_advice.h). Sets the owner's command if there is one. Otherwise appends the chart's values
- * or the field to the finding's cause, so set the cause first. Returns false, and leaves the finding unchanged, if
- * there is no owner.
+ * Suggests how to change an object that is managed by a tool such as Helm (its owner), which would revert a direct
+ * change (consul/model/owners/owner_advice.h). `values` describes the change as Helm chart values, and may be NULL.
+ * `field` describes it in words.
+ *
+ * If a command can make the change through the tool, it becomes the finding's command. Otherwise the advice is appended
+ * to the finding's cause, so set the cause first. Returns false, and leaves the finding unchanged, if there is no
+ * owner.
  */
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding);
 
 /*
- * Suggests `kubectl consul scale`. That command refuses to scale up a single server that a tool such as Helm manages,
- * so in that case the change goes through that tool.
+ * Suggests `kubectl consul scale`. If a single server that a tool such as Helm manages must be scaled up, suggests
+ * making the change through that tool instead, because `scale` would refuse.
  */
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding);
 
@@ -225,8 +229,8 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
 void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding);
 
 /*
- * Suggests a command with which an administrator allows the user in err to use stream on the servers' pods. stream is
- * "exec" or "portforward". Suggests `explain` if err does not identify the user.
+ * Suggests a command with which an administrator grants the user named in `err` access to a subresource of the servers'
+ * pods. `stream` is that subresource: "exec" or "portforward". Suggests `explain` if `err` does not identify the user.
  */
 void remedy_grant_stream(const struct diagnosis *diagnosis, const struct err *err, const char *stream,
 			 struct finding *finding);

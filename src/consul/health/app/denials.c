@@ -9,7 +9,10 @@
 struct denial {
 	const struct log_group *group;
 	const char *logger; /* The name of the pod that logged the denial. */
-	/* Whether the group's last line is about this workload. The group keeps only that line's text. */
+	/*
+	 * Whether the last line of `group` is about a request from the application's workload. A log group keeps only
+	 * the text of its last line, so that text may otherwise describe another client's request.
+	 */
 	bool is_own;
 	bool goes_on;
 };

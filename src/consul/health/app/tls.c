@@ -103,7 +103,7 @@ static void explain_mesh_ca(const struct judge *judge)
 		step_cause(judge, "Mount the new Secret, and use its file as the application's CA.");
 		next_edit(judge, NULL);
 	}
-	/* A StatefulSet does not replace a pod that is not ready. */
+	/* A StatefulSet does not replace a pod that is not ready, so the pod must be deleted to get the change. */
 	if (pod && app->reference.kind->resource == KUBE_STATEFULSETS && !app->status.ready)
 		step_next(judge, judge->own, "kubectl delete pod %s {namespace}", pod);
 }

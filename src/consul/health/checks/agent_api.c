@@ -377,9 +377,9 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 /* ---------------------------------------------------------------------------- answers that are incomplete */
 
 /*
- * Returns whether ACLs limit what the server reports. A server does not recognize the token while it has no leader, or
- * just after it has found one. If the same data could be read in another way, the denial therefore matters only if the
- * leader also denied the query.
+ * Returns whether ACLs limit what the server reports. A server temporarily rejects even a valid token while it has no
+ * leader, or just after it has found one. If the denied data could be read in another way, the denial therefore counts
+ * only if the leader also denied the query.
  */
 static bool is_limited(const struct diagnosis *diagnosis, const struct agent_view *view)
 {

@@ -31,8 +31,9 @@ static void set_commands(struct finding *finding, const struct strv *commands)
 }
 
 /*
- * Sets the commands that restart the affected workloads. If the injector's step has no command, the sequence stops
- * there, because the later steps depend on that step.
+ * Sets the finding's command to a sequence that restarts the workloads for which `needs_restart` returns true. If there
+ * is no command for restarting the connect injector, the sequence stops there, because the later restarts depend on the
+ * injector's.
  */
 static void set_restarts(struct finding *finding, const struct ca_holders *holders, restart_test *needs_restart)
 {

@@ -76,8 +76,8 @@ static const struct member_stay *short_stay_of(const struct diagnosis *diagnosis
 }
 
 /*
- * Returns whether the pod has logged recently. A running container does not prove that the agent is running, because a
- * script may have started the agent.
+ * Returns whether the pod has logged recently, which shows that its agent is running. A running container does not
+ * prove that, because the agent may have been started by a script that outlives it.
  */
 static bool still_logs(const struct diagnosis *diagnosis, const struct client_pod *pod)
 {
@@ -266,7 +266,7 @@ static bool is_about_others(const struct log_group *group)
 
 static bool logs_faults(const struct diagnosis *diagnosis, const struct client_pod *pod)
 {
-	/* CON322 quotes the log of a failed member. */
+	/* The pod of a failed member is skipped, because the finding clients-failed already quotes its log. */
 	if (diagnosis_member_of_client(diagnosis, pod, MEMBER_FAILED) &&
 	    !diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE))
 		return false;
@@ -312,8 +312,8 @@ static void read_logs(const struct diagnosis *diagnosis, struct agents *agents)
 }
 
 /*
- * Returns whether the pod's agent is an alive or failed member. Failed members are included because CON322 already
- * reports them.
+ * Returns whether the pod's agent is an alive or failed member. Failed members are included because the finding
+ * clients-failed already reports them.
  */
 static bool is_listed(const struct agent_view *view, const struct inventory_pod *pod)
 {
@@ -361,8 +361,9 @@ static bool has_namesakes(const struct diagnosis *diagnosis, const struct agents
 }
 
 /*
- * Returns whether the agents that are missing from the member list are expected to be in it. Agents that are ready and
- * log no errors may belong to another cluster, or may advertise an address other than their pod's address.
+ * Returns whether the agents that are missing from the member list are expected to be in it. Their absence alone is not
+ * a fault: agents that are ready and log no errors may belong to another cluster, or may advertise an address other
+ * than their pod's address.
  */
 static bool should_be_members(const struct diagnosis *diagnosis, const struct agents *agents)
 {
@@ -485,8 +486,9 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 }
 
 /*
- * Returns whether the pod may belong to this installation although it is not in the inventory. If all pods in the
- * servers' namespace were listed, a pod there that the inventory omits belongs to other servers.
+ * Returns whether the pod may belong to this installation although it is not in the inventory. That is possible for a
+ * pod in another namespace, or if not all pods in the servers' namespace were listed (mounts_unknown). Otherwise, a pod
+ * that the inventory omits belongs to other servers.
  */
 static bool is_outside_inventory(const struct cluster_state *state, const struct client_pod *pod)
 {

@@ -249,8 +249,8 @@ static void check_unhealthy_services(struct diagnosis *diagnosis)
 /* ---------------------------------------------------------------------------------------- connections */
 
 /*
- * Reports a client that has reached the per-client connection limit. The loopback address is excluded, because CON212
- * reports it.
+ * Reports a client that has reached the per-client connection limit. The loopback address is excluded, because the
+ * finding too-many-connections reports it.
  */
 static bool check_client_connections(struct diagnosis *diagnosis, struct server_info *info)
 {

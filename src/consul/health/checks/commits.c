@@ -73,8 +73,9 @@ static void check_stalled(struct diagnosis *diagnosis)
 /* ------------------------------------------------------------------------------------------ stability */
 
 /*
- * Returns whether this server stepped down as leader because a non-voter had a newer term. A newer term on a voter is
- * ignored, because a leader that has stalled also encounters one.
+ * Returns whether this server stepped down as leader because a non-voter had a newer Raft term. A voter with a newer
+ * term is ignored, because that can be a mere consequence: a leader that has stalled also finds that the voters have
+ * moved on to a newer term.
  */
 static bool has_met_newer_term(const struct cluster_state *state, const struct server *server)
 {

@@ -70,7 +70,10 @@ static void explain_pending_retry(const struct inventory_webhook *webhook, struc
 	                         webhook->rejected.items[0]));
 	finding_guess(finding, "the injector has become ready since then, and Kubernetes can take 17 minutes to retry");
 	finding->target.namespace_name = webhook->event_namespace;
-	/* A restart would also stop the running pods of a StatefulSet or DaemonSet before the missing pod exists. */
+	/*
+	 * Only a Deployment is restarted. For a StatefulSet or DaemonSet, a restart would stop running pods while one
+	 * pod is still missing.
+	 */
 	if (str_starts_with(webhook->event.object, "deployment/"))
 		finding_set_command(finding, "kubectl rollout restart %s {namespace}", word);
 	else
@@ -238,8 +241,8 @@ static void check_flapping(struct diagnosis *diagnosis)
 /* ------------------------------------------------------------------------------------------------ jobs */
 
 /*
- * Reports a chart job that has not succeeded. The pods of an earlier, failed upgrade can remain, so the job is reported
- * only if a client workload has a fault.
+ * Reports a job of the Helm chart that has not succeeded. The job's pods may be mere leftovers of an earlier, failed
+ * upgrade, so the job is reported only if a client workload has a fault.
  */
 static void check_job(struct diagnosis *diagnosis)
 {

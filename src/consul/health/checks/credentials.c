@@ -43,8 +43,8 @@ static size_t count_agents_with_unknown_token(const struct cluster_state *state,
 }
 
 /*
- * Counts the workload's pods that have lost their login token. Returns 0 for a controller whose log shows the
- * rejection, because it already has a finding with the same command.
+ * Counts the workload's pods whose token from an auth method login is no longer valid. Returns 0 for a controller whose
+ * log shows that its requests are rejected, because that controller already has a finding with the same command.
  */
 static size_t count_pods_without_login(const struct diagnosis *diagnosis, const struct inventory_workload *workload)
 {

@@ -7,8 +7,8 @@
 #include "util/mem.h"
 
 /*
- * Older PVCs are reported only while the current PVCs are younger than this. After that, the current data matters more
- * than the old data.
+ * Old PVCs that no pod mounts are reported as possibly holding the servers' former data, but only while the current
+ * PVCs are younger than this. After that, the current data matters more than the old data.
  */
 #define NEW_CLAIMS_S ((int64_t)7 * 24 * 3600)
 
@@ -107,7 +107,7 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *age = NULL, *words = NULL;
 	int64_t oldest_at = state->taken_at;
-	/* Unused PVCs that do not include the first pod's PVC are left over from a scale-down. */
+	/* Whether the unused PVCs include one with ordinal 0. If not, they are only left over from a scale-down. */
 	bool has_first = false;
 	struct finding *finding;
 

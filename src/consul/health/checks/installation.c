@@ -1,6 +1,6 @@
 /*
- * Findings 606, 610 and 611 report workloads in the inventory that are not ready. Each check examines the workload's
- * controller first, and then its pods.
+ * Findings 606, 610 and 611 report client workloads (see consul/model/inventory/inventory.h) that are not ready. Each
+ * check first examines the status of the workload itself, and then its pods.
  */
 #include "consul/health/evidence/log_quotes.h"
 #include "consul/health/evidence/pod_spec.h"
@@ -11,12 +11,18 @@
 #include "util/format.h"
 #include "util/json.h"
 
-/* Pods are briefly unready during a leader election, or while the scheduler waits for a pod to terminate. */
+/*
+ * A pod counts as stuck only if it has been unready for at least this long. Pods are briefly unready during a leader
+ * election, or while the scheduler waits for a pod to terminate.
+ */
 #define UNREADY_S ((int64_t)30)
 /* A container that has restarted this many times is treated as crashing, even if its pod is new. */
 #define CRASHES 2
 
-/* While other pods are ready, an additional pod may wait this long for a new node and for its image. */
+/*
+ * If a workload already has ready pods, a pod that has not started counts as stuck only after this time, because it may
+ * be waiting for a new node or for its image.
+ */
 #define SCALE_UP_S ((int64_t)5 * 60)
 
 static bool is_stuck(const struct inventory_workload *workload, const struct inventory_pod *pod, int64_t now_s)

@@ -71,8 +71,8 @@ static void sort_place(const struct diagnosis *diagnosis, const struct server_in
 }
 
 /*
- * Matches the PVCs that remain after a scale-down with the dead voters whose names are unknown, because each such PVC
- * may belong to one of those voters.
+ * Adds to loss->scaled the pods whose PVCs remain after a scale-down, up to `nameless`, the number of dead voters whose
+ * names are unknown. Each such PVC may belong to one of those voters.
  */
 static void match_claims(const struct diagnosis *diagnosis, size_t nameless, struct loss *loss)
 {
@@ -227,7 +227,8 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
 		finding_set_cause(finding, "these servers crash at every start");
 		remedy_plugin(diagnosis, "recover", finding);
-		finding->is_lookup = true; /* `recover` reports whether the servers' data causes the crashes. */
+		/* Not a certain fix: `recover` reports whether the data causes the crashes. */
+		finding->is_lookup = true;
 	} else if (loss->back.count == loss->dead.count) {
 		finding_set_cause(finding, "their pods are not running or not responding; the cluster recovers by "
 		                           "itself when they return with their PVCs");

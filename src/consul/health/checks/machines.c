@@ -15,7 +15,8 @@
 #define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
 
 /*
- * At least this many log lines about TCP failures are required, because restarting a machine can cause one such line.
+ * A TCP fault is reported only if the logs have at least this many lines about TCP failures, because restarting a
+ * machine can cause one such line.
  */
 #define TCP_LINES_MIN 2
 
@@ -56,8 +57,8 @@ static enum fault unreachable_fault(const struct machine *machine)
 }
 
 /*
- * Returns the machine's network fault, or FAULT_NONE. A machine that can still send packets refutes every report of its
- * failure, so it can be listed as alive even though nothing can reach it.
+ * Returns the machine's network fault, or FAULT_NONE. A machine can be listed as alive even though nothing can reach
+ * it, because as long as it can send packets, its agent refutes every gossip report of its failure.
  */
 static enum fault network_fault(const struct diagnosis *diagnosis, const struct machine *machine)
 {

@@ -22,7 +22,8 @@
 /* ---------------------------------------------------------------------------------------- connections */
 
 /*
- * A summary of the connection tests that count_tests selects. In that function, a NULL from or to matches any server.
+ * A summary of the connection tests that count_tests selects. If that function's parameter `from` or `to` is NULL, it
+ * matches any server.
  */
 struct tally {
 	size_t tried, failed;

@@ -209,9 +209,9 @@ static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnos
 }
 
 /*
- * Returns whether the node of the PVC's volume is cordoned. If the node could not be read, the scheduler's message is
- * used. The scheduler counts the nodes without the volume separately, so a node that it calls unschedulable has the
- * volume.
+ * Returns whether the node of the PVC's volume is cordoned. If the node could not be read, the function looks for
+ * "unschedulable" in the scheduler's message. That message lists the nodes that lack the volume under a separate
+ * reason, so a node that it calls unschedulable must be the one with the volume.
  */
 static bool is_cordoned(const struct kube_claim *claim, const struct server_info *info)
 {
@@ -221,8 +221,9 @@ static bool is_cordoned(const struct kube_claim *claim, const struct server_info
 }
 
 /*
- * Returns whether the pod cannot be scheduled because its volume ties it to a node. The node's state is also checked,
- * because the scheduler of Kubernetes 1.30 tries only the node of a local volume, and does not mention the volume.
+ * Returns whether the pod cannot be scheduled because its volume ties it to a node. The scheduler's message is not
+ * enough, because Kubernetes 1.30 tries only the node of a local volume, and then does not mention the volume. A volume
+ * on a cordoned or deleted node therefore also counts.
  */
 static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct server_info *info)
 {
@@ -266,7 +267,7 @@ static char *unscheduled(const struct server_info *info)
 
 /*
  * Returns whether to suggest relaxing the anti-affinity rule. That is suggested only for a cluster that has never had
- * voters. In any other cluster, the real problem is a missing node.
+ * voters. Any other cluster once had enough nodes, so its real problem is a missing node.
  */
 static bool may_share_nodes(const struct diagnosis *diagnosis, const char *message)
 {
@@ -358,8 +359,8 @@ static const char *image_words(const struct diagnosis *diagnosis, const char *im
 }
 
 /*
- * Returns the text after the last quoted part of an error such as `… failed to resolve "REF": failed to do request:
- * Head "URL": dial tcp: …`.
+ * Returns the innermost reason of an image pull error, which is the text after its last quoted part. For `… failed to
+ * resolve "REF": failed to do request: Head "URL": dial tcp: …`, that is `dial tcp: …`.
  */
 static const char *exit_message(const char *text)
 {

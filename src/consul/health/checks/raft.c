@@ -40,8 +40,8 @@ static void compare_pair(const struct peer *here, const struct peer *there, cons
 }
 
 /*
- * Lists the differences between the peers of the server in info and the reference peer set. The parameter `counting` is
- * the reference peer set, sorted by address.
+ * Lists the differences between the peers of the server in `info` and the reference peer set, which the parameter
+ * `counting` holds, sorted by address.
  */
 static void list_differences(const struct diagnosis *diagnosis, const struct server_info *info,
                              const struct peer *const *counting, struct strv *ret_differences)
@@ -325,7 +325,10 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	_cleanup_free_ char *list = NULL;
 	struct finding *finding;
 
-	/* The check uses live_voters, because live voters that autopilot considers unhealthy already have a finding. */
+	/*
+	 * The check uses live_voters instead of `tolerance`, which also subtracts the voters that autopilot considers
+	 * unhealthy. Those voters already have their own finding.
+	 */
 	if (!quorum->known || !diagnosis_works(diagnosis) || quorum->live_voters > quorum->quorum ||
 	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
 		return;

@@ -33,7 +33,7 @@ static void check_objects(struct diagnosis *diagnosis)
 		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else
-			remedy_explain(finding); /* The content may have to be copied from a running pod. */
+			remedy_explain(finding); /* The missing object may have to be restored from a running pod. */
 	}
 }
 
@@ -48,7 +48,10 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 
 static void check_rotations(struct diagnosis *diagnosis)
 {
-	/* `rotate certs` also finishes a rotation of the CA, and never starts a new one. */
+	/*
+	 * The second case needs no separate command for the CA: `rotate certs` also finishes an interrupted rotation of
+	 * the CA, and never starts a new one.
+	 */
 	if (diagnosis->state->pauses_authority)
 		add_rotation(diagnosis, "the CA",
 		             "the rotation was paused; finish it only when all clients have both CAs", "rotate ca");

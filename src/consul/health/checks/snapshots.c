@@ -10,8 +10,8 @@
 #define SNAPSHOT_JOB_S 600 /* The time that a snapshot job may take. */
 
 /*
- * Returns the second most recent time at which a snapshot was due, ignoring a job that may still be running. Returns 0
- * if the schedule is unknown.
+ * Returns the second most recent time at which a snapshot was due. Times within the last SNAPSHOT_JOB_S are not
+ * counted, because their job may still be running. Returns 0 if the schedule is unknown.
  */
 static int64_t due_twice_since(const struct diagnosis *diagnosis)
 {
@@ -25,8 +25,9 @@ static int64_t due_twice_since(const struct diagnosis *diagnosis)
 }
 
 /*
- * Describes the last scheduled snapshot, as a new string. A successful job has also copied its snapshot to the remote,
- * unless the remote was added later. Only the job itself shows which case applies.
+ * Describes the last scheduled snapshot, as a new string. A successful job has also copied its snapshot to the remote
+ * storage, unless that storage was configured after the job ran. The text therefore reports a copy only if a successful
+ * Job for that storage was found (copied_at).
  */
 static char *schedule_message(const struct schedule_state *schedule, const char *age)
 {

@@ -7,8 +7,8 @@
 #include "util/str.h"
 
 /*
- * At first, only some servers recognize a new token. The token is treated as known if any server that denied a query
- * recognized it.
+ * A new token takes a moment to reach all servers, so some may not recognize it yet. The token is therefore treated as
+ * known if any server that denied a query recognized it.
  */
 bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis)
 {
@@ -104,8 +104,8 @@ static char *missing_token(const struct diagnosis *diagnosis)
 }
 
 /*
- * The Secret contains a management token, which allows everything. If Consul denies a query with that token, Consul
- * must not recognize the token.
+ * A token with the source TOKEN_FOUND was read from the cluster's Secret. It is a management token, which allows
+ * everything, so a denial with that token can only mean that Consul does not recognize it.
  */
 char *acl_denial_cause(const struct diagnosis *diagnosis)
 {

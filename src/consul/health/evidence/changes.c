@@ -13,9 +13,15 @@
 /* If no server works, a change that is older than this is not suspected of causing the fault. */
 #define RECENT_CHANGE_S ((int64_t)3600)
 #define DIFFERENCES_MAX ((size_t)4)
-/* If a pod became unready less than this long before a change, it may simply have been starting. */
+/*
+ * A fault counts as older than a change only if the pod became unready more than this long before the change. Otherwise
+ * the pod may simply have been starting.
+ */
 #define START_SLACK_S ((int64_t)15)
-/* While a fault lasts, Kubernetes repeats its warning about every five minutes. */
+/*
+ * A warning that was last seen at most this long before a change shows that its fault lasted until the change, because
+ * Kubernetes repeats the warning about every five minutes.
+ */
 #define EVENT_REPEAT_S ((int64_t)6 * 60)
 
 /* A root finding, the servers that have its fault (broken), and the running servers without a finding (sound). */
@@ -114,8 +120,8 @@ static bool has_worked(const struct comparison *comparison, const struct server 
 
 /*
  * Returns whether all servers reached each other after the change, and lost contact only later, so that the change is
- * unlikely to be the cause. Returns false for a change with AFFECTS_PLACE, which includes changes to resources, because
- * too few resources can cause a late failure.
+ * unlikely to be the cause. Returns false for a change that affects scheduling (AFFECTS_PLACE). Such changes include
+ * those to CPU and memory, and too little of either can cause a failure long after the start.
  */
 static bool fell_apart_later(const struct comparison *comparison)
 {
@@ -142,7 +148,10 @@ static char *when_and_who(const struct diagnosis *diagnosis, const struct object
 /* Returns whether the event reports the same kind of fault as the finding. */
 static bool reports_fault(const struct former_event *event, const struct finding *finding)
 {
-	/* The reason alone is not enough, because the pods of every new cluster wait a moment for their volumes. */
+	/*
+	 * The event's message must match too, because every new cluster has FailedScheduling events while its pods wait
+	 * a moment for their volumes.
+	 */
 	if (finding_is(finding, FINDING_POD_UNSCHEDULABLE))
 		return str_equal(event->reason, "FailedScheduling") && strstr(finding->message, event->message);
 	if (finding_is(finding, FINDING_POD_CRASHING))
@@ -248,8 +257,9 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 }
 
 /*
- * Returns whether the pod is unschedulable under its own scheduling rules. The scheduler checks those rules first, and
- * mentions the rules of existing pods only if the first check passes.
+ * Returns whether the pod is unschedulable under its own scheduling rules, as opposed to the anti-affinity rules of
+ * pods that already run. The scheduler checks the pod's own rules first, and mentions the rules of existing pods only
+ * if that check passes.
  */
 static bool fails_own_rules(const struct comparison *comparison, const struct server *server)
 {

@@ -23,8 +23,9 @@ static struct log_quote *quote_of(struct log_quotes *quotes, const struct log_gr
 }
 
 /*
- * Orders quotes by their meaning, with faults before consequences. Within one meaning, recognized patterns come first,
- * and then lines that contain an error, because those lines usually state the reason.
+ * Orders quotes by the field `meaning` of their log group, which puts lines about faults before lines about their
+ * consequences. Among equals, recognized patterns come first, and then lines that contain the word "error", because
+ * those lines usually state the reason.
  */
 static int compare_quotes(const void *a, const void *b)
 {

@@ -1,6 +1,6 @@
 /*
- * This file quotes the servers' log lines. Each line goes under the finding that it may explain, or otherwise into
- * finding 136.
+ * This file quotes the servers' log lines. Each line goes under the finding that it may explain, or otherwise into the
+ * finding log-errors.
  */
 #include "consul/health/evidence/evidence.h"
 

@@ -164,8 +164,8 @@ static void look_up_paths(const struct search *search, const struct strv *paths)
 /* ------------------------------------------------------------------------------------- the entry point */
 
 /*
- * Returns whether the official image's entry point runs and manages permissions. The entry point also manages
- * permissions if the container's arguments begin with "consul agent".
+ * Returns whether the official image's entry point runs, and tries to change file owners and to switch users. It also
+ * does so if the container's arguments begin with "consul agent".
  */
 static bool manages_permissions(const struct search *search)
 {
@@ -215,7 +215,8 @@ static bool blame_entry_point(const struct search *search, const char *path)
 
 /*
  * Explains errors that occur because the container's own command replaces the image's entry point. The entry point
- * would add two flags and write one file.
+ * would add the flags -data-dir and -config-dir, and would write the variable CONSUL_LOCAL_CONFIG to a configuration
+ * file.
  */
 static void look_up_skipped_entry_point(const struct search *search)
 {

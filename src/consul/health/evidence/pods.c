@@ -44,8 +44,8 @@ static bool is_about_setup(const struct server_event *event)
 }
 
 /*
- * Returns whether Kubernetes has finished setting up the container's pod. After a node restart, the pod is set up
- * again, and the termination reason of its containers is "Unknown".
+ * Returns whether Kubernetes has finished setting up the container's pod. The termination reason "Unknown" counts as
+ * unfinished, because containers have that reason after a node restart, when their pod must be set up again.
  */
 static bool is_set_up(const struct kube_container *container)
 {
@@ -160,7 +160,9 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 		return;
 	spec_look_up(&server->pod, container, words, &lookup);
 	finding_add_lookup(finding, &lookup);
-	/* If the template has changed since the pod was created, it may already be correct. */
+	/*
+	 * No fix is suggested for a pod that is older than the template, because the template may already be correct.
+	 */
 	if (lookup.fix == SPEC_FIX_NONE || finding_has_cure(finding) || server->other ||
 	    cluster_state_has_old_pod(diagnosis->state, server))
 		return;
@@ -171,7 +173,7 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 		remedy_edit_object(diagnosis, lookup.config_map, finding);
 	else if (lookup.fix == SPEC_FIX_TEMPLATE)
 		remedy_edit_set(diagnosis, "the corrected arguments or volumes", finding);
-	finding->is_lookup = true; /* If a change has caused the fault, it is better to revert that change. */
+	finding->is_lookup = true; /* This lets advice to revert a recent change replace the command. */
 }
 
 /*
@@ -235,7 +237,7 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	if (sign && sign->log_error == LOG_ERROR_FULL)
 		remedy_volumes(diagnosis, &group, finding);
 	else if (strstr(words, directory) && !strstr(words, "read-only") && remedy_replace(diagnosis, info, finding))
-		finding->is_lookup = true; /* If a change has caused the fault, it is better to revert that change. */
+		finding->is_lookup = true; /* This lets advice to revert a recent change replace the command. */
 }
 
 void evidence_of_pods(struct diagnosis *diagnosis)

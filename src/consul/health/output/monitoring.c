@@ -67,7 +67,7 @@ struct family {
 	const char *help;
 	enum cluster_value cluster_value;
 	enum server_value server_value;
-	/* Writes samples that need other labels. */
+	/* Writes the samples of a family that needs labels other than those of the cluster or of a server. */
 	void (*samples)(const struct metrics *metrics, const struct family *family);
 };
 
@@ -441,8 +441,8 @@ void health_metrics(const struct cluster_state *state, const struct assessment *
 /* --------------------------------------------------------------------------------------------------- nagios */
 
 /*
- * The critical threshold of certificate_days, for a certificate with the default warning period. A shorter warning
- * period scales it down.
+ * The critical threshold of the Nagios performance value certificate_days, for a certificate with the default warning
+ * period (CERTIFICATE_WARN_S). With a shorter warning period, the threshold is proportionally lower.
  */
 #define CERTIFICATE_CRITICAL_DAYS 7
 

@@ -30,8 +30,8 @@ static char *doubled(const char *quantity)
 }
 
 /*
- * Returns twice the size of the largest PVC, which applies to all servers because they store the same data. Returns a
- * new string, or NULL if `deploy` does not manage all servers or no size is known.
+ * Returns twice the size of the largest PVC, as the new size for all servers, because they store the same data. Returns
+ * a new string, or NULL if `deploy` does not manage all servers or no size is known.
  */
 static char *deploy_size(const struct cluster_state *state)
 {
@@ -113,9 +113,9 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 }
 
 /*
- * Returns a command suffix that deletes the pods that were killed for lack of memory, or an empty string. This is
- * needed because Kubernetes may not replace pods while other pods are not ready. Pods that would lose their data are
- * left to the user.
+ * Returns a command suffix that deletes the pods that were killed for lack of memory, or an empty string. Without the
+ * deletion, the pods might never get a raised limit, because Kubernetes may not replace pods while other pods are not
+ * ready. Pods whose data would be deleted with them are omitted.
  */
 static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_statefulset *set)
 {
@@ -136,7 +136,8 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 
 /*
  * Suggests raising a resource limit through the tool that manages the StatefulSet. While the cluster works, the command
- * also sets a partition, so that `restart` performs the update. Returns false if no tool manages the StatefulSet.
+ * also sets the update strategy's partition, which keeps Kubernetes from replacing the pods, and then runs `restart` to
+ * replace them. Returns false if no tool manages the StatefulSet.
  */
 static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *resource, const char *limit,
                                 struct finding *finding)

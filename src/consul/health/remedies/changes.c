@@ -34,7 +34,10 @@ static bool can_delete(const struct diagnosis *diagnosis, const struct server_in
 	       (!info->live || !diagnosis_works(diagnosis) || can_be_spared(diagnosis, info));
 }
 
-/* Returns " POD…" for the pods that can be deleted without losing data or the quorum. The caller frees the string. */
+/*
+ * Returns the names of the pods that can be deleted without losing data or the quorum, each quoted for a shell and
+ * preceded by a space. The caller frees the string.
+ */
 static char *deletable_pods(const struct diagnosis *diagnosis, const struct group *group)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
@@ -65,9 +68,11 @@ static void add_deletion(const struct diagnosis *diagnosis, const struct group *
 }
 
 /*
- * Returns a command that replaces the pods that have an old anti-affinity rule, or NULL. The Pending pods are deleted
- * first, because they would occupy a node that becomes free. All Pending pods are deleted again at the end, because the
- * scheduler can take minutes to retry a pod that was blocked by the rule of a deleted pod.
+ * Returns a command that replaces the pods that have an old anti-affinity rule, or NULL. The command deletes pods in
+ * three steps:
+ *  1. The Pending pods with the old rule, which would otherwise take a node that becomes free.
+ *  2. The scheduled pods with the old rule.
+ *  3. All Pending pods, because the scheduler can take minutes to retry a pod that a deleted pod's rule had blocked.
  */
 static char *replace_repelling(const struct diagnosis *diagnosis, const struct group *old)
 {
@@ -123,14 +128,15 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 	if (state->owner.kind != OWNER_NONE && !by_hand)
 		back = owner_advice_back(state, NULL);
 	else if (!change->is_of_spec && !(change->effects & AFFECTS_NETWORK))
-		return; /* Only a checksum changed, and a rollback would not revert the ConfigMap. */
+		return; /* Only a ConfigMap's checksum changed, and a rollback would not revert the ConfigMap. */
 	else
 		back = printed_text(finding->target,
 		                    "kubectl rollout undo statefulset/%s --to-revision=%" PRId64 " {namespace}",
 		                    diagnosis->set_word, change->from_number);
 	/*
-	 * Kubernetes may wait for these pods indefinitely, so the command deletes them. Kubernetes 1.37 replaces them
-	 * immediately if the pods start in parallel.
+	 * After the rollback, Kubernetes may wait indefinitely for the broken pods to become ready instead of replacing
+	 * them, so the command also deletes them. (With podManagementPolicy Parallel, Kubernetes 1.37 replaces them
+	 * immediately.)
 	 */
 	if (*pods && (by_hand || state->owner.kind == OWNER_NONE || owner_takes_helm(state)))
 		then = remedy_then_delete(diagnosis, pods);
@@ -146,7 +152,7 @@ void remedy_set_variable(const struct diagnosis *diagnosis, const char *containe
 
 	if (remedy_owner(diagnosis, NULL, field, finding))
 		return;
-	/* Kubernetes does not replace the pods that are not ready. */
+	/* Kubernetes does not replace the pods that are not ready, so the command also deletes them. */
 	FOR_EACH_SERVER (info, diagnosis)
 		if (info->wanted && !info->server->other && !info->server->pod.ready)
 			group_add(&unready, info);
@@ -173,7 +179,7 @@ void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *findi
 		    "kubectl patch statefulset %s {namespace} --type=merge -p "
 		    "'{\"spec\":{\"template\":{\"spec\":{\"affinity\":{\"podAntiAffinity\":null}}}}}'%s",
 		    diagnosis->set_word, then);
-	finding->is_lookup = true; /* If a change has introduced the rule, it is better to revert that change. */
+	finding->is_lookup = true; /* This lets advice to revert a recent change replace the command. */
 }
 
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding)

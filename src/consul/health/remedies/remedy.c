@@ -194,8 +194,9 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 		const struct server_info *namesake = find_namesake(diagnosis, names->items[i]);
 
 		/*
-		 * force-leave identifies a server only by name. `reap` can distinguish a former server from a live
-		 * server with the same name, but not from a server that does not respond.
+		 * If a running server has the name of the server to remove, the removal might hit the wrong one, so the
+		 * advice is to read the log instead. force-leave, which is used without a StatefulSet, identifies a
+		 * server only by name. `reap` can tell the two servers apart, but only if the running one is live.
 		 */
 		if (namesake && (!namesake->live || diagnosis->state->set.workload != KUBE_STATEFULSET)) {
 			remedy_logs(namesake, false, finding);
