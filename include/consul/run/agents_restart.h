@@ -25,8 +25,8 @@ struct agents_restart {
 
 	/* The remaining fields are private. */
 	unsigned wants;
-	char *record_path; /* The API path of the DaemonSet that has the annotation. */
-	cJSON *awaited;    /* Maps each Consul node to the services that are not yet registered again. */
+	char *record_path; /* The API path of the DaemonSet whose annotation stores `awaited`. */
+	cJSON *awaited;    /* Maps each Consul node to its services that must register again after the agent's restart. */
 };
 
 /* Observes the cluster into restart->state. After a failure, the previous state is kept. */

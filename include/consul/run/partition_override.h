@@ -7,8 +7,8 @@
  * later run can restore it.
  *
  * replicas: Scaling makes the plugin the manager of this field, and Helm 4 then fails with a conflict if it sets a
- * different number. This protects the quorum while the two numbers differ. Once they agree, the field is returned to
- * the owner.
+ * different number. This conflict protects the quorum, because it keeps Helm from undoing the scaling. Once the two
+ * numbers agree, the tool that manages the StatefulSet becomes the field's manager again.
  *
  * Required RBAC permission: patch on statefulsets. Source: "Server-Side Apply" in the Kubernetes documentation.
  */
@@ -30,9 +30,10 @@ int partition_override(const struct consul_cluster *cluster, const char *revisio
 	__attribute__((warn_unused_result));
 
 /*
- * Hands the replicas field back to its owner if the owner's replica count matches the current count. If `with_strategy`
- * is true, also restores the updateStrategy. `known` must come from a state observed with OBSERVE_RELEASE. This
- * function blocks. It does not change any pods.
+ * Makes the tool that manages the StatefulSet, such as Helm, the field manager of spec.replicas again, if the replica
+ * count that it specifies matches the current count. If `with_strategy` is true, also restores the updateStrategy.
+ * `known` describes that tool, and must come from a state observed with OBSERVE_RELEASE. This function blocks. It does
+ * not change any pods.
  */
 int partition_restore(const struct consul_cluster *cluster, const struct owner *known, bool with_strategy,
 		      struct err *err) __attribute__((warn_unused_result));

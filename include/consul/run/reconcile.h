@@ -47,8 +47,8 @@ typedef void reconcile_notify(void *context, const struct reconcile_event *event
 struct reconcile_options {
 	const struct goal *goal;
 	int64_t deadline_ms;      /* The deadline for all steps, on the clock of ops->now_ms. */
-	int64_t step_ms;          /* The timeout of one step, or 0 for RECONCILE_STEP_MS or more. */
-	bool watches;             /* Progress in catching up resets the step timeout. Needs ops->inspect. */
+	int64_t step_ms;          /* The timeout of one step, or 0 for the default (at least RECONCILE_STEP_MS). */
+	bool watches;             /* Reset the step's timeout while a server catches up. Needs ops->inspect. */
 	int64_t idle_ms;          /* If not 0, progress extends the deadline to this far in the future. */
 	const struct strv *copied; /* Servers to stop only after copying their registrations, or NULL. */
 	reconcile_notify *notify; /* may be NULL */
@@ -60,8 +60,9 @@ struct reconcile_options {
 #define RECONCILE_LOAD_MS(bytes_) ((int64_t)((bytes_) / 2000))
 #define RECONCILE_INTERVAL_MS ((int64_t)500)       /* The pause between observations. */
 /*
- * A temporary refusal or a failing observation is retried for this long. The timeout of a step applies instead to a
- * refusal after the first step has started, and to a failing observation after the first successful observation.
+ * A temporary refusal or a failing observation is retried for this long at the start of a run. Later, the timeout of a
+ * step applies instead: to refusals once the first step has started, and to failing observations once one has
+ * succeeded.
  */
 #define RECONCILE_GRACE_MS ((int64_t)20 * 1000)
 

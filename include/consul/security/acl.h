@@ -100,15 +100,17 @@ int acl_add_agent_file(struct kube_client *client, const char *namespace_name, c
  */
 
 /*
- * Creates the token from secret/NAME-snapshot in Consul, unless it already exists there. Does nothing if that Secret
- * does not exist, because there is then no schedule. `access` must contain a management token. `leader` can be any
- * responding server. This function blocks.
+ * Creates in Consul the token that is stored in secret/NAME-snapshot, unless Consul already knows it. Does nothing if
+ * that Secret does not exist, because there is then no schedule. `access` must contain a management token. `leader` can
+ * be any responding server. This function blocks.
  */
 int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
 		       const struct access *access, const struct lease_check *lease, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Deletes the token from secret/NAME-snapshot in Consul, if it exists there. */
+/*
+ * Deletes from Consul the token that is stored in secret/NAME-snapshot, if Consul knows it. The Secret is not changed.
+ */
 int snapshot_token_remove(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
 			  const struct access *access, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));

@@ -60,7 +60,7 @@ int acl_token_delete(const struct acl_caller *caller, const char *accessor, stru
 	__attribute__((warn_unused_result));
 
 /*
- * Attaches the policy of grant to the anonymous token if `has` is true, and detaches it otherwise. The token's other
+ * Attaches the policy of `grant` to the anonymous token if `has` is true, and detaches it otherwise. The token's other
  * permissions are kept. *ret_had reports whether the policy was attached before.
  */
 int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *grant, bool has, bool dry_run, bool *ret_had,

@@ -42,7 +42,7 @@ struct auth_methods_request {
 int auth_methods_read(const struct acl_caller *caller, const struct auth_methods_request *request,
 		      struct auth_methods *ret_methods, struct err *err) __attribute__((warn_unused_result));
 
-/* Adds notes that describe what the restore will preserve. Pure. */
+/* Adds notes that describe what the restore will preserve. Sends no requests. */
 void auth_methods_describe(const struct auth_methods *methods, struct strv *notes);
 
 /*

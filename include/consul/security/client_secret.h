@@ -24,7 +24,7 @@ struct client_secret {
 	struct acl_grant grant; /* the token's permissions; grant.service, if set, is the client's name */
 	const struct acl_grant *policies; /* additional policies for the token; a policy without rules must already exist */
 	size_t policy_count;
-	bool uses_agent; /* sets the annotation CLIENT_ANNOTATION_THROUGH */
+	bool uses_agent; /* the application connects through its node's client agent (CLIENT_ANNOTATION_THROUGH) */
 	bool has_token; /* ACLs are enabled */
 	bool dry_run;
 };

@@ -23,8 +23,8 @@ struct saved_tokens {
 };
 
 /*
- * Adds one token record to context, which is a struct saved_tokens. Use this as the visitor for SNAPSHOT_TOKENS
- * (consul/snapshot/save.h). Pure.
+ * Adds one token record to `context`, which is a struct saved_tokens. Use this as the visitor for SNAPSHOT_TOKENS
+ * (consul/snapshot/save.h). Sends no requests.
  */
 int saved_tokens_collect(void *context, struct msgpack record, struct err *err);
 void saved_tokens_release(struct saved_tokens *saved);
@@ -53,7 +53,7 @@ struct owner_acls {
 int owner_acls_read(const struct acl_caller *caller, struct saved_tokens *saved, struct owner_acls *ret, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adds notes that describe what the restore will preserve. Pure. */
+/* Adds notes that describe what the restore will preserve. Sends no requests. */
 void owner_acls_describe(const struct owner_acls *acls, const struct saved_tokens *saved, struct strv *notes);
 
 /*

@@ -45,8 +45,8 @@ struct renew_request {
 	const struct strv *added, *dropped; /* names and addresses to add and to remove; both NULL if there are none */
 	bool only_loads;                    /* issues no certificate; the servers only load the certificate in the Secret */
 	bool overwrites;                    /* writes the Secret even if another tool has taken it over */
-	bool pauses;                        /* stops when all servers have finished step 1 */
-	bool prefers_pause;                 /* like `pauses`, but does not refuse if the change cannot stop there */
+	bool pauses;                        /* stops a CA change once all servers trust both CAs (step 1) */
+	bool prefers_pause;                 /* like `pauses`, but continues instead of refusing if a pause is impossible */
 };
 
 struct renew_result {

@@ -37,9 +37,9 @@
 #include "util/err.h"
 
 /*
- * Rotates the gossip key. state must be recent. Fails with ERR_REFUSED if a server is missing, gossip is not encrypted,
- * or deploy did not create the Secret. Fails with ERR_FORBIDDEN, and reports the permission, if an RBAC or ACL
- * permission is missing. Errors from progress are returned unchanged.
+ * Rotates the gossip key. `state` must be recent. Fails with ERR_REFUSED if a server is missing, gossip is not
+ * encrypted, or `deploy` did not create the Secret. Fails with ERR_FORBIDDEN, and reports the permission, if an RBAC or
+ * ACL permission is missing. Errors from the callbacks in `progress` are returned unchanged.
  */
 int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		      const struct progress *progress, int64_t deadline_ms, struct err *err)

@@ -14,7 +14,7 @@
 #include "consul/snapshot/save.h"
 
 struct live_counts {
-	bool known[SNAPSHOT_KINDS]; /* False if Consul has no such list, or did not send it in time. */
+	bool known[SNAPSHOT_KINDS]; /* False if Consul's API cannot list this kind, or did not respond in time. */
 	uint64_t counts[SNAPSHOT_KINDS];
 };
 

@@ -61,7 +61,7 @@ struct snapshot_info {
 	int64_t saved_at;   /* The Unix time by the server's clock, or 0 if it is unknown. */
 	bool counted;       /* Whether all records could be parsed, so that `counts` is complete. */
 	uint64_t counts[SNAPSHOT_KINDS];
-	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, unescaped. Empty if unknown. */
+	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* The first node's datacenter, not escaped for display. Empty if unknown. */
 };
 
 /* Holds the names of a snapshot's services. Neither list has duplicates, but a service may be in both lists. */

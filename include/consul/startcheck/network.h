@@ -19,7 +19,7 @@ struct network_check {
 /* Adds a BLOCKER_NETWORK to state->blockers if the policies deny a connection that a starting server needs. */
 void startcheck_network(const struct network_check *check, struct cluster_state *state);
 
-/* Returns the NetworkPolicies that will exist after a deploy, as a new array. applied and removed may be NULL. */
+/* Returns the NetworkPolicies that will exist after a deploy, as a new array. `applied` and `removed` may be NULL. */
 cJSON *startcheck_policies_after(const cJSON *live, const struct apply_list *applied, const struct apply_list *removed)
 	__attribute__((warn_unused_result));
 

@@ -50,8 +50,8 @@ struct volume_supply {
 };
 
 /*
- * Determines how count new PVCs of this class would get volumes. class is NULL for the default StorageClass, and "" for
- * no class. facts must contain the lists of StorageClasses and PersistentVolumes. The function sends no requests.
+ * Determines how `count` new PVCs of this class would get volumes. `class` is NULL for the default StorageClass, and ""
+ * for no class. `facts` must contain the lists of StorageClasses and PersistentVolumes. The function sends no requests.
  */
 struct volume_supply startcheck_supply(const struct start_facts *facts, const char *class, int64_t count);
 

@@ -48,7 +48,7 @@ bool prefix_tree_is_exact(const struct prefix_tree *tree);
 struct prefix_row {
 	char *path;   /* untrusted text; a NUL byte in the key is written as \0 */
 	bool is_key;  /* path is a whole key rather than a prefix */
-	bool is_rest; /* other rows start with path, and their keys are not counted here */
+	bool is_rest; /* keys under `path` that have their own rows are not counted in this row */
 	struct measure measure;
 };
 

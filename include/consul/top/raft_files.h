@@ -51,8 +51,9 @@ struct raft_volumes {
 typedef void raft_volumes_notice(void *context, const char *server_name);
 
 /*
- * Measures the files of all servers, including those of a StatefulSet that is scaled to zero. Blocks, and fails only when
- * interrupted. The result borrows from state. Its temporary pods run until one of the next two functions is called.
+ * Measures the files of all servers, including those of a StatefulSet that is scaled to zero. Blocks, and fails only
+ * when interrupted. The result borrows from `state`. Any temporary pods that were started for reading the files keep
+ * running until raft_volumes_close_pods or raft_volumes_release is called.
  */
 int raft_volumes_read(struct consul_cluster *cluster, const struct cluster_state *state, raft_volumes_notice *notice,
 		      void *context, struct raft_volumes *ret_volumes, struct err *err) __attribute__((warn_unused_result));
@@ -62,8 +63,8 @@ void raft_volumes_close_pods(struct raft_volumes *volumes);
 void raft_volumes_release(struct raft_volumes *volumes);
 
 /*
- * Streams the newest snapshot to the visitor of target, and verifies its size and checksum. Only visitor, on_bytes and idle_ms
- * of target are used. Fails with ERR_INVALID if the snapshot is damaged.
+ * Streams the newest snapshot to target->visitor, and verifies its size and checksum. Only the members `visitor`,
+ * `on_bytes` and `idle_ms` of `target` are used. Fails with ERR_INVALID if the snapshot is damaged.
  */
 int raft_files_read_snapshot(const struct consul_cluster *cluster, const struct raft_files *files,
 			     const struct snapshot_target *target, struct snapshot_info *ret_info, struct err *err)

@@ -11,8 +11,8 @@
 #include "consul/top/raft_files.h"
 
 /*
- * Returns the files with the newest snapshot, or NULL if there is none. The leader's files are returned only if no other server
- * has a snapshot.
+ * Returns the Raft files of the server that has the newest snapshot, or NULL if no server has one. The leader is chosen
+ * only if no other server has a snapshot.
  */
 struct raft_files *source_on_volume(const struct raft_volumes *volumes);
 

@@ -37,7 +37,10 @@ struct space {
 	bool has_first;             /* the first snapshot has ended, so further records belong to the earlier snapshot */
 };
 
-/* Only keys that start with prefix, which may be empty, are broken down by prefix. The kinds always count all keys. */
+/*
+ * Only the keys that start with `prefix`, which may be empty, appear in the breakdown by key prefix. The totals for
+ * each kind of data always include all keys.
+ */
 struct space space_make(const char *prefix);
 void space_release(struct space *space);
 

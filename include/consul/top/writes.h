@@ -41,8 +41,8 @@ struct writes {
 	struct strv keys;      /* the keys of those requests, or of the first ones if there are very many */
 	uint64_t transactions; /* requests to /v1/txn, whose keys are not logged */
 	struct tally checks;   /* by "NODE/CHECK": how often an agent wrote the check to the catalog */
-	struct strv modified_checks; /* other checks that were written at least once */
-	struct strv changing_checks; /* other checks whose new output the agent will write after a delay */
+	struct strv modified_checks; /* checks that are not in `checks`, but were written at least once */
+	struct strv changing_checks; /* further checks whose output changed; the agent writes it after a delay */
 	struct write_sender *senders;
 	size_t sender_count;
 };

@@ -102,7 +102,7 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 	const struct cluster_state *state = planner->state;
 	_cleanup_free_ char *name = shell_quote(row->name);
 
-	/* This hint shows the missing permission to list PVCs. */
+	/* If the PVCs could not be listed, pass on that error's hint, which shows the missing permission. */
 	if (!state->claims_known && state->claims_err.hint)
 		add_hint(planner, "%s", state->claims_err.hint);
 	if (cluster_state_set_of_name(state, row->name) && !cluster_state_wants_name(state, row->name))

@@ -132,8 +132,8 @@ static void add_block(struct strv *commands, const struct repair_target *target,
 
 /*
  * Adds the commands that remove one file, wherever the data directory is on the volume. The server's pod is not
- * deleted, because a new pod would have a different address. A leader removes such a voter before adding it again,
- * which loses quorum if another voter is dead (tested with Consul 1.8.7).
+ * deleted, because a new pod would have a different address. A leader removes a voter whose address has changed before
+ * adding it again, which loses quorum if another voter is dead (tested with Consul 1.8.7).
  */
 static void remove_file(struct strv *commands, const struct repair_target *target, const char *why, const char *file)
 {

@@ -69,8 +69,9 @@ static void name_peer(struct cluster_state *state, const char *address, const ch
 }
 
 /*
- * Assigns the server's own ID to one of its unnamed peers. If the pod was recreated, its address has changed and
- * matches no peer. With has_moved, any unnamed peer is therefore used, which is sufficient for counting the peers.
+ * Finds the server itself among its Raft peers that have no ID yet, by its address, and assigns `id` to that peer. If
+ * the pod was recreated, its address has changed and matches no peer. If `has_moved` is true, any peer without an ID is
+ * therefore used, which is sufficient for counting the peers.
  */
 static void find_itself(struct cluster_state *state, const struct server *server, const char *id, bool has_moved)
 {
@@ -91,9 +92,9 @@ static const char *id_at(const struct cluster_state *state, const struct data_di
 }
 
 /*
- * Assigns IDs to the peers in view if all of their addresses match current servers. After an interrupted recovery, one
- * server has the new addresses of all servers, and the others have the old addresses. A single matching address proves
- * nothing, because Kubernetes reuses addresses for other pods.
+ * Assigns IDs to the peers in `view` if all of their addresses match current servers. After an interrupted recovery,
+ * one server has the new addresses of all servers, and the others have the old addresses. A single matching address
+ * proves nothing, because Kubernetes reuses addresses for other pods.
  */
 static void find_recovered(struct cluster_state *state, const struct data_dir *dirs, const struct agent_view *view)
 {

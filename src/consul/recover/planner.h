@@ -25,7 +25,10 @@ struct recovery_planner {
 	int64_t heard_at;               /* The last contact with a leader (consul/model/claim_age.h). */
 	int64_t led_voters;             /* The number of live voters if they have a quorum and a leader, otherwise 0. */
 	bool is_transient;              /* Whether a server is starting or stopping, or did not respond. */
-	/* Scaled-down servers with a PVC but no row, because nothing shows that they still vote. */
+	/*
+	 * Servers that a scale-down removed and whose PVC still exists. They have no row in the plan, because nothing
+	 * shows that they are still voters.
+	 */
 	struct strv scaled_away;
 	struct strv objections;         /* Reasons to refuse, which --force overrides. */
 	struct strv doubts;             /* Warnings that are not a reason to refuse. */
@@ -54,7 +57,7 @@ struct recovery_server *recovery_add(struct recovery_planner *planner, enum reco
 
 /*
  * Returns whether the server in this pod may have data, although the server does not report any. Appends the reason to
- * why.
+ * `why`.
  */
 bool recovery_may_have_data(const struct recovery_planner *planner, const char *pod, const struct server *server,
 			    struct buf *why);
@@ -62,7 +65,7 @@ bool recovery_may_have_data(const struct recovery_planner *planner, const char *
 /* Returns a server's Raft ID from its agent, or else from its data directory. Returns NULL if the ID is unknown. */
 const char *recovery_id(const struct recovery_planner *planner, const struct server *server);
 
-/* Returns whether every peer ID in `other` is also a peer ID in view. */
+/* Returns whether every peer ID in `other` is also a peer ID in `view`. */
 bool recovery_has_ids(const struct agent_view *view, const struct agent_view *other);
 
 /* Returns the peer with this ID, or NULL if there is no such peer or id is empty. */

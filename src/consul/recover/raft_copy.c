@@ -18,8 +18,8 @@
 #include "util/str.h"
 
 /*
- * Reading the head of a store (boltdb_meta.h) takes milliseconds, and a vote changes it every 1 to 10 s, so a retry
- * soon succeeds.
+ * A BoltDB file's head (boltdb_meta.h) is read up to this many times if it changes during the read. A read takes
+ * milliseconds, and a vote changes the head only every 1 to 10 s, so a retry soon succeeds.
  */
 #define HEAD_TRIES 30
 /* A few attempts are enough, because without a leader the log changes only when Raft compacts it. */
@@ -37,7 +37,10 @@ static const char script[] = "cd \"$1\" && [ -d raft ] || exit 66\n"
 /* Raft's two kinds of log store keep the votes in these files. */
 static const char *const stores[] = { "raft/raft.db", "raft/wal/wal-meta.db" };
 
-/* Holds the head of each store. Each head was read at a single moment. */
+/*
+ * Holds the head of each file in `stores`. A head consists of the few BoltDB pages that a Raft vote changes
+ * (boltdb_meta.h), as they were at a single moment.
+ */
 struct heads {
 	struct buf printed[ARRAY_SIZE(stores)];
 	struct boltdb_meta of[ARRAY_SIZE(stores)];
@@ -58,8 +61,8 @@ struct copy_run {
 
 	/* The remaining fields belong to the current attempt. */
 	struct tar tar;
-	const struct heads *heads;      /* The heads from before this attempt. */
-	const struct boltdb_meta *head; /* The head for the current tar entry, or NULL if the entry is not a store. */
+	const struct heads *heads;      /* The heads as they were read before this attempt. */
+	const struct boltdb_meta *head; /* The current tar entry's head, or NULL if it is not in `stores`. */
 	uint64_t offset;                /* The position in the current tar entry. */
 	unsigned char *piece;           /* The chunk that is being passed to the tar parser. */
 };
@@ -96,7 +99,10 @@ static int read_head_once(const struct copy_run *run, size_t store, struct heads
 	if (run_script(run, &command, err) < 0) {
 		if (err->kind != ERR_TOO_LARGE)
 			return -1;
-		/* Oversized output means that the script followed a page that had been overwritten. */
+		/*
+		 * Oversized output means that the script read a page that had just been overwritten, and misinterpreted
+		 * its contents.
+		 */
 		err_release(err);
 		return err_set(err, ERR_CONFLICT, "pod %s: %s: the file changed while it was being read", server->name,
 		               path);
@@ -157,7 +163,10 @@ static int on_entry_end(void *context, struct err *err)
 	return 0;
 }
 
-/* Implements kube_sink. Patches the heads into a chunk of the archive, and writes the chunk to the file. */
+/*
+ * Implements kube_sink. Overwrites the BoltDB head pages in a chunk of the archive with the consistent versions in
+ * run->heads, and writes the chunk to the file.
+ */
 static int take(void *context, const void *data, size_t length, struct err *err)
 {
 	struct copy_run *run = context;
@@ -174,8 +183,8 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 }
 
 /*
- * Runs tar. *ret_whole is false if a file was removed or shrank during the copy. GNU tar exits with 1 in that case, but
- * also if a vote merely changed a file.
+ * Runs tar. *ret_whole is false if a file was removed or shrank during the copy. This is detected from tar's messages,
+ * because GNU tar also exits with 1 if a Raft vote merely changed a file.
  */
 static int run_tar(struct copy_run *run, bool *ret_whole, struct err *err)
 {

@@ -349,9 +349,9 @@ static void object_to_haste(struct recovery_planner *planner)
 }
 
 /*
- * Objects if a scaled-down server may have newer data. If its removal from Raft was never committed, that server may
- * have been the leader afterward. A restart of the best server erases the evidence for this, which is the commit index
- * and the gossip members.
+ * Adds an objection to the recovery if a scaled-down server may have newer data. If its removal from Raft was never
+ * committed, that server may have been the leader afterward. Only the best server's commit index and gossip members can
+ * rule this out, and a restart of the best server erases both.
  */
 static void object_to_scaled_away(struct recovery_planner *planner)
 {
@@ -533,7 +533,7 @@ static bool has_waiting_peers(const struct recovery_planner *planner)
 /*
  * Returns whether the server needs the leader's peers as a peers.json. Peers from a peers.json are not in any log
  * entry, so the leader does not replicate them to a server that missed only that change. The server's log must be a
- * prefix of the leader's log, because a peers.json commits the whole log.
+ * prefix of the leader's log, because a server that starts with a peers.json treats its whole log as committed.
  */
 static bool differs(const struct recovery_planner *planner, const struct server *leader, const struct server *server)
 {
@@ -685,7 +685,7 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 }
 
 /*
- * Returns true, with a complete plan, if the cluster has or may have a leader. force allows the plan to leave the
+ * Returns true, with a complete plan, if the cluster has or may have a leader. `force` allows the plan to leave the
  * cluster briefly without a leader.
  */
 static bool ends_with_leader(struct recovery_planner *planner, bool force)

@@ -134,7 +134,7 @@ static bool is_schedule(const struct collect_run *run, const cJSON *object)
 	return str_equal(json_string_at(object, "metadata.name"), name);
 }
 
-/* Returns true if the event concerns the cluster. The prefix also matches pods that no longer exist. */
+/* Returns true if the event concerns the cluster. The name prefix "NAME-" also matches pods that no longer exist. */
 static bool is_event(const struct collect_run *run, const cJSON *object)
 {
 	const char *name = json_string_at(object, "involvedObject.name");
@@ -355,7 +355,7 @@ struct question {
 	bool is_for_leader;
 };
 
-/* The queries that a server may delay come last. */
+/* The queries that a server without a leader may be slow to answer come last. */
 static const struct question questions[] = {
 	{ .name = "self", .path = "/v1/agent/self", .command = { "info" } },
 	{ .name = "members", .path = "/v1/agent/members", .command = { "members", "-detailed" } },

@@ -20,7 +20,10 @@
 #define READ_MS  ((int64_t)30 * 1000)
 #define GRACE_MS ((int64_t)60 * 1000)
 
-/* If an agent stopped without leaving, the catalog shows its old services until the new agent has synchronized. */
+/*
+ * The restart waits this long after an agent is back. If the old agent stopped without leaving, the catalog shows its
+ * old services until the new agent has synchronized.
+ */
 #define SETTLE_MS ((int64_t)5000)
 
 void agents_restart_release(struct agents_restart *restart)
@@ -126,8 +129,8 @@ static int check_new_pod(struct kube_batch *batch, const struct inventory_worklo
 }
 
 /*
- * Sets the kind of storage in the workload's steps from the DaemonSet's pod template. If some pods have an older
- * template, their volumes are unknown, so the data is not assumed to be kept.
+ * Sets `storage` in each of the workload's steps, from the volumes in the DaemonSet's pod template. If some pods have
+ * an older template, their volumes are unknown, so their data is not assumed to survive a restart.
  */
 static void take_template(struct agents_restart *restart, const struct inventory_workload *workload, const cJSON *json)
 {
@@ -450,7 +453,7 @@ static void show_wait(void *context, const char *text, bool again)
 
 /*
  * Adds a hint to a timeout error. If the run was waiting for a service, the service may have been removed deliberately.
- * It is therefore removed from the record, so that the next run does not wait for it.
+ * It is therefore removed from the DaemonSet's annotation, so that the next run does not wait for it.
  */
 static int explain_timeout(struct rollout *rollout, struct err *err)
 {

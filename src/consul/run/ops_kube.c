@@ -148,7 +148,7 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 		    "a Role must allow \"get\" and \"patch\" on \"configmaps\"; check: kubectl auth can-i patch "
 		    "configmaps {namespace}");
 	if (err->kind == ERR_CONFLICT && strstr(err->message, "Apply failed with ")) {
-		/* The field's owner would revert the change. */
+		/* Refuse instead of forcing the apply, because the field's manager would revert the change. */
 		err->kind = ERR_REFUSED;
 		printed_hint(err, cluster_state_target(seen),
 		             "another user or program owns this field; set bootstrap_expect to %" PRId64

@@ -28,7 +28,10 @@ static char *key_of(const cJSON *entry)
 	return xasprintf("%s/%s", manager ? manager : "", operation ? operation : "");
 }
 
-/* Returns whether the key is the plugin's own. Earlier releases overrode the partition as MANIFEST_MANAGED_BY. */
+/*
+ * Returns whether the key (see key_of) identifies one of the plugin's own managedFields entries. Earlier releases
+ * overrode the partition with the field manager MANIFEST_MANAGED_BY.
+ */
 static bool is_our_key(const char *key)
 {
 	return str_equal(key, MANIFEST_STATE_MANAGER "/Update") || str_equal(key, MANIFEST_MANAGED_BY "/Update");
@@ -53,8 +56,8 @@ static void set_field(cJSON *entry, const char *field, cJSON *value)
 }
 
 /*
- * Returns whether the entry's operation is Update. Only Update entries lose the replicas field, because an Apply entry
- * reflects its manager's own configuration.
+ * Returns whether the managedFields entry's operation is Update. give_replicas removes the replicas field only from
+ * such entries, because an Apply entry reflects its manager's own configuration.
  */
 static bool is_update(const cJSON *entry)
 {
@@ -76,8 +79,9 @@ static void give_replicas(cJSON *entries, const struct owner *owner)
 }
 
 /*
- * Hands the updateStrategy field back to its earlier managers. `managers` comes from the annotation, and is NULL if the
- * owner has set a different strategy since the annotation was written.
+ * Edits the managedFields `entries` so that updateStrategy belongs to its earlier field managers again, and no longer
+ * to the plugin. `managers` comes from the annotation OWNER_ANNOTATION_HELD, and is NULL if someone has set a different
+ * partition since the annotation was written.
  */
 static void give_strategy(cJSON *entries, const cJSON *managers)
 {
@@ -153,8 +157,9 @@ static cJSON *read_note(const cJSON *set)
 }
 
 /*
- * Returns the strategy to restore. The Helm release takes precedence over the annotation if their partitions differ,
- * because a Helm upgrade without a partition leaves OnDelete in place.
+ * Returns the strategy to restore. `note` is the strategy that was saved in the annotation. If the Helm release now
+ * specifies a different partition, the release takes precedence. This can happen because a Helm upgrade without a
+ * partition leaves OnDelete in place.
  */
 static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
 {

@@ -25,8 +25,8 @@
 /* The run gives up if a pod appears broken for this long, for example because its image cannot be pulled. */
 #define BROKEN_MS ((int64_t)60 * 1000)
 /*
- * A rollout uses this shorter limit, because the old template is known to work. Within this time, the kubelet has tried
- * twice to pull the image.
+ * A rollout uses this limit instead of BROKEN_MS. It is shorter because the old pod template is known to work, so the
+ * new one is the likely cause. Within this time, the kubelet has tried twice to pull the image.
  */
 #define BROKEN_ROLLOUT_MS ((int64_t)25 * 1000)
 /* A pod can need its whole grace period to stop, and the kubelet can need this much additional time. */
@@ -44,13 +44,13 @@ struct run {
 	const struct reconcile_options *options;
 	struct reconcile_result *result;
 	struct poller poller;
-	struct goal goal;          /* The goal, plus the limitations that the run has discovered. */
+	struct goal goal;          /* The goal, plus the kinds of steps that turned out to be impossible. */
 	char *cannot_leave;        /* The storage for goal.cannot_leave. */
 	struct strv gone;          /* The storage for goal.gone. */
 	int64_t observed_ms;       /* When the last observation started. */
 	char *uid;                 /* The StatefulSet's UID in the first observation. */
 	int64_t expected_replicas; /* The last known replica count, or -1 if unknown. */
-	int64_t ordered_replicas;  /* The count in a request whose response may be lost, or -1. */
+	int64_t ordered_replicas;  /* The replica count of a scale request that may have taken effect, or -1. */
 
 	/* These fields describe the step in progress, which is result->pending. */
 	int64_t begun_ms;
@@ -65,12 +65,12 @@ struct run {
 	int64_t since_ms;
 	int64_t broken_since_ms;
 	int64_t refused_since_ms;
-	int64_t unread_since_ms; /* When reading autopilot's settings became the only task left. */
+	int64_t unread_since_ms; /* When the run began to wait only for autopilot's settings to be readable. */
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
 	struct catch_up {
-		uint64_t least_lag;  /* The subject's smallest lag so far. */
+		uint64_t least_lag;  /* The smallest lag so far of the server that the run is waiting for. */
 		uint64_t most_bytes; /* The largest size of its Raft directory, or 0 if unknown. */
 		int64_t measured_ms;
 	} watch;
@@ -310,7 +310,8 @@ int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *s
 
 /*
  * Copies a server's services and checks before the pending step erases them (rule 12 in manual/safety.md). A failed
- * copy is an error only if the plan promised it. For other servers, the plan has already warned about the loss.
+ * copy is an error only if the plan told the user that this server's registrations would be copied. For other servers,
+ * the plan has already warned about the loss.
  */
 static int copy_registrations(struct run *run, struct err *err)
 {
@@ -402,7 +403,7 @@ static void finish_step(struct run *run)
 	}
 	notify(run, RECONCILE_DONE, run->result->pending->text);
 	run->result->steps++;
-	/* Only these steps extend the deadline, because other steps could repeat forever. */
+	/* Only scaling and restarts extend the deadline, because other steps could repeat forever. */
 	if (run->result->pending->kind == STEP_REPLICAS || run->result->pending->kind == STEP_RESTART)
 		note_progress(run);
 	drop_pending(run);
@@ -476,9 +477,10 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 }
 
 /*
- * Returns whether `step` must wait for a pending leave. A leave cannot be canceled, and has no visible effect for
- * several seconds. If the plan now selects a different server, for example because one did not respond, that server
- * must wait until the leave has taken effect or has certainly failed.
+ * Returns whether `step` must wait because another server was just told to leave Consul. A leave cannot be canceled,
+ * and has no visible effect for several seconds. In the meantime, the plan may select a different server to stop, for
+ * example because one did not respond. That server must wait until the first leave has taken effect or has certainly
+ * failed.
  */
 static bool must_show_first(const struct run *run, const struct step *step)
 {
@@ -649,8 +651,8 @@ static int wait_to_pass(struct run *run, struct decision *decision, struct err *
 }
 
 /*
- * Returns whether to wait for autopilot's settings after a transient read error. `scale` sets min_quorum last, and only
- * if it knows the current value.
+ * Returns whether to wait because a transient error prevented reading autopilot's settings. They are needed because the
+ * last step of `scale` updates min_quorum, and is taken only if the current value is known.
  */
 static bool waits_for_autopilot(struct run *run)
 {
@@ -755,7 +757,10 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 		notify(run, RECONCILE_NOTE, text);
 	}
 	plan_next(seen, &run->goal, decision);
-	/* The previous step has ended, even though no new step starts. */
+	/*
+	 * The plan had moved on to a new step, so the previous step has ended, even if the checks now refuse the new
+	 * one.
+	 */
 	if (decision->kind == DECISION_REFUSE)
 		finish_step(run);
 	return 0;

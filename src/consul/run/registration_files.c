@@ -109,8 +109,8 @@ static int store(const struct consul_cluster *cluster, const struct cluster_stat
 }
 
 /*
- * Deletes the copy. If the user may write the Secret but not delete it, the Secret is emptied instead. A user who may
- * do neither has not created a Secret.
+ * Deletes the copy of the server's registrations. If the user may write its Secret but not delete it, the Secret is
+ * emptied instead. If the user may do neither, this run cannot have created the Secret.
  */
 static int forget(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
                   struct err *err)

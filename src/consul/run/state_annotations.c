@@ -17,7 +17,10 @@ int state_annotation_set(struct kube_client *client, const char *path, const cha
 	                  NULL, err);
 }
 
-/* Returns a copy of json with only the state annotations and the objects that lead to them, or NULL if it has none. */
+/*
+ * Returns a copy of `json` with only the state annotations and the JSON objects that enclose them, or NULL if it has no
+ * such annotation.
+ */
 static cJSON *state_part(const cJSON *json)
 {
 	static const char *const annotations[] = {
@@ -36,8 +39,8 @@ static cJSON *state_part(const cJSON *json)
 }
 
 /*
- * This function uses server-side apply, because applying an unchanged value adds an owner to the field. A merge patch
- * with an unchanged value would not.
+ * This function uses server-side apply, because applying an unchanged value makes the field manager a co-owner of the
+ * field. A merge patch with an unchanged value would not.
  */
 int state_annotations_adopt(struct kube_client *client, const char *path, int64_t deadline_ms, struct err *err)
 {

@@ -88,7 +88,10 @@ static int acl_read_secret(struct acl_setup *setup, struct err *err)
 	                   err);
 }
 
-/* A missing Secret is an error only if a step needs the token. */
+/*
+ * Loads the management token, which is the user's token or else the one in its Secret. If the Secret is missing or may
+ * not be read, the error is saved in setup->missing, and is reported only if a later step needs the token.
+ */
 static int read_management(struct acl_setup *setup, struct err *err)
 {
 	if (setup->access->given) {
@@ -433,7 +436,10 @@ static bool is_lost(const struct agent_call *call)
 	return call->http_status >= 500 && !strstr(text, "No cluster leader") && !strstr(text, "legacy mode");
 }
 
-/* Before 1.15, Consul ignores the request body and generates the token itself. */
+/*
+ * Bootstraps ACLs, and asks Consul to use the Secret's token as the management token. Before 1.15, Consul ignores that
+ * request body and generates the token itself.
+ */
 static int bootstrap(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change same = { KEY_TOKEN, setup->management ? setup->management : "" };
@@ -442,7 +448,10 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	enum acl_response word = ACL_RESPONSE_BOOTSTRAPPED;
 	_cleanup_secret_ char *body = NULL;
 
-	/* First test with a dry run that the Secret can be written, because the token would otherwise be lost. */
+	/*
+	 * First test with a dry run that the Secret can be written. Otherwise, a token that Consul generates could not
+	 * be saved, and would be lost.
+	 */
 	if (secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->secret, &same, 1, true, setup->deadline_ms, err) <
 	        0 ||
 	    lease_check(&setup->progress.lease, err) < 0)

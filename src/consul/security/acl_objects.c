@@ -26,8 +26,8 @@ void acl_objects_release(struct acl_objects *objects)
 /* --------------------------------------------------------------------------------------------- reading */
 
 /*
- * A token can be deleted after it was listed. Passing the caller's token explicitly makes acl_get treat "ACL not found"
- * as an empty result.
+ * A token that was listed may be deleted before it is read, and Consul then responds with "ACL not found". acl_get
+ * treats that as an empty result only if it is given a token explicitly, so the caller's own token is passed.
  */
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
                     struct err *err)

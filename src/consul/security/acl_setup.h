@@ -83,7 +83,7 @@ struct acl_state {
 	bool given;               /* the user passed a management token, so ACLs must not be bootstrapped */
 	bool missing;             /* the management token's Secret does not exist, or reading it is forbidden */
 	bool may_reset;
-	bool revives;             /* the token in the Secret must be kept, even if Consul generates a different token */
+	bool revives;             /* if the bootstrap generates a different token, recreate the Secret's token in Consul */
 	enum acl_known management; /* whether Consul knows the management token */
 	bool bootstrapped;        /* Consul reported that it is already bootstrapped, so another bootstrap needs a reset */
 	bool unkept;              /* the management token must still be written to its Secret */

@@ -30,8 +30,8 @@ void auth_methods_release(struct auth_methods *methods)
 
 /*
  * Returns true if a login token or a workload uses the auth method with this name. The pod templates of Helm releases
- * are also searched for the name, because the injector logs in with one method, but its arguments name another method
- * that the mesh pods use.
+ * are also searched for the name, because the mesh's sidecar injector logs in with one method, but its arguments name
+ * another method that the mesh pods use.
  */
 static bool is_in_use(const struct auth_methods_request *request, const char *name)
 {
@@ -89,7 +89,8 @@ static bool is_needed_rule(const struct auth_methods_request *request, const str
 }
 
 /*
- * A binding rule can also build a role's name from variables, so the roles of the current login tokens are also needed.
+ * Returns whether logins need this role, and the snapshot does not contain it. A binding rule can build a role's name
+ * from variables, so the rules alone do not show all roles. The roles of the current login tokens therefore count too.
  */
 static bool is_needed_role(const struct auth_methods_request *request, const struct auth_methods *methods,
                            const char *name)
@@ -189,7 +190,10 @@ static void method_test_release(struct method_test *test)
 	free(test->answer);
 }
 
-/* Consul responds with "lookup failed" only after the API server has accepted the reviewer and reviewed the JWT. */
+/*
+ * Classifies Consul's response to a test login with an invalid JWT. "lookup failed" means that the auth method works,
+ * because Consul says this only after the API server has accepted the reviewer JWT and examined the invalid one.
+ */
 static enum test_result judge_answer(const char *answer)
 {
 	static const char *const failures[] = {
@@ -215,7 +219,7 @@ static int test_method(const struct acl_caller *caller, const char *name, struct
 		replace_string(&test->answer, xstrdup(failure.message));
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	}
-	/* The response to a successful login contains a token. */
+	/* Do not quote the response to a successful login, because it contains a token. */
 	replace_string(&test->answer, call.http_status == 200 ? xstrdup("the login succeeded") : agent_message(&call));
 	test->result = judge_answer(test->answer);
 	return 0;

@@ -47,9 +47,9 @@ static void advise_restart(struct command_target target, const struct progress *
 /* ---------------------------------------------------------------------------------------------- gossip */
 
 /*
- * Tells every server to join the agent twice. The agent reports that the servers have left, with a gossip (Lamport)
- * time that is later than their restart. Each server refutes this with the second join, using the time that it learned
- * from the first join.
+ * Tells every server twice to join the agent. The agent still reports that the servers have left, with a gossip
+ * (Lamport) time that is later than the clocks of the restarted servers. The first join advances each server's clock,
+ * so that the second join is recent enough to override that report.
  */
 static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state, const char *ip, int port,
                     struct err *err)

@@ -91,7 +91,10 @@ static char *token_in(enum client_credentials_kind kind, const char *text)
 	return access_check_token(text, &unusable) == 0 ? xstrdup(text) : NULL;
 }
 
-/* The token is saved in the Secret before it is created in Consul, because an unsaved token would be lost. */
+/*
+ * The token is saved in the Secret before it is created in Consul. In the opposite order, an interruption would leave a
+ * token in Consul that no Secret contains.
+ */
 static int store_token(struct making *making, struct err *err)
 {
 	const char *key = kinds[making->request->kind].token_key;

@@ -136,8 +136,9 @@ static int apply(const struct client_secret *secret, struct apply_object *object
                  struct err *err)
 {
 	/*
-	 * A key that `rotate ca` has patched conflicts with an apply, although both use the same field manager. The
-	 * apply is therefore forced, unless the user has edited the CA or the token.
+	 * A Secret key that `rotate ca` has patched conflicts with an apply, although both use the same field manager,
+	 * because Kubernetes tracks patches and applies separately. The apply is therefore forced, unless the user has
+	 * edited the CA or the token.
 	 */
 	const struct apply_options options = {
 		.mode = secret->dry_run ? APPLY_ON_SERVER : APPLY_FOR_REAL,
@@ -168,7 +169,10 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 	return -1;
 }
 
-/* The Secret is written before the token is created in Consul, because an unsaved token would be lost. */
+/*
+ * The Secret is written before the token is created in Consul. In the opposite order, an interruption would leave a
+ * token in Consul that no Secret contains.
+ */
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
                         struct err *err)
 {

@@ -33,7 +33,7 @@ void client_tokens_release(struct client_tokens *tokens)
 
 /* ---------------------------------------------------------------------------------- before the restore */
 
-/* Adds the token in the Secret, if the Secret has one. Takes ownership of command. */
+/* Adds the Secret's token to `tokens`, if the Secret has one. Takes ownership of `command`. */
 static void add_token(struct client_tokens *tokens, const cJSON *secret, char *command)
 {
 	char *token = token_holders_secret_token(secret);
@@ -75,7 +75,10 @@ static int read_rights(const struct acl_caller *caller, struct client_tokens *to
 	return 0;
 }
 
-/* The policy for DNS is the only permission of the anonymous token that is preserved. */
+/*
+ * Records whether the anonymous token has the policy that `client dns` attaches. No other permission of the anonymous
+ * token is preserved across a restore.
+ */
 static int read_dns(const struct acl_caller *caller, const struct cluster_state *state, struct client_tokens *tokens,
                     struct err *err)
 {
@@ -173,8 +176,9 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 /* ----------------------------------------------------------------------------------- after the restore */
 
 /*
- * Roles are not copied from before the restore, and are attached last. The token then has its other permissions even if
- * a role is missing from the snapshot.
+ * Writes one token and its policies back to Consul. Roles are not recreated, so a role that is missing from the
+ * snapshot cannot be attached. The roles are therefore attached last, so that the token gets its other permissions in
+ * any case.
  */
 static int repair(const struct acl_caller *caller, const cJSON *policies, const struct client_token *token,
                   const struct progress *progress, struct err *err)

@@ -147,9 +147,10 @@ static bool is_saved(const struct saved_tokens *saved, const cJSON *token)
 }
 
 /*
- * Returns true if the snapshot comes from another installation. The token in a release's Secret is as old as the
- * installation, so it is sufficient that the snapshot does not contain it. A token that the user passed might simply be
- * newer than the snapshot, so in that case all other current tokens must be missing as well.
+ * Returns true if the snapshot comes from another installation. `own` is the caller's token. If it comes from a Helm
+ * release's Secret, it is as old as the installation, so its absence from the snapshot is sufficient proof. If the user
+ * passed it (`is_given`), it might simply be newer than the snapshot, so all other current tokens must be missing as
+ * well.
  */
 static bool is_reinstalled(const struct saved_tokens *saved, const cJSON *own, const cJSON *listed, bool is_given)
 {

@@ -215,7 +215,10 @@ static int trust_both(const struct renew_state *state, const struct renew_order 
 	return make(RENEW_TRUST_BOTH, state->bundle, both, &signer, order, facts, step, err);
 }
 
-/* Before step 2, the change can be abandoned, because all certificates are still signed by the current CA. */
+/*
+ * Adds a hint on how to cancel the CA change. That is possible before step 2, because all certificates are still signed
+ * by the current CA.
+ */
 static int hint_to_give_up(const struct renew_order *order, struct err *err)
 {
 	_cleanup_free_ char *usual = TAKE(err->hint);
@@ -254,7 +257,10 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 		return err_hint(err,
 		                "finish that change first: run this command without passing a CA, or pass that CA");
 	}
-	/* An expired CA cannot sign anything, and no connection depends on it anymore. */
+	/*
+	 * An expired CA is replaced in a single step, because it cannot sign anything, and no connection depends on it
+	 * anymore.
+	 */
 	if (facts->has_expired && (facts->trusts_authority || !facts->trusts_next || !facts->by_next)) {
 		if (find_key(&state->next, &facts->next, facts, request, "the next CA", &signer, err) < 0)
 			return -1;
@@ -662,7 +668,10 @@ static int read_servers_secret(struct kube_ops *ops, struct renew_state *state, 
 	return 0;
 }
 
-/* NAME-ca is read only if deploy created the servers' Secret, because any other Secret is unrelated to that CA. */
+/*
+ * Reads the Secrets. The CA in NAME-ca is read only if `deploy` created the Secret with the servers' certificate,
+ * because a certificate from another tool is unrelated to that CA.
+ */
 static int ops_read(void *context, struct renew_state *ret_state, struct err *err)
 {
 	struct kube_ops *ops = context;
@@ -849,8 +858,9 @@ static int ops_reload(void *context, size_t server, struct err *err)
 }
 
 /*
- * The kubelet updates the files of a changed Secret within 90 s, or as soon as the pod changes, so this function
- * annotates the pod. Without permission to patch pods, the run only takes up to 90 s longer.
+ * Annotates the pod, so that it gets the new certificate sooner. The kubelet updates the files of a changed Secret
+ * within 90 s, or as soon as the pod changes. Without permission to patch pods, the renewal still works, but takes up
+ * to 90 s longer.
  */
 static int ops_hurry(void *context, size_t server, const char *fingerprint, struct err *err)
 {

@@ -115,7 +115,7 @@ static bool is_replaced(const struct keyring *ring, const char *current)
 /*
  * Returns the next step. `current` is the key in the Secret, and `next` is the new key, or NULL. `begun` is true if a
  * rotation has already started, so that no second rotation starts. `used` is true if all agents were told to use
- * `next`, which is needed because Consul before 1.8 does not report the key in use.
+ * `next`. The caller must track this, because Consul before 1.8 does not report the key in use.
  */
 static struct keyring_step keyring_next(const struct keyring *ring, const char *current, const char *next, bool begun,
                                         bool used)
@@ -145,7 +145,7 @@ static int check_encrypted(const struct cluster_state *state, struct err *err)
 	return 0;
 }
 
-/* All agents in the viewer's member list, including client agents, must be alive or have left. */
+/* Refuses unless all agents in the member list of `viewer`, including client agents, are alive or have left. */
 static int check_members(const struct server *viewer, struct err *err)
 {
 	ARRAY_FOR_EACH (member, viewer->view.members, viewer->view.member_count)
@@ -520,7 +520,7 @@ static int rotate(struct rotation *rotation, struct err *err)
 			rotation->resumed = step.kind != KEYRING_STEP_PREPARE;
 		same = step.kind == last ? same + 1 : 0;
 		last = step.kind;
-		if (step.kind == KEYRING_STEP_REMOVE) /* there may be several old keys */
+		if (step.kind == KEYRING_STEP_REMOVE) /* Do not start a new rotation after the old keys are removed. */
 			rotation->begun = true;
 		if (check_complete(rotation, err) < 0 || wait_for_ring(rotation, same, err) < 0 ||
 		    (step.kind == KEYRING_STEP_STORE && mark_leftovers(rotation, err) < 0) ||

@@ -60,8 +60,8 @@ static int send_call(struct saved_keys *keys, struct agent_call *call, struct er
 }
 
 /*
- * Returns whether Consul refused the request because of a name or a size in it. Consul redirects a path that contains
- * "//" or "..", and the redirect leads to another key.
+ * Returns whether Consul refused the request because of a name or a size in it. A redirect counts as a refusal, because
+ * Consul redirects a path that contains "//" or ".." to a different key.
  */
 static bool is_rejected(const struct agent_call *call)
 {
@@ -225,8 +225,9 @@ static void cut_last_segment(char *prefix)
 }
 
 /*
- * Compares a prefix that Consul rejects in a URL, by listing the nearest parent prefix that Consul accepts. If no
- * complete list is available, a key that appears to be missing may still exist, so it is not written.
+ * Compares the keys of a prefix that Consul rejects in a URL, by listing the nearest parent prefix that Consul accepts.
+ * If no complete list is available, a key that appears to be missing may still exist, so it is marked as rejected and
+ * is not written.
  */
 static int compare_by_parent(struct comparison *comparison, const struct agent_call *rejected, struct err *err)
 {

@@ -65,7 +65,10 @@ static bool has_former_trust_domain(const struct agent_call *call)
 	return call->http_status == 500 && strstr(buf_text(&call->answer), "different trust domain");
 }
 
-/* A server that does not respond is skipped, because the final verdict reports it. */
+/*
+ * Evaluates each server's response to the request for a test certificate. A server that does not respond is skipped,
+ * because the command's final health verdict reports it.
+ */
 static int judge_responses(const struct mesh_check *check, struct agent_call *calls, struct err *err)
 {
 	const struct cluster_state *state = check->state;

@@ -104,7 +104,8 @@ static int fail_as_denied(const struct server *server, const char *words, struct
 
 /*
  * Returns true if the server is known not to be the leader. Such a server is used only if no leader responds. It may
- * still know a dead leader, so it must not forward the request.
+ * still consider a dead server to be the leader, so a stale read is needed to keep it from forwarding the request
+ * there.
  */
 static bool needs_stale_read(const struct server *server)
 {

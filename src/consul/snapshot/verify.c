@@ -153,7 +153,8 @@ struct snapshot_check *snapshot_check_new(void)
 	check->sums = (struct buf)BUF_INIT(SUMS_MAX);
 	check->digest = EVP_MD_CTX_new();
 	/*
-	 * 16 accepts only the gzip format, and 15 accepts any window size. Both calls fail only if memory is exhausted.
+	 * In zlib's windowBits argument, 16 selects the gzip format, and 15 accepts any window size. Creating the
+	 * digest and calling inflateInit2 fail only if memory is exhausted.
 	 */
 	if (!check->digest || inflateInit2(&check->gzip, 16 + 15) != Z_OK)
 		abort();

@@ -18,7 +18,10 @@ static const struct kube_env *find_variable(const struct kube_container *contain
 	return NULL;
 }
 
-/* Reads the gossip key from the Secret. variable is NULL if deploy created the Secret. */
+/*
+ * Reads the gossip key from the Secret. `variable` is the environment variable that refers to the key, or NULL if
+ * `deploy` created the Secret.
+ */
 static int read_key(const struct consul_cluster *cluster, const char *name, const struct kube_env *variable,
                     char **ret_key, struct err *err)
 {

@@ -32,8 +32,8 @@ cJSON *startcheck_policies_after(const cJSON *live, const struct apply_list *app
 
 /*
  * Returns a server that joined although the policies deny its connections, which suggests that they are not enforced.
- * Returns NULL if there is none. A running server proves nothing if the policies block only the labels of the next
- * pods.
+ * Returns NULL if there is none. A running server proves nothing if the policies deny only the connections of the next
+ * pods, whose labels may differ.
  */
 static const struct server *find_witness(const struct network_check *check, const struct cluster_state *state,
                                          const struct denied_traffic *denied)
@@ -58,8 +58,8 @@ static int declared_port(const cJSON *template, const char *name, int otherwise)
 }
 
 /*
- * Describes the traffic of the next pods. After a change of hostPorts, the next pods of a cluster created by deploy use
- * different ports than the running servers.
+ * Describes the labels and ports with which the next pods will communicate. In a cluster created by `deploy`, these
+ * pods use different ports than the running servers if the hostPorts setting has changed.
  */
 static struct traffic_party next_servers(const struct network_check *check, const struct cluster_state *state)
 {

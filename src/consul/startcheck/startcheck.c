@@ -84,8 +84,8 @@ static bool is_taken(const struct start_input *input, const struct cluster_state
 }
 
 /*
- * Returns whether the server's volumes are tied to this specific node. The test uses a copy of the node without its
- * hostname label, because no other node can have the same hostname.
+ * Returns whether the server's volumes can be mounted only on this node. To stand in for any other node, the test uses
+ * a copy of this node without its hostname label, which no other node shares.
  */
 static bool is_local(const struct start_input *input, struct cluster_state *state, const struct server *server,
                      const cJSON *node)
@@ -208,8 +208,8 @@ static const cJSON *spec_of(const struct start_input *input, const struct server
 }
 
 /*
- * Returns the spec of the next pod, including the defaults and sidecars that admission adds if they are known. The
- * fallback is the bare template, which never needs more resources than the real pod.
+ * Returns the spec of the next pod. If possible, the spec includes the defaults and sidecars that admission control
+ * adds. The fallback is the bare template, which never needs more resources than the real pod.
  */
 static const cJSON *next_spec(const struct start_input *input, const struct cluster_state *state)
 {
@@ -362,8 +362,8 @@ static void request_lists(struct start_facts *facts, const struct cluster_state 
 }
 
 /*
- * Returns whether host port conflicts must be checked. Running servers already hold their host ports, so a plain
- * restart does not list the pods of all namespaces.
+ * Returns whether host port conflicts must be checked, which requires listing the pods of all namespaces. A plain
+ * restart needs no such check, because the running servers already hold their host ports.
  */
 static bool needs_free_ports(const struct start_input *input, bool adds_servers)
 {
@@ -430,8 +430,8 @@ static void check_policies(const struct kube_call *call, const struct start_inpu
 }
 
 /*
- * Fails if a request had a transient error, which must not be treated like a missing permission. The list of nodes is
- * exempt, because it may always time out in a large cluster.
+ * Fails if a request had a transient error, which must not be treated like a missing permission. The request for the
+ * nodes is exempt, because in a large cluster it might time out on every attempt.
  */
 static int check_answered(const struct start_facts *facts, const struct kube_call *policies,
                           const struct kube_pod_test *test, const struct pod_references *needs, struct err *err)

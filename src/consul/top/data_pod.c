@@ -56,8 +56,10 @@ static void add_data_volume(cJSON *spec, const struct data_place *place)
 	json_set(spec, "nodeName", json_string(place->node));
 }
 
-/* The pod gets the servers' rules for nodes, but not their rules for other pods, which would keep it away from a
- * server. */
+/*
+ * Copies the servers' tolerations, node selector and node affinity to the pod. Their pod affinity rules are not copied,
+ * because anti-affinity would keep the pod off the server's node.
+ */
 static void schedule_like_server(cJSON *spec, const cJSON *set)
 {
 	const cJSON *servers = json_at(set, "spec.template.spec");

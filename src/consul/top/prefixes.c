@@ -10,10 +10,10 @@
 /* Prefixes are distinguished up to this length and this number of segments. */
 enum { PATH_BYTES_MAX = 1024, DEPTH_MAX = 64 };
 
-/* These are the usual and the largest value of prefix_tree.parts. */
+/* A node is kept if it has at least 1/prefix_tree.parts of the bytes. These are the usual and the largest divisor. */
 enum { PARTS_USUAL = 1000, PARTS_MAX = 100000 };
 
-/* If pruning leaves more nodes than this, the tree moves toward PARTS_USUAL. */
+/* If pruning leaves more nodes than this, prefix_tree.parts is halved, down to PARTS_USUAL, to keep fewer nodes. */
 enum { NODES_WANTED = 60000 };
 
 /* The tree is not pruned while it has fewer nodes than this. */
@@ -26,7 +26,7 @@ struct node {
 	char *name; /* Not NUL-terminated. */
 	size_t length;
 	bool is_last; /* the segment does not end with a separator, so it has no children */
-	bool is_key;  /* the segment is the end of a whole key */
+	bool is_key;  /* the path that ends with this segment is a whole key, not only a prefix */
 	struct measure measure;
 	struct node *children;
 	size_t child_count;
@@ -110,7 +110,10 @@ static bool is_separator(char character)
 	return character == '/' || character == ':' || character == '_' || character == '-' || character == '.';
 }
 
-/* Returns the end of the segment that starts at start. The segment at the maximum depth is the rest of the key. */
+/*
+ * Returns the end of the segment that begins at the offset `start`. The segment at the maximum depth is the rest of the
+ * key.
+ */
 static size_t segment_end(const struct key *key, size_t start, size_t depth)
 {
 	if (depth == DEPTH_MAX)

@@ -223,7 +223,10 @@ struct transfer {
 	uint64_t bytes;
 };
 
-/* Raft uses Go's hash/crc64 with the ECMA polynomial, which none of our libraries implements. */
+/*
+ * Builds the table for Raft's checksum. Raft uses Go's hash/crc64 with the ECMA polynomial, which none of our libraries
+ * implements.
+ */
 static void start_crc(struct transfer *transfer)
 {
 	for (uint64_t byte = 0; byte < ARRAY_SIZE(transfer->crc_table); byte++) {

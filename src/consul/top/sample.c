@@ -27,7 +27,7 @@ struct watched {
 	struct writes_agent agent;
 	struct server target; /* a shallow copy, or a minimal description of a client agent's pod; never released */
 	struct agent_endpoint endpoint; /* if the port is 0, the server's own settings are used */
-	const char *token;              /* as in struct agent_call */
+	const char *token;              /* the ACL token; "" sends none, and NULL sends the usual token */
 	cJSON *checks;                  /* the agent's checks at the start of the sample */
 	struct buf line;                /* the incomplete line of the log */
 	struct err err;                 /* why the agent is not sampled */
@@ -67,8 +67,10 @@ static struct watched *add_watched(struct sampler *sampler, const char *name, bo
 	return watched;
 }
 
-/* The token is not sent to pods in other namespaces, because the users who control those pods may not be entitled to
- * it. */
+/*
+ * Adds a client agent to the sample. The ACL token is not sent to pods in other namespaces, because the users who
+ * control those pods may not be entitled to it.
+ */
 static void add_agent(struct sampler *sampler, const struct member *member, const struct inventory_workload *workload,
                       const struct inventory_pod *pod)
 {
@@ -177,7 +179,10 @@ static void take_last_checks(struct watched *watched, struct agent_call *call)
 	writes_take_agent_checks(watched->sampler->writes, watched->agent, watched->checks, checks);
 }
 
-/* This function is a kube_sink. A line that exceeds the buffer loses a part, and is then ignored as invalid JSON. */
+/*
+ * Receives a chunk of an agent's log, as a kube_sink. If a line exceeds the buffer, its start is dropped, and the rest
+ * is then ignored as invalid JSON.
+ */
 static int take_log(void *context, const void *data, size_t length, struct err *err)
 {
 	struct watched *watched = context;

@@ -31,7 +31,10 @@ static void take_pods(const cJSON *list, struct write_sender *sender)
 	sender->namespace_name = xstrdup_null(json_string_at(pod, "metadata.namespace"));
 }
 
-/* Searches one namespace, or all if namespace_name is NULL. Sets failure if a request fails. */
+/*
+ * Looks up the pods that have the senders' addresses, in one namespace, or in all if `namespace_name` is NULL. Sets
+ * `failure` if a request fails.
+ */
 static int look_up(const struct consul_cluster *cluster, const char *namespace_name, struct writes *writes,
                    struct err *failure, struct err *err)
 {

@@ -1,4 +1,4 @@
-/* senders.h - finds the workloads that have the addresses of the busiest senders. */
+/* senders.h - finds the workloads that send the most write requests, by looking up the senders' IP addresses. */
 #ifndef CONSUL_TOP_SENDERS_H
 #define CONSUL_TOP_SENDERS_H
 

@@ -2,12 +2,18 @@
 
 #define MIB ((uint64_t)1024 * 1024)
 
-/* Without a memory limit, the free memory is unknown, so only a server below this usage is assumed to have enough. */
+/*
+ * If a server has no memory limit, its free memory is unknown. It is then assumed to have enough memory for taking a
+ * snapshot only if it uses at most this much.
+ */
 #define UNLIMITED_MEMORY_MAX (1024 * MIB)
 
 #define RECENT_S ((int64_t)15 * 60)
 
-/* A server is expected to use at most this much memory, plus this multiple of its snapshot's size. */
+/*
+ * A server is expected to use at most BASE_MEMORY plus MEMORY_PER_BYTE times the size of its snapshot. Higher usage
+ * suggests that the snapshot is outdated.
+ */
 #define BASE_MEMORY (128 * MIB)
 enum { MEMORY_PER_BYTE = 8 };
 

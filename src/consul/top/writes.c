@@ -66,8 +66,10 @@ static void add_sender(struct writes *writes, struct writes_agent agent, const c
 			                   .requests = 1 };
 }
 
-/* Returns the key in the rest of a URL as a new string. The query is dropped, because it can contain a session or a
- * token. */
+/*
+ * Returns the key name as a new string. `url` is the part of a request's URL after /v1/kv/. The query is dropped,
+ * because it can contain a session or a token.
+ */
 static char *key_of(const char *url)
 {
 	struct buf key = BUF_TEXT;
@@ -84,8 +86,10 @@ static char *key_of(const char *url)
 	return buf_detach(&key);
 }
 
-/* Returns the host of "10.0.0.1:4711" or "[fd00::1]:4711" as a new string. A Unix socket has no port, and stays as it
- * is. */
+/*
+ * Returns the host of "10.0.0.1:4711" or "[fd00::1]:4711" as a new string. The address of a Unix socket has no port,
+ * and is returned unchanged.
+ */
 static char *host_of(const char *from)
 {
 	const char *colon = strrchr(from, ':');
@@ -262,7 +266,7 @@ void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t 
 	prefix_tree_finish(tree);
 	prefix_tree_rows(tree, wanted, ret_rows);
 	prefix_tree_free(tree);
-	/* If not all keys were stored, the stored keys are treated as a sample. */
+	/* If not all written keys were stored, scale the counts up to the total number of requests. */
 	ARRAY_FOR_EACH (row, ret_rows->items, ret_rows->count)
 		row->measure.now.count = row->measure.now.count * writes->key_requests / writes->keys.count;
 }

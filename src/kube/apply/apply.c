@@ -201,7 +201,10 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 
 	object->rank = known ? 2 * (int)(known - known_kinds) : RANK_UNKNOWN;
 	replace_string(&object->resource, resource_name(group, kind, json_string_at(object->json, "metadata.name")));
-	/* Certificates are always looked up, because cert-manager might not be installed. */
+	/*
+	 * The kind Certificate is looked up even though it is known, because it exists only if cert-manager is
+	 * installed.
+	 */
 	if (known && (!is_served(known, api_version) || (client && str_equal(kind, "Certificate"))))
 		replace_string(&plural, NULL);
 	if (!plural && look_up(client, apis, api_version, kind, deadline_ms, &plural, &namespaced, err) < 0)
@@ -615,7 +618,10 @@ static int create_once(struct kube_client *client, struct apply_object *object, 
 	}
 	if (err->kind != ERR_CONFLICT)
 		return -1;
-	/* The object already exists. Either another user has just created it, or permission to read it was denied. */
+	/*
+	 * The object already exists. Either another user has just created it, or apply_read could not see it because
+	 * permission was denied.
+	 */
 	if (object->must_be_new)
 		return err_hint(err,
 		                "another user is deploying at the same time: run the same command again to continue");
@@ -693,8 +699,8 @@ static int patch_object(struct kube_client *client, struct apply_object *object,
 }
 
 /*
- * Runs a server-side dry run without the updateStrategy, because a dry run cannot take over fields. Adds the strategy
- * to the result afterwards.
+ * Runs a server-side dry run without the updateStrategy, because a dry run cannot first take that field over from other
+ * field managers. Adds the strategy to the result afterwards.
  */
 static int try_without_strategy(struct kube_client *client, struct apply_object *object,
                                 const struct apply_options *options, cJSON **ret_after, struct err *err)
