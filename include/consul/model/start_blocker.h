@@ -56,7 +56,7 @@ struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum s
 					 ...) __attribute__((format(printf, 3, 4)));
 
 /*
- * Adds lines that tell the user which checks could not be made. more is the result of another check of the same pods,
+ * Adds lines that tell the user which checks could not be made. `more` is the result of another check of the same pods,
  * or NULL.
  */
 void start_blockers_unchecked(const struct start_blockers *blockers, const struct start_blockers *more, struct strv *lines);

@@ -44,8 +44,8 @@ bool traffic_is_denied(const struct traffic_party *from, const struct traffic_pa
 		       struct denied_traffic *denied);
 
 /*
- * Adds the RPC and gossip connections between the two parties that are denied, in one direction only. direction
- * describes them in messages, for example "between the servers".
+ * Adds the denied RPC and gossip connections from the party `from` to the party `to`. `direction` describes them in
+ * messages, for example "between the servers".
  */
 void traffic_check(const struct traffic_party *from, const struct traffic_party *to, const char *direction,
 		   struct denied_traffic *denied);
@@ -63,7 +63,10 @@ void traffic_check_servers(const struct cluster_state *state, const struct traff
 /* Returns whether the values that deploy has stored on this StatefulSet enable the plugin's own NetworkPolicies. */
 bool traffic_has_own_policies(const cJSON *set);
 
-/* Returns whether policies lacks the NetworkPolicy SET-suffix, which deploy creates. */
+/*
+ * Returns whether `policies` lacks the NetworkPolicy that deploy creates under the name SET-SUFFIX, where SET is the
+ * StatefulSet's name.
+ */
 bool traffic_lacks_own_policy(const struct cluster_state *state, const cJSON *policies, const char *suffix);
 
 /*

@@ -39,7 +39,8 @@ struct consul_cluster {
 	bool is_changing;           /* Whether the command has started to stop or add servers. */
 	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
 	bool has_failing_store;     /* Whether a voter failed to store Raft entries in the last observation. */
-	cJSON *registrations;       /* The file copies (secret) from consul/run/registration_files.h, or NULL. */
+	/* Copies of the agents' registration files (secret; consul/run/registration_files.h), or NULL. */
+	cJSON *registrations;
 };
 
 /*

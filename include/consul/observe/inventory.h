@@ -28,8 +28,8 @@ int inventory_read_holders(struct kube_client *client, struct cluster_state *sta
 	__attribute__((warn_unused_result));
 
 /*
- * Adds only the agent pods that step 1 did not list, such as pods in other namespaces. Unlike the other functions, this
- * one fails if the pods cannot be listed.
+ * Adds only the agent pods that step 1 (see the top of this file) did not list, such as pods in other namespaces.
+ * Unlike the other functions, this one fails if the pods cannot be listed.
  */
 int inventory_read_agent_pods(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
@@ -43,9 +43,10 @@ int inventory_read_machines(struct kube_client *client, struct cluster_state *st
 	__attribute__((warn_unused_result));
 
 /*
- * `health` already lists the ConfigMap, so it calls these two functions instead of inventory_read_machines.
- * inventory_take_machines decodes the ConfigMap from that list. inventory_note_unread_machines records the gap if the
- * ConfigMap could not be read, and must be called after the agents have been added to the inventory.
+ * `health` already lists the ConfigMap of the machines together with other ConfigMaps, so it calls these two functions
+ * instead of inventory_read_machines. inventory_take_machines decodes the ConfigMap from that list. If the ConfigMap
+ * could not be read, inventory_note_unread_machines records that in inventory.gaps. Call it after the agents have been
+ * added to the inventory.
  */
 void inventory_take_machines(struct cluster_state *state, const struct kube_call *list);
 void inventory_note_unread_machines(struct cluster_state *state);

@@ -29,7 +29,7 @@ struct agent_step {
 
 struct agents_plan {
 	int64_t created_before; /* only pods created before this time are restarted */
-	struct strv nodes;      /* the nodes and foreign pods that the user chose; empty for all nodes */
+	struct strv nodes;      /* the chosen nodes, and chosen pods of `foreign` DaemonSets; empty for all nodes */
 	struct strv foreign;    /* the DaemonSets that appear to serve another cluster, as "namespace/daemonset/name" */
 	struct agent_step *steps;
 	size_t count;

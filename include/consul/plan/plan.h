@@ -106,8 +106,8 @@ struct goal {
 	bool sealed_only; /* rollout, with created_before: replaces only servers whose write-ahead log rejects all entries */
 
 	/*
-	 * rollout: this revision is held back by the StatefulSet's partition, and the run lifts the partition to roll
-	 * it out (consul/run/partition_override.h). It is NULL if no revision is held back.
+	 * rollout: this revision is held back by the StatefulSet's partition, and the command lifts the partition to
+	 * roll it out (consul/run/partition_override.h). It is NULL if no revision is held back.
 	 */
 	const char *held_revision;
 
@@ -125,8 +125,8 @@ struct goal {
 	const struct start_blockers *new_volumes; /* the start check for the new PVCs, used for the notes; may be NULL */
 
 	/*
-	 * The remaining members record what the run has learned about the cluster (consul/run/reconcile.h). They are
-	 * initially NULL or false.
+	 * The remaining members record what the reconcile loop (consul/run/reconcile.h) has learned about the cluster
+	 * while performing steps. They are initially NULL or false.
 	 */
 	const char *cannot_leave; /* the pod whose server cannot leave */
 	const struct strv *gone;  /* node names of the servers removed by scaling down, if they differ from the pod names */

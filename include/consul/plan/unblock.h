@@ -1,6 +1,6 @@
 /*
  * consul/plan/unblock.h - implements GOAL_UNBLOCK, which resolves two situations in which new servers would wait
- * forever. Pure.
+ * forever: an outdated pod that never ran blocks a rolling update, or the servers have not found each other. Pure.
  */
 #ifndef CONSUL_PLAN_UNBLOCK_H
 #define CONSUL_PLAN_UNBLOCK_H

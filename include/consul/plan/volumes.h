@@ -26,8 +26,9 @@ struct volumes_plan {
 	 */
 	struct strv sealed;
 	bool template_changes;
-	bool has_former_id;   /* Raft has a peer without a server, as after a run interrupted in its last step */
-	bool has_registrations; /* an interrupted run has not yet restored a server's services and checks */
+	/* Raft has a peer without a server, as when a volume replacement was interrupted in its last step */
+	bool has_former_id;
+	bool has_registrations; /* an interrupted volume replacement has yet to restore services and checks */
 };
 
 #define VOLUMES_PLAN_INIT { 0 }

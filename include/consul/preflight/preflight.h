@@ -76,7 +76,8 @@ struct preflight_request {
 	const char *name;                 /* The name of the StatefulSet. */
 	const struct apply_list *objects; /* The objects to apply, with their paths and live versions (kube/apply/apply.h). */
 	const struct apply_list *removed; /* The objects to delete, or NULL. */
-	bool is_repeated;                 /* The objects are built in, so the printed Role also covers later deploys. */
+	/* Deploy renders the objects itself, so the printed Role can also cover later deploys. */
+	bool is_repeated;
 	bool acls;                        /* ACLs will be set up, which needs port forwarding and the Secrets. */
 	bool exists;                      /* The cluster exists, so the deploy needs the Lease. */
 	unsigned needs;                   /* The needs of all stages, as a bit mask of enum preflight_need. */

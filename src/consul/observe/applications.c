@@ -58,8 +58,8 @@ int applications_check_rights(struct kube_client *client, const struct access *a
 }
 
 /*
- * Returns the JSON response of call, or NULL if there is none. An error is stored in reason unless reason is already
- * set.
+ * Returns the JSON response of `call`, or NULL if there is none. An error is stored in `reason`, unless `reason` is
+ * already set.
  */
 static cJSON *answer_of(const struct agent_call *call, const char *what, struct err *reason)
 {

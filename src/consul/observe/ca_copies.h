@@ -22,7 +22,10 @@ void ca_copies_request(struct kube_batch *batch, const struct cluster_state *sta
  */
 void ca_copies_take(const struct kube_batch *batch, struct cluster_state *state);
 
-/* Reads the remaining objects, after inventory_read_holders. Blocks, and fails only when it is interrupted. */
+/*
+ * Reads the CA copies that ca_copies_request did not request. Call this after inventory_read_holders. Blocks, and fails
+ * only when it is interrupted.
+ */
 int ca_copies_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -208,7 +208,10 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 	return 0;
 }
 
-/* Returns whether a synced instance refers to a pod, but has an IP address that belongs to no pod or node. */
+/*
+ * Returns whether an instance that catalog sync registered refers to a pod, but has an IP address that belongs to no
+ * pod or node. The address may then be that of an Ingress.
+ */
 static bool needs_ingresses(const struct catalog *catalog, const struct pod_index *index)
 {
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)

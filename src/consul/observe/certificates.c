@@ -30,8 +30,8 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 	size_t count = 0;
 
 	/*
-	 * Only the HTTP API reports the full configuration. An unknown data directory means that the configuration was
-	 * not reported.
+	 * A server reports its full configuration only through the HTTP API. If it has not (its data directory is then
+	 * unknown), use the RPC files from the settings in its pod spec.
 	 */
 	if (!self->data_dir)
 		return add_pair(
@@ -422,7 +422,10 @@ static void take_renewal(struct kube_batch *batch, struct cluster_state *state, 
 	    !authorities.place || !(certs->renewer || tls_secret_certificate_name(leaf.source)))
 		return;
 	certs->is_own_ca = tls_secret_is_own_ca(text_of(&leaf), text_of(&authorities));
-	/* A renewal of the certificate does not update a CA that is stored in another object. */
+	/*
+	 * An early expiry of the CA is checked only if the CA is in the same object as the certificate, because a
+	 * renewal of the certificate does not update a CA that is stored elsewhere.
+	 */
 	if (leaf.source == authorities.source)
 		early_expiry_find(&certs->early_expiry, leaf.source, text_of(&leaf), text_of(&authorities));
 	if (published)
@@ -439,8 +442,8 @@ static bool all_present(const struct cluster_state *state, const char *path)
 }
 
 /*
- * Saves the servers' certificate and CAs, so that the clients' copies of the CA can be compared with them. The RPC
- * files are passed first, and only their CAs are saved.
+ * Saves one of the servers' certificates, so that the clients' copies of the CA can be compared with it. The CAs are
+ * saved only on the first call, which is for the RPC files.
  */
 static void keep_for_clients(struct ca_copies *copies, const struct file *leaf, const struct file *authorities)
 {
@@ -475,7 +478,10 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 			keep_for_clients(&state->inventory.ca, &leaf, &authorities);
 		has_all_leaves &= leaf.place || !pairs[i].leaf;
 	}
-	/* An incomplete list is discarded, because a client may need only the certificate that could not be read. */
+	/*
+	 * If one of the servers' certificates could not be read, discard the others too. A client's copy of the CA may
+	 * be meant for just the missing certificate, and would wrongly appear to match none.
+	 */
 	if (!has_all_leaves)
 		strv_release_secret(&state->inventory.ca.certificates);
 	ca_copies_read_change(&state->inventory.ca, published ? published->json : NULL);

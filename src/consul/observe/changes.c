@@ -48,8 +48,8 @@ void changes_take_object(const char *kind, const cJSON *object, struct investiga
 }
 
 /*
- * Returns whether the revision belongs to set. The list also contains the revisions of other StatefulSets with the same
- * labels.
+ * Returns whether the revision belongs to the StatefulSet `set`. The list also contains the revisions of other
+ * StatefulSets with the same labels.
  */
 static bool is_of_set(const cJSON *revision, const struct kube_statefulset *set)
 {
@@ -114,8 +114,9 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 	change->made.at = applied_at(items, newest, &state->set);
 	change->first_at = first_change_at(items, change->from_number, &state->set);
 	/*
-	 * The manager is reported only if its time matches the revision. A manager's time is the time of its last
-	 * change to any field, and a manager that only removes fields has no entry.
+	 * The field manager is reported as the author only if the time of its managedFields entry matches the revision.
+	 * That time shows the manager's last change to any field, and a manager that only removes fields has no entry,
+	 * so the latest entry may belong to another change.
 	 */
 	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
 		change->made.manager = manager_of(writer);

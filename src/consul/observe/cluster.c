@@ -26,11 +26,14 @@
 #define DIAGNOSTICS_MS ((int64_t)12 * 1000)
 /* This timeout applies to the investigation of a problem. A DNS lookup that gets no response takes 4 s of it. */
 #define INVESTIGATION_MS ((int64_t)9 * 1000)
-/* This timeout is long because the consul command starts three times, in an overloaded container. */
+/*
+ * This timeout applies to querying a server that is at its connection limit through exec. It is long because the consul
+ * command starts three times, in an overloaded container.
+ */
 #define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
 /*
- * This timeout is long because the API server reads all Secrets and pods in the Kubernetes cluster to select the
- * matching ones.
+ * This timeout applies to finding the Secrets and pods that hold a CA or a token. It is long because the API server
+ * reads all Secrets and pods in the Kubernetes cluster to select the matching ones.
  */
 #define HOLDERS_MS ((int64_t)120 * 1000)
 /* Two times that differ by less than this are treated as the same deadline. */
@@ -210,8 +213,8 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
 }
 
 /*
- * Returns whether the Helm release must be read. Findings need it for the owner's replica count, or for the chart
- * version in a printed command. For most releases, the request can be skipped.
+ * Returns whether the Helm release must be read. Health findings need it for the number of replicas in the release, or
+ * for the chart version in a printed command. For most releases, the request can be skipped.
  */
 static bool needs_release(const struct cluster_state *state)
 {
@@ -227,7 +230,10 @@ static int ask_owner(struct consul_cluster *cluster, unsigned wants, struct clus
 	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(state))) &&
 	    helm_release_read(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;
-	/* If the StatefulSet has never changed, min_quorum still matches it and does not need to be read. */
+	/*
+	 * min_quorum is read to check whether it matches the number of replicas. This is skipped if the StatefulSet's
+	 * spec has never changed (generation 1), because the servers were then never scaled.
+	 */
 	if (for_findings && state->set.generation > 1 && leader)
 		return autopilot_read(cluster->client, leader, &cluster->access, cluster_deadline(cluster, BRIEF_MS),
 		                      &state->autopilot, err);
@@ -303,7 +309,7 @@ static struct kube_lease *lease_new(const struct consul_cluster *cluster, const 
 int cluster_lock(struct consul_cluster *cluster, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
                  void *context, struct err *err)
 {
-	/* The credentials may have expired while the user read the plan. */
+	/* The credentials may have expired while the user read the plan. A sleep of 0 ms waits for the new login. */
 	if (cluster_sleep(cluster, 0, err) < 0)
 		return -1;
 	if (cluster->lease)

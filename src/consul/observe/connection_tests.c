@@ -28,9 +28,10 @@ enum { EXIT_TIMEOUT = 124, EXIT_TERMINATED = 143, EXIT_NO_SUCH_NAME = 2, EXIT_NO
 
 /*
  * The script's arguments are triples of "connect" or "lookup", a host and a port. It prints "NUMBER EXIT_CODE WORDS"
- * for each triple, in any order. Consul logs nothing for a connection that closes before the first byte. If getent is
- * missing, the script resolves names with busybox's ping, because busybox's nslookup ignores the search list. Alpine's
- * nc has the option -z and prints no error message, so the exit code of `timeout` shows why it failed.
+ * for each triple, in any order. The tests leave no trace in Consul's log, because Consul logs nothing for a connection
+ * that closes before the first byte. If getent is missing, the script resolves names with busybox's ping, because
+ * busybox's nslookup ignores the search list. Alpine's nc has the option -z but prints no error message, so the script
+ * runs it under `timeout`, whose exit code shows whether the connection timed out.
  */
 static const char script[] =
     "has() { command -v \"$1\" >/dev/null; }\n"

@@ -146,8 +146,8 @@ int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *
 }
 
 /*
- * Records how many snapshots the pod reported as held, and why. The report is obsolete if the user has since released
- * the held snapshots, or if holds are disabled.
+ * Records how many snapshots the job's pod reported as held (protected from automatic deletion after a suspected data
+ * loss), and why. The report is obsolete if the user has since released the held snapshots, or if holds are disabled.
  */
 static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_state *schedule)
 {

@@ -225,7 +225,10 @@ static void on_log_done(void *context, struct kube_call *call)
 
 /* -------------------------------------------------------------------------------------------- all */
 
-/* Starts reading the log if that is needed. Sets *ret_command if the container is running. */
+/*
+ * Sets *ret_command to the script that inspects the data directory if the container is running. Starts reading the log
+ * if the agent does not respond or the container has exited.
+ */
 static void start(struct inspection *inspection, struct pod_command *ret_command)
 {
 	const struct server *server = inspection->server;

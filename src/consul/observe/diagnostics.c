@@ -239,7 +239,10 @@ bool diagnostics_may_stall(const struct cluster_state *state)
 			return false;
 		ahead += self->last_log_index > committed;
 	}
-	/* If a majority has stored an entry of the current term, the leader is about to commit it. */
+	/*
+	 * If a majority has stored an uncommitted entry of the current term, the leader is about to commit it. A stall
+	 * is therefore possible only without such a majority.
+	 */
 	return ahead <= voters / 2;
 }
 
@@ -365,8 +368,8 @@ void diagnostics_take_wan(const struct agent_view *view, const char *text, size_
 			strv_add_once(&federation->lost, datacenter);
 	}
 	/*
-	 * Other datacenters may leave permanently. The primary datacenter is required, even if it has left or is no
-	 * longer listed.
+	 * The loop above ignores datacenters that have left, because they may have done so on purpose. The primary
+	 * datacenter is required, however, so it counts as lost even if it has left or is no longer listed.
 	 */
 	if (is_secondary(self) && !has_live_server(&wan, self->primary_datacenter))
 		strv_add_once(&federation->lost, self->primary_datacenter);

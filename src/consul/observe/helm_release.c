@@ -84,7 +84,10 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	}
 	if (!owner->spec)
 		return err_set(err, ERR_NOT_FOUND, "the release has no StatefulSet \"%s\"", set_name);
-	/* Helm 4 keeps the apply method of the previous revision, which may have been created by Helm 3. */
+	/*
+	 * The Helm version does not show whether server-side apply is used, because Helm 4 keeps the apply method of
+	 * the previous revision, which Helm 3 may have created.
+	 */
 	if (owner->kind == OWNER_HELM)
 		owner->applies = str_equal(json_string_at(release, "apply_method"), "ssa");
 	/*

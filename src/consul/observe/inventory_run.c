@@ -10,8 +10,8 @@
 #define CHART_QUERY "resourceVersion=0&labelSelector=" COLLECT_CHART_SELECTOR
 
 /*
- * The NetworkPolicies of all namespaces are listed, up to this limit. The agents' namespaces are not yet known at that
- * point, and another round trip would be too slow.
+ * The NetworkPolicies of all namespaces are listed, up to this limit. The agents' namespaces are not known yet when the
+ * request is sent, and waiting for them would add a round trip.
  */
 #define POLICIES_QUERY "limit=500"
 
@@ -64,7 +64,10 @@ static struct kube_call *list_controllers(struct inventory_run *run, enum kube_r
 	    &run->batch, kube_list_path(resource, namespace_name, resource == KUBE_DEPLOYMENTS ? CHART_QUERY : NULL));
 }
 
-/* Repeats a forbidden cluster-wide list in the servers' namespace, where the user often has the permission. */
+/*
+ * If listing DaemonSets or Deployments in all namespaces is forbidden, repeats the request for only the servers'
+ * namespace, where the user often has the permission.
+ */
 static void on_call_done(void *context, struct kube_call *call)
 {
 	struct inventory_run *run = context;
@@ -82,9 +85,9 @@ static void on_call_done(void *context, struct kube_call *call)
 }
 
 /*
- * A workload whose pods cannot be created does not show up in the pod list. The manifests that `client` prints always
- * include a Service, which reveals them. Nothing is known about the clients of servers that were not created by
- * `deploy`, so the search always runs for those servers.
+ * The Services are also checked for signs of a client, because a workload whose pods cannot be created does not show up
+ * in the pod list, and the manifests that `client` prints always include a Service. Nothing is known about the clients
+ * of servers that were not created by `deploy`, so the search always runs for those servers.
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services)
 {

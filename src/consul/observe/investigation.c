@@ -1,4 +1,7 @@
-/* The requests to Kubernetes run while the servers test their connections. */
+/*
+ * This file investigates a problem with the servers. Its requests to Kubernetes run while the servers test their
+ * connections.
+ */
 #include "consul/observe/investigation.h"
 
 #include <stdlib.h>
@@ -148,7 +151,8 @@ static void start_logs(struct investigation_run *run, size_t index)
 	const struct kube_container *own = server->container, *other = kube_pod_unready_container(&server->pod, own);
 	const int64_t just_now = run->state->taken_at - JUST_STARTED_S;
 	/*
-	 * If the server's recent log could not be read, its node may be unreachable, so the log is not requested again.
+	 * The log of an unresponsive server is requested only if its recent log could be read before. Otherwise, its
+	 * node may be unreachable.
 	 */
 	const bool is_silent =
 	    own && own->running && !agent_view_answered(&server->view) && server->diagnostics.log.known;

@@ -171,8 +171,9 @@ static void take_request(const cJSON *request, struct issuer_status *status)
 }
 
 /*
- * Records a failure from the Certificate's status, which repeats the reason of a failed request. Without a failure, the
- * status only reports that the Secret does not exist.
+ * Records a failure from the Certificate's status, unless a failed CertificateRequest was already recorded, whose
+ * reason the status repeats. If nothing has failed, the status is ignored, because it only reports that the Secret does
+ * not exist.
  */
 static void take_certificate(const cJSON *certificate, struct issuer_status *status)
 {

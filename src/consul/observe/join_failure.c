@@ -19,7 +19,10 @@ static bool knows_leader(const struct server *server)
 
 /* ---------------------------------------------------------------------------------------- the Service */
 
-/* Returns whether a server is running but not ready while no server knows a leader. */
+/*
+ * Returns whether the servers' pods may lack DNS names because they are not ready: a server is running but not ready,
+ * and no server knows a leader.
+ */
 static bool may_miss_names(const struct cluster_state *state)
 {
 	bool is_unready = false;

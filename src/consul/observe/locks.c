@@ -23,7 +23,8 @@ enum {
 struct entry {
 	char *path;
 	size_t folder_length; /* The length of the parent folder's path. */
-	double crowd;         /* The product of the sizes of all parent folders. The smallest value is visited first. */
+	/* The product of the entry counts of all parent folders. The smallest value is visited first. */
+	double crowd;
 	bool is_done;
 };
 
@@ -264,7 +265,10 @@ static int check_rights(struct search *search, int64_t deadline_ms, struct err *
 	return 0;
 }
 
-/* Half of the time is reserved for reading the keys that were listed. */
+/*
+ * Lists the folders, and then reads the keys that were found. The listing stops after half of the time, so that time
+ * remains for reading.
+ */
 static int visit_all(struct search *search, int64_t deadline_ms, struct err *err)
 {
 	const int64_t half_ms = deadline_ms - (deadline_ms - clock_monotonic_ms()) / 2;

@@ -17,7 +17,10 @@
  */
 #define REPEATS_S ((int64_t)15)
 
-/* Returns the API path of the recent log. The agent's startup is omitted if the log covers enough time after it. */
+/*
+ * Returns the API path of the container's recent log. The first START_S seconds after the container's start are left
+ * out, provided that at least REPEATS_S seconds of log follow them.
+ */
 static char *log_path(const struct kube_pod *pod, const struct kube_container *container, int64_t now_s)
 {
 	struct kube_log_query query = { .container = container->name, .timestamps = true, .tail_lines = LOG_LINES };

@@ -1,6 +1,6 @@
 /*
- * The queries to the servers start as soon as the StatefulSet and its pods are known. The PVCs and PodDisruptionBudgets
- * are read in the meantime.
+ * This file reads the state of a cluster. The queries to the servers start as soon as the StatefulSet and its pods are
+ * known. The PVCs and PodDisruptionBudgets are read in the meantime.
  */
 #include "consul/observe/observe.h"
 
@@ -66,8 +66,8 @@
 #define SCHEDULES "labelSelector=app.kubernetes.io/component=snapshot"
 
 /*
- * This selector returns, in one request, the ConfigMaps with copies of removed schedules and with the lists of
- * machines.
+ * This selector returns, in one request, the ConfigMaps with copies of removed snapshot CronJobs, and the ConfigMaps
+ * that list the machines (clients outside Kubernetes).
  */
 #define RECORDS "app.kubernetes.io/component in (snapshot," MACHINES_COMPONENT ")"
 
@@ -337,7 +337,9 @@ static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *
 	       !find_user(pods, state, claim->name);
 }
 
-/* Stores the servers' PVCs in state. call contains the PVCs of the namespace, and pods is the list of its pods. */
+/*
+ * Stores the servers' PVCs in `state`. `call` contains the PVCs of the namespace, and `pods` is the list of its pods.
+ */
 static void take_claims(struct kube_call *call, const cJSON *pods, struct cluster_state *state)
 {
 	const cJSON *items, *item;
@@ -626,7 +628,7 @@ static int query_autopilot(struct observe_run *run, struct cluster_state *state,
 
 /* ---------------------------------------------------------------------------------- finding the pods */
 
-/* Lists only the pods of set. This is needed if the pods of the namespace do not fit in one page. */
+/* Lists only the pods of the StatefulSet `set`. This is needed if the pods of the namespace do not fit in one page. */
 static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, struct kube_call **ret_call,
                         struct err *err)
 {
@@ -833,8 +835,9 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 }
 
 /*
- * Queries the servers of all clusters. An unresponsive server in one cluster must not use up the time that the other
- * clusters need afterward.
+ * Queries the servers of all clusters. With several clusters, the queries end REST_MS before the deadline, so that an
+ * unresponsive server in one cluster does not use up the time that the other clusters need for their remaining
+ * requests.
  */
 static int ask_all(struct kube_client *client, struct observe_run *all, size_t count, struct err *err)
 {

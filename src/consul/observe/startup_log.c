@@ -232,7 +232,7 @@ static void read_line(struct reading *reading, const char *line)
 		begin_panic(reading, line);
 	} else if (str_starts_with(line, QUIT)) {
 		begin_panic(reading, line);
-		reading->goroutines = 2; /* The first goroutine is not the cause, so skip its trace. */
+		reading->goroutines = 2; /* Skip the stack traces, which do not show why Consul was killed. */
 	} else if (strstr(line, "Consul agent running!")) {
 		begin_running(reading);
 	} else if (!take_pattern(dir, line) && !reading->has_run && str_has_any(line, log_errors) &&

@@ -390,7 +390,10 @@ static char *pod_wait(const struct cluster_state *state, const struct inventory_
 	return alive_member(state, pod) ? NULL : xasprintf("%s is not an alive member of the cluster", name);
 }
 
-/* The desired count of a DaemonSet excludes nodes that are not ready. */
+/*
+ * Returns the reason to wait for the DaemonSet's pods as a new string, or NULL if there is none. Pods on nodes that are
+ * not ready are not counted, because the DaemonSet's desired count also excludes those nodes.
+ */
 static char *workload_wait(const struct cluster_state *state, const struct agents_plan *plan,
                            const struct inventory_workload *workload)
 {
@@ -413,7 +416,10 @@ char *agents_obstacle(const struct cluster_state *state, const struct agents_pla
 {
 	if (!leader_view(state))
 		return xstrdup("the servers have no leader");
-	/* If a DaemonSet could not be listed this time, it must not be treated as restarted. */
+	/*
+	 * A DaemonSet that is missing from the inventory may only have failed to be listed, so its agents must not be
+	 * treated as restarted.
+	 */
 	ARRAY_FOR_EACH (step, plan->steps, plan->count)
 		if (!inventory_find(&state->inventory, step->namespace_name, step->workload))
 			return xasprintf("%s was not found", step->workload);
@@ -433,7 +439,10 @@ bool agents_step_is_obsolete(const struct cluster_state *state, const struct age
 	    inventory_find(&state->inventory, step->namespace_name, step->workload);
 	int64_t present = 0;
 
-	/* If the DaemonSet itself was not read, the desired count is only the number of its pods. */
+	/*
+	 * If the DaemonSet itself was not read (it has no UID), `desired` is only a count of its pods, and cannot show
+	 * whether another pod will be created.
+	 */
 	if (!workload || !workload->uid || !step->node)
 		return false;
 	ARRAY_FOR_EACH (pod, workload->pods, workload->pod_count) {

@@ -20,7 +20,8 @@ enum agent_fate goal_fate_of(const struct goal *goal, const struct cluster_state
 }
 
 /*
- * Returns true if the server's registrations will exist again afterward. A registration without a file in the data
+ * Returns true if the server's registrations will exist again after the change. They are lost if the server is removed,
+ * or if its data is erased and its registration files cannot be copied. A registration without a file in the data
  * directory needs no copy, because it comes from the agent's configuration.
  */
 static bool returns(const struct server *server, enum agent_fate fate)
@@ -222,8 +223,8 @@ const struct server *applications_erased_by(const struct cluster_state *state, c
 }
 
 /*
- * The server does not have to be a voter yet. However, it must have a leader, because otherwise it cannot resolve the
- * ACL token for the reload.
+ * The server does not have to be a voter yet. However, it must know a leader, because restoring the registrations makes
+ * the agent reload, and without a leader the agent cannot resolve the ACL token of that request.
  */
 bool plan_registers_again(struct planner *planner)
 {

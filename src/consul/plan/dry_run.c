@@ -72,8 +72,8 @@ static void copy_peers(struct agent_view *to, const struct agent_view *from)
 }
 
 /*
- * Adds the failed or left servers that have no pod and that only this view still lists, because the plan also needs
- * steps to remove them.
+ * Adds the failed or left servers that have no pod and that only the view `own` still lists, because the plan also
+ * needs steps to remove them.
  */
 static void add_remains(const struct diagnosis *diagnosis, const struct agent_view *own, struct agent_view *to)
 {
@@ -142,7 +142,10 @@ static void future_drop_peer(struct agent_view *view, const char *id_or_address)
 	}
 }
 
-/* Makes the peer with this ID the leader. If id is NULL, chooses the first voter whose address is not not_address. */
+/*
+ * Makes the peer with this ID the leader. If `id` is NULL, chooses the first voter whose address differs from
+ * `not_address`.
+ */
 static void future_elect(struct future *future, const char *id, const char *not_address)
 {
 	replace_string(&future->leader, NULL);
@@ -512,7 +515,7 @@ static bool comes_to_rest(const struct server_info *info)
 	bool broken;
 
 	if (info->server->pod.deleting)
-		return true; /* the StatefulSet includes this server, so Kubernetes recreates the pod */
+		return true; /* Kubernetes recreates the pod, because the server's ordinal is within the replicas */
 	if (info->peer && info->peer->voter)
 		return info->live;
 	not_ready_explain(info->server, info->peer != NULL, false, &not_ready);

@@ -150,8 +150,8 @@ bool goal_replaces(const struct goal *goal, const struct cluster_state *state, c
 	if (goal->sealed_only)
 		return condition_is_sealed(state, server);
 	/*
-	 * During a Kubernetes rolling update, select only outdated pods. Otherwise, Kubernetes and this run would each
-	 * stop a server.
+	 * During a Kubernetes rolling update, select only outdated pods. If an up-to-date pod were also selected,
+	 * Kubernetes and the plugin would each stop a server at the same time.
 	 */
 	if (!goal->created_before || cluster_state_is_rolling(state))
 		return is_old;
@@ -369,8 +369,9 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			continue;
 		}
 		/*
-		 * The predicted state of the awaited server is only a guess, so it is no reason to refuse. The real run
-		 * will observe the actual state.
+		 * If the plan began with a wait for a server, that server's state is now only a prediction, which is no
+		 * reason to refuse. Report the wait instead. When the plan is executed, it will observe the actual
+		 * state.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {
@@ -380,8 +381,8 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			ret_last->subject = TAKE(awaited);
 		}
 		/*
-		 * The prediction is also only a guess after the restart of a server that could not store data, when the
-		 * cluster starts to commit writes again.
+		 * If the plan has restarted a server that could not store data, it is only a guess when writes are
+		 * committed again. A temporary refusal after such a restart is therefore also reported as a wait.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && has_cured)
 			ret_last->kind = DECISION_WAIT;

@@ -165,7 +165,7 @@ static const struct server_info *find_memberless(const struct planner *planner)
 
 /*
  * Returns true if the node was a server of this StatefulSet and no longer has a replica. This is known either from the
- * ordinal in its name, or because this run removed the server.
+ * ordinal in its name, or because the current command removed the server.
  */
 static bool is_gone(const struct planner *planner, const char *node)
 {
@@ -261,7 +261,7 @@ bool plan_reap_peers(struct planner *planner)
 		if (peer->name || !peerless)
 			return remove_peer(planner, peer);
 		if (planner->goal->kind != GOAL_REAP)
-			continue; /* the plan next waits for the server without a peer */
+			continue; /* the peer might belong to `peerless`, for which a later check waits */
 		plan_refuse(planner, RULE_COULD_RETURN, true, peerless,
 		            "peer %s (unknown) may belong to %s, which does not respond or is not in Raft",
 		            peer->address, peerless->server->name);
@@ -451,7 +451,10 @@ bool plan_reap(struct planner *planner)
 {
 	const struct server_info *unheard = find_unheard(planner);
 
-	/* The plans for scaling and for a rollout wait for that server in a later check. */
+	/*
+	 * Only `reap` refuses here. The plans for scaling and for a rollout wait for the unresponsive server in a later
+	 * check.
+	 */
 	if (unheard && planner->goal->kind != GOAL_REAP)
 		return false;
 	if (unheard) {
@@ -465,8 +468,8 @@ bool plan_reap(struct planner *planner)
 	if (is_selective(planner))
 		return clean_named_members(planner) || clean_named_peers(planner) || clean_other_lists(planner);
 	/*
-	 * Check for a live member first. Such a member means that other servers use these names, or that gossip has not
-	 * detected the stop yet.
+	 * First check for a member that has no pod but is still alive. Such a member means that a server elsewhere uses
+	 * the same name, or that gossip has not yet detected that the server stopped.
 	 */
 	return has_live_leftover(planner) || clean_members(planner) || plan_reap_peers(planner) ||
 	       clean_other_lists(planner);

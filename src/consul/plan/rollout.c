@@ -20,7 +20,7 @@
 
 /* ------------------------------------------------------------------------------------------ facts */
 
-/* Returns true if this run must delete the pods, and false if Kubernetes replaces them. */
+/* Returns true if the plugin must delete the pods, and false if Kubernetes replaces them. */
 static bool is_ours_to_roll(const struct planner *planner)
 {
 	const struct cluster_state *state = planner->state;
@@ -239,8 +239,8 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 		return NULL;
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		/*
-		 * Kubernetes creates the missing pod when the lower pods are ready, so those pods must be handled
-		 * first.
+		 * Stop at a server that has no pod. The servers with higher ordinals are not replaced until Kubernetes
+		 * has created that pod, which it does when the lower pods are ready.
 		 */
 		if (info->wanted && !info->server->has_pod)
 			return NULL;
@@ -251,10 +251,10 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 }
 
 /*
- * Returns true if the lack of agreement might be temporary. A lost response, an election, or a peer change that has not
- * reached all servers is temporary, but a broken template is not. The rollout waits as long as any server reports a
- * leader, or a quorum is alive. The server that was replaced last might be healthy, and the next server must not be
- * restarted before that is known.
+ * Returns true if the servers' lack of agreement on a leader and peers might be temporary. A lost response, an
+ * election, or a peer change that has not reached all servers is temporary, but a broken template is not. The rollout
+ * waits as long as any server reports a leader, or a quorum is alive, because the server that was replaced last might
+ * then be healthy, and the next server must not be restarted until that is clear.
  */
 static bool may_be_passing(const struct planner *planner)
 {
@@ -334,9 +334,10 @@ static const struct server_info *find_sealed(const struct planner *planner)
 }
 
 /*
- * With the OrderedReady policy, Kubernetes creates no pod until all lower pods are ready, which requires a quorum that
- * can commit writes. A server whose write-ahead log is sealed is then replaced under the usual rules, which require a
- * healthy quorum. This function refuses if the other servers cannot form such a quorum.
+ * With the OrderedReady policy, Kubernetes does not recreate a deleted pod until all pods with lower ordinals are
+ * ready, and they become ready only with a quorum that can commit writes. With this policy, a server whose write-ahead
+ * log is sealed therefore gets no exception from the usual rules, which require a healthy quorum. This function refuses
+ * if the other servers cannot form such a quorum.
  */
 static bool refuses_in_order(struct planner *planner, const struct server_info *sealed)
 {
@@ -484,7 +485,10 @@ bool plan_replaces_volumes(struct planner *planner)
 		return true;
 	if (!next)
 		return plan_is_unsettled(planner, NULL);
-	/* Do not wait if the server cannot start, because that server blocks the rolling update. */
+	/*
+	 * Wait for Kubernetes' rolling update, unless the next server cannot start, because the update would then never
+	 * finish.
+	 */
 	if (cluster_state_is_rolling(planner->state) && !stays_down(next))
 		return plan_wait(planner, NULL, "a rolling update is in progress");
 	return replaces(planner, next);

@@ -81,8 +81,9 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 }
 
 /*
- * A NetworkPolicy blocker applies only while there is a leader. Without a leader, no server can show that the policies
- * are not enforced, and the policies must not prevent a recovery.
+ * Returns true if the blocker is a reason not to kill a server's process. A NetworkPolicy blocker counts only while
+ * there is a leader. Without a leader, no server can show that the policies are not enforced, and the policies must not
+ * prevent a recovery.
  */
 static bool prevents_crash(const struct cluster_state *state, const struct start_blocker *blocker)
 {

@@ -71,8 +71,8 @@ static bool has_claim(const struct cluster_state *state, const struct step *step
 }
 
 /*
- * Returns true if the new pod exists. The plan then waits until that pod is healthy. For a server that is in no peer
- * set, it is sufficient that the old pod is being deleted.
+ * Returns true if the pod of a restart step has been replaced by a new pod, which need not be healthy yet. If the
+ * server has no vote (step->has_no_vote), it is sufficient that the old pod is being deleted or is gone.
  */
 static bool is_recreated(const struct cluster_state *state, const struct step *step)
 {
@@ -93,7 +93,8 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 		return state->set.replicas == step->number;
 	case STEP_TRANSFER_LEADER:
 		return !info || info->server != diagnosis->assessment->leader;
-	case STEP_LEAVE: /* the container restarts, so the server might rejoin as a non-voter */
+	/* The container restarts after the leave and might rejoin, so only check that the server is not a voter. */
+	case STEP_LEAVE:
 		return diagnosis->peers_of && !has_peer(diagnosis, step->object, true) &&
 		       !(info && info->peer && info->peer->voter);
 	case STEP_REMOVE_PEER:

@@ -96,7 +96,10 @@ static bool refuse_to_kill(struct planner *planner, const struct stop_target *ta
 	return plan_hint_health(planner, "the server must be running and able to leave");
 }
 
-/* A ready pod is a voter. If the responding servers do not list it, it might be a voter in a different cluster. */
+/*
+ * A server whose pod is ready is normally a voter. If the responding servers do not list it as a peer, it might be a
+ * voter in a different cluster.
+ */
 static bool refuse_unknown(struct planner *planner, const struct server_info *info)
 {
 	plan_refuse(planner, RULE_UNKNOWN, true, info,

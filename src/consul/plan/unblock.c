@@ -18,7 +18,7 @@ static bool cannot_start(const char *reason)
 	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE || kind == NOT_READY_CONFIG;
 }
 
-/* This covers only the current pod. The Raft peers show whether the server ran in an earlier pod. */
+/* Considers only the container in the current pod. The Raft peers show whether the server ran in an earlier pod. */
 static bool container_never_ran(const struct kube_container *container)
 {
 	return !container->running && !container->ready && container->restarts == 0 && container->started_at == 0 &&
@@ -58,7 +58,9 @@ static bool is_known_to_a_server(const struct cluster_state *state, const struct
 	return false;
 }
 
-/* If the peers of a running server are unknown, any server might be one of its peers. */
+/*
+ * Returns true if all running servers report their Raft peers. If one does not, any server might be one of its peers.
+ */
 static bool all_running_report_peers(const struct cluster_state *state)
 {
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
@@ -68,8 +70,8 @@ static bool all_running_report_peers(const struct cluster_state *state)
 }
 
 /*
- * Returns true if a pod in which Consul has run is being deleted. Pods that never ran do not have to wait for each
- * other.
+ * Returns true if a pod in which Consul has run is being deleted. The deletion of a pod in which Consul never ran is
+ * ignored, because such pods need not be replaced one at a time.
  */
 static bool a_server_is_stopping(const struct cluster_state *state)
 {

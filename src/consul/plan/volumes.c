@@ -41,9 +41,10 @@ static bool is_for_data(const struct cluster_state *state, const struct kube_cla
 }
 
 /*
- * Decides what to do if the PVCs could not be listed. A permission error is accepted if the template does not change,
- * because users who may deploy do not need permission to list PVCs. After any other error, a correct template proves
- * nothing, because an earlier run might have stopped before the PVCs were changed.
+ * Decides what to do if the PVCs could not be listed. A permission error is accepted if the PVC template does not
+ * change, because users who may deploy do not need permission to list PVCs. Any other error is a failure, even if the
+ * template already has the requested size and class, because an earlier deploy might have stopped after it changed the
+ * template but before it changed the PVCs.
  */
 static int judge_without_servers(const struct err *why, bool template_changes, struct err *err)
 {

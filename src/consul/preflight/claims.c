@@ -81,7 +81,7 @@ static void collect_leftovers(const struct preflight_input *input, const cJSON *
 	}
 }
 
-/* "data-consul-0 (3d), data-consul-1 (3d) and 9 more" */
+/* Returns a list such as "data-consul-0 (3d), data-consul-1 (3d) and 9 more" as a new string. */
 static char *shown_leftovers(const struct leftovers *leftovers)
 {
 	const struct strv *all = &leftovers->shown;

@@ -12,7 +12,8 @@ struct preflight_input {
 	struct command_target target; /* The target of printed commands. */
 	int64_t now_s;
 	int64_t minor;            /* The minor version of the API server, or 0 if it is unknown. */
-	struct start_facts facts; /* All lists except the quotas, which the dry run of a pod covers. */
+	/* The lists for the start checks. Quotas are omitted, because the dry run of a pod covers them. */
+	struct start_facts facts;
 	const struct kube_call *namespace_call, *policies_call;
 	const struct kube_call *user_call; /* The user's identity, which API servers before 1.28 do not report. */
 	struct rights {
@@ -92,8 +93,8 @@ void check_hint(struct preflight_check *check, enum preflight_outcome outcome, c
 void check_paste(struct preflight_check *check, enum preflight_outcome outcome, const char *text);
 
 /*
- * Reports the outcome PREFLIGHT_UNKNOWN because a read has failed with err. The argument what describes the data, for
- * example "nodes".
+ * Reports the outcome PREFLIGHT_UNKNOWN because a read has failed with `err`. `what` describes the data, for example
+ * "nodes".
  */
 void check_unknown(struct preflight_check *check, const char *what, const struct err *err);
 

@@ -188,7 +188,7 @@ static void add_object(const struct preflight_request *request, const struct app
 	right.weight = PERMISSION_LATER;
 	if (request->is_repeated)
 		add_verbs(rights, "get patch create", &right, false);
-	/* A later values file may remove these objects. */
+	/* A later deploy deletes these objects if its values no longer ask for them. */
 	if (request->is_repeated && (apply_is_kind(object, "NetworkPolicy") || apply_is_kind(object, "Certificate") ||
 	                             apply_is_kind(object, "CronJob") || is_ui))
 		add_verbs(rights, "delete", &right, false);
@@ -383,7 +383,7 @@ static void add_documents(const struct preflight_input *input, const char *kind,
 
 /*
  * Returns a shell command that creates a Role and its binding, as a new string, or NULL if there are no rules. If
- * wished is true, the optional permissions are included. If of_cluster is true, the command instead creates a
+ * `wished` is true, the optional permissions are included. If `of_cluster` is true, the command instead creates a
  * ClusterRole for the cluster-scoped permissions.
  */
 static char *role_text(const struct preflight_input *input, bool wished, bool of_cluster)

@@ -246,8 +246,8 @@ static cJSON *pod_of(const struct trial *trial)
 {
 	const struct apply_object *object = trial->object;
 	/*
-	 * The pod gets its PVC templates from the live object only if deploy changes that object. If the object belongs
-	 * to another tool, its PVC templates would not match this pod.
+	 * The test pod uses the PVC templates of the live object only if deploy will update that object. Otherwise, the
+	 * live object belongs to another tool, and its PVC templates would not match this pod.
 	 */
 	bool changes_live = object->live && (object->source || manifest_is_ours(object->live));
 	cJSON *pod = kube_template_pod(preflight_template(object), changes_live ? object->live : object->json,
@@ -380,8 +380,8 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 }
 
 /*
- * Returns whether the object's pods might violate a Pod Security level. The built-in pods meet the strictest level,
- * unless the values change a field that Pod Security checks.
+ * Returns whether the object's pods might violate a Pod Security level. The pods that deploy renders itself meet the
+ * strictest level, unless the values change a field that Pod Security checks.
  */
 static bool may_be_unfit(const struct apply_object *object)
 {

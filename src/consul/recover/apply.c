@@ -115,7 +115,10 @@ static char *undone_by(const struct recovery *recovery)
 	return buf_detach(&text);
 }
 
-/* Returns the time until which the plan may still change on its own, counted from now. */
+/*
+ * Returns the time after which the plan is treated as final: RECOVERY_GRACE_MS from now, but early enough to leave time
+ * for one more observation before the deadline.
+ */
 static int64_t settled_at(const struct recovery_run *run)
 {
 	int64_t settled_ms = run->ops->now_ms(run->ops->context) + RECOVERY_GRACE_MS;
@@ -210,8 +213,8 @@ static char *list_of(const struct crash_order *orders, size_t count)
 }
 
 /*
- * Fills orders for the servers that get a peers.json or, if `removing` is true, whose peers.json is deleted. The best
- * server comes first. Returns the number of orders.
+ * Fills `orders` with one element for each server that gets a peers.json or, if `removing` is true, whose peers.json is
+ * deleted. The server with the newest data comes first. Returns the number of elements.
  */
 static size_t make_orders(const struct recovery *recovery, bool removing, struct crash_order *orders)
 {
@@ -226,8 +229,8 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 }
 
 /*
- * Reports the servers for which the order failed. Fails only if the order for the best server failed with an error that
- * is not temporary, because the recovery can succeed without the other servers.
+ * Reports the servers for which the crash_order failed. Fails only if the order for the server with the newest data
+ * failed with an error that is not temporary, because the recovery can succeed without the other servers.
  */
 static int check_orders(const struct recovery_run *run, const struct recovery *recovery, struct crash_order *orders,
                         size_t count, struct err *err)
@@ -298,7 +301,10 @@ static int remove_files(const struct recovery_run *run, const struct recovery_ob
 	return 0;
 }
 
-/* Repeats the missing steps after an earlier order was lost or only partly performed. */
+/*
+ * Repeats the steps that did not take effect, or only partly: removing leftover peers.json files, and writing
+ * peers.json and killing the servers' processes.
+ */
 static int repeat_missing(const struct recovery_run *run, const struct recovery_observation *seen, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -336,8 +342,8 @@ static char *missing_of(const struct recovery_server *row, const struct cluster_
 }
 
 /*
- * Returns "no leader yet", followed by the reason why a required server is not running, or else by summary. The caller
- * frees the string.
+ * Returns "no leader yet", followed by the reason why a required server is not running, or else by `summary`. The
+ * caller frees the string.
  */
 static char *no_leader(const struct recovery *recovery, const struct cluster_state *now, const char *summary)
 {

@@ -34,8 +34,8 @@ static uint64_t number_at(const unsigned char *bytes, size_t size)
 }
 
 /*
- * Removes the page with this ID, and its overflow pages, from the front of rest. Returns false if rest does not start
- * with that page.
+ * Removes the page with this ID, and its overflow pages, from the front of `rest`. Returns false if `rest` does not
+ * start with that page.
  */
 static bool take_page(struct bolt_piece *rest, uint64_t id, size_t page_size, struct bolt_piece *ret_page)
 {

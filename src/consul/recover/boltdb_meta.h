@@ -26,7 +26,10 @@
  */
 extern const char boltdb_meta_script[];
 
-/* Holds the head of a file, and points into the script's output. All fields are zero if the file does not exist. */
+/*
+ * Holds the head of a file: its meta pages, root page and freelist. The pieces point into the output of
+ * boltdb_meta_script. All fields are zero if the file does not exist.
+ */
 struct boltdb_meta {
 	struct bolt_piece {
 		uint64_t offset; /* The position in the file. */
@@ -45,7 +48,7 @@ int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, st
 /* Returns whether the two heads differ only in Raft's term and vote, which means that the log is unchanged. */
 bool boltdb_meta_has_same_log(const struct boltdb_meta *before, const struct boltdb_meta *after);
 
-/* Writes the head's pages into `bytes`, which holds the part of the file that starts at offset. */
+/* Writes the pages of `head` into `bytes`, which holds the part of the file that starts at `offset`. */
 void boltdb_meta_put(const struct boltdb_meta *head, uint64_t offset, unsigned char *bytes, size_t length);
 
 #endif

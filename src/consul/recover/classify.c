@@ -113,8 +113,8 @@ void recovery_choose_best(struct recovery_planner *planner)
 }
 
 /*
- * A recent last contact does not prove that the server has had a leader, because Raft also counts granting a vote as
- * contact. The commit index is therefore checked too, because only a leader raises it.
+ * A recent last contact does not prove that the server has had a leader since it started, because Raft also counts
+ * granting a vote as contact. The commit index is therefore checked too, because only a leader raises it.
  */
 bool recovery_may_have_restarted(const struct recovery_planner *planner)
 {
@@ -260,7 +260,7 @@ bool recovery_is_broken(const struct recovery_planner *planner, const struct ser
 
 /*
  * Returns whether Consul exits during startup because it cannot use the data, according to its log. If so, appends the
- * reason to why.
+ * reason to `why`.
  */
 static bool is_broken(const struct server *server, const struct data_dir *dir, struct buf *why)
 {
@@ -433,7 +433,10 @@ static struct recovery_server *row_of_node(const struct recovery_planner *planne
 	return NULL;
 }
 
-/* Returns whether the row is a server of this StatefulSet whose ID is unknown, so that it could match any peer. */
+/*
+ * Returns whether `row` describes a server of this StatefulSet whose node ID is unknown, so that it could match any
+ * peer.
+ */
 static bool is_open(const struct recovery_server *row)
 {
 	return row->server && !row->id &&
@@ -454,13 +457,13 @@ static void add_gone(struct recovery_planner *planner, const struct peer *peer, 
 
 	row->why = xstrdup(why);
 	take_peer(row, peer);
-	if (str_equal(peer->id, peer->address)) /* The address is a placeholder for an unknown ID. */
+	if (str_equal(peer->id, peer->address)) /* A peer whose ID is unknown has its address as its ID. */
 		replace_string(&row->id, NULL);
 }
 
 /*
- * Adds a row for a peer that has no pod, because it was removed by a scale-down or runs elsewhere. A server with the
- * status "left" may still return, because a server also leaves when it reboots.
+ * Adds a peer that has no pod to the recovery's list of servers. Such a peer was removed by a scale-down, or runs
+ * elsewhere. A server with the status "left" may still return, because a server also leaves when it reboots.
  */
 static void add_placeless(struct recovery_planner *planner, const struct peer *peer, const char *node,
                           const struct member *member)
@@ -513,8 +516,9 @@ static bool may_still_vote(const struct recovery_planner *planner, const char *n
 }
 
 /*
- * Checks the PVC of each server that was removed by a scale-down. Adds a row if the server is treated as a voter, and
- * otherwise adds a warning to planner->doubts. Returns the number of added rows.
+ * Checks the PVC of each server that was removed by a scale-down. If the PVC may hold data, adds the server to the
+ * recovery's list of servers if it is treated as a voter, and otherwise adds a warning to planner->doubts. If `must_be`
+ * is true, every such server is treated as a voter. Returns the number of added servers.
  */
 static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be)
 {
@@ -548,8 +552,8 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 }
 
 /*
- * Adds rows for servers that were removed by a scale-down and may be the peers without a name. must_be is true if some
- * of those peers must be such servers. Returns the number of added rows.
+ * Adds the servers that were removed by a scale-down, and that may be the Raft peers without a name, to the recovery's
+ * list of servers. `must_be` is true if some of those peers must be such servers. Returns the number of added entries.
  */
 static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 {

@@ -98,13 +98,13 @@ int certificate_chain_pem(const char *leaf_pem, const char *bundle_pem, char **r
     __attribute__((warn_unused_result));
 
 /*
- * Merges the certificates of two PEM texts into a new string, without duplicates. second may be NULL. Fails with
+ * Merges the certificates of two PEM texts into a new string, without duplicates. `second` may be NULL. Fails with
  * ERR_INVALID if a text is not valid PEM.
  */
 int certificate_bundle(const char *first, const char *second, char **ret_archive, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Sets *ret to whether bundle contains all certificates of part. Fails in the same cases as certificate_bundle. */
+/* Sets *ret to whether `bundle` contains all certificates of `part`. Fails in the same cases as certificate_bundle. */
 int certificate_is_part(const char *part, const char *bundle, bool *ret, struct err *err) __attribute__((warn_unused_result));
 
 #endif

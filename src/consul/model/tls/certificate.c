@@ -262,8 +262,8 @@ void certificate_chain_release(struct certificate_chain *chain)
 }
 
 /*
- * Follows the chain of issuers in own until an issuer is found in bundle. Stores that issuer, or NULL, in *ret_anchor.
- * Returns the number of certificates stored in links.
+ * Follows the chain of issuers in `own` until an issuer is found in `bundle`. Stores that issuer, or NULL, in
+ * *ret_anchor. Returns the number of certificates stored in `links`.
  */
 static size_t follow_issuers(STACK_OF(X509) * own, STACK_OF(X509) * bundle, X509 *links[static CERTIFICATE_CHAIN_MAX],
                              X509 **ret_anchor)

@@ -117,7 +117,9 @@ bool encryption_has_our_certificates(const struct kube_statefulset *set)
 
 /* ---------------------------------------------------------------------------------------- in words */
 
-/* Returns the name for people that corresponds to a value of encryption.whose, which JSON output prints unchanged. */
+/*
+ * Returns the label that the summary line shows for a value of encryption.whose. JSON output prints the value itself.
+ */
 static const char *certificate_title(const char *whose)
 {
 	if (str_equal(whose, "servers"))

@@ -185,7 +185,10 @@ int app_read_mesh_roots(const struct app_observer *observer, struct err *err)
 
 	if (!app->probe.chain || route_server(&app->route, observer->state))
 		return 0;
-	/* A server without a mesh logs this request as an error, so it is sent only if it can explain a failure. */
+	/*
+	 * The mesh's root CAs are requested only if the application would reject the agent's certificate, because they
+	 * may then explain that failure. A server without a mesh logs the request as an error.
+	 */
 	if (app->settings.skips_verification ||
 	    (app->settings.ca.text &&
 	     certificate_verify(app->probe.chain, app->settings.ca.text, observer->state->taken_at, &invalid) == 0))

@@ -47,7 +47,7 @@ int app_read_services(const struct app_observer *observer, struct err *err)
 	return 0;
 }
 
-/* Returns the path that lists the pods to which the route might lead, or NULL. */
+/* Returns the API path that lists the pods to which the application's Consul address might lead, or NULL. */
 static char *pods_path(const struct app *app, const struct app_route *route)
 {
 	_cleanup_free_ char *selector = app_selector_text(json_at(route->service, "spec.selector"));

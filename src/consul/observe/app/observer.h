@@ -29,7 +29,8 @@ char *app_selector_text(const cJSON *labels) __attribute__((warn_unused_result))
 
 /*
  * The following functions are defined in network.c. app_read_services lists the Services. app_follow_route finds the
- * pod behind a route whose host and port are set. app_read_namespace reads a namespace and its NetworkPolicies.
+ * pod that `route` leads to, and requires the route's host and port to be set. app_read_namespace reads a namespace and
+ * its NetworkPolicies.
  */
 int app_read_services(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_follow_route(const struct app_observer *observer, struct app_route *route, struct err *err)
@@ -43,7 +44,7 @@ int app_read_server_pod(const struct app_observer *observer, struct err *err) __
 /* Fails and sets reason if the user has disabled tunnels with --via exec. Defined in agent.c. */
 int app_check_tunnels(const struct app_observer *observer, struct err *reason) __attribute__((warn_unused_result));
 
-/* These functions in agent.c query the agent at the end of the route, and the servers. */
+/* These functions in agent.c query the agent that the application's Consul address leads to, and the servers. */
 int app_probe_agent(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_mesh_roots(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));
 int app_read_token(const struct app_observer *observer, struct err *err) __attribute__((warn_unused_result));

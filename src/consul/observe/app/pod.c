@@ -95,8 +95,8 @@ static void learn_secrets(const struct app *app, struct redactor *redactor)
 
 	redactor_add_secret(redactor, token);
 	/*
-	 * In a Secret created by `client app`, only the token is secret. The address and paths are not redacted,
-	 * because they are useful in quotes.
+	 * In a Secret created by `client app`, only the token is secret. The address and paths in that Secret are not
+	 * redacted, because they help the user to understand the quoted log lines.
 	 */
 	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count)
 		if (str_equal(object->kind, "secret") &&
