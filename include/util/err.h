@@ -33,7 +33,7 @@ enum err_kind {
 	ERR_TOO_LARGE,    /* A size or count limit was exceeded. */
 	ERR_TIMEOUT,      /* A deadline has passed. */
 	ERR_REFUSED,      /* A safety rule forbids the operation. */
-	ERR_INTERRUPTED,  /* The user pressed Ctrl-C. */
+	ERR_INTERRUPTED,  /* The plugin received SIGINT (Ctrl-C), SIGTERM or SIGHUP. */
 };
 
 /*

@@ -22,7 +22,7 @@
 
 /*
  * These constants limit the size of the text to the size of a ConfigMap, and limit the nesting depth of blocks, objects
- * and lists.
+ * and lists. Text in JSON syntax has a higher depth limit.
  */
 #define HCL_TEXT_MAX  ((size_t)1024 * 1024)
 #define HCL_DEPTH_MAX 50

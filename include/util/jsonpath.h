@@ -25,7 +25,7 @@
 
 /* This is the maximum size of a template, in bytes. */
 #define JSONPATH_TEMPLATE_MAX ((size_t)16 * 1024)
-/* This is the maximum nesting depth of filters and unions. */
+/* This is the maximum nesting depth of filters. */
 #define JSONPATH_DEPTH_MAX 32
 /*
  * This is the maximum number of values that printing may visit. A limit is needed because repeated ".." operators and

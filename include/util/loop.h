@@ -40,8 +40,9 @@ void loop_timer_set(struct loop_timer *timer, int64_t at_ms); /* CLOCK_NEVER sto
 void loop_timer_free(struct loop_timer *timer);
 
 /*
- * Sets the descriptor that becomes readable after a SIGINT. While it is readable, loop_run fails with ERR_INTERRUPTED.
- * Pass -1 to disable interruption, for cleanup work that must run after an interrupt. Returns the previous descriptor.
+ * Sets the descriptor that becomes readable after an interrupt, such as SIGINT. While it is readable, loop_run fails
+ * with ERR_INTERRUPTED. Pass -1 to disable interruption, for cleanup work that must run after an interrupt. Returns the
+ * previous descriptor.
  */
 int loop_set_interrupt(struct loop *loop, int fd);
 

@@ -50,7 +50,7 @@ struct option {
 	enum option_kind kind;
 	size_t offset;             /* The member's offset. OPTION_AT sets offset and size. */
 	size_t size;               /* The member's size, which is checked against the kind. */
-	const char *value_name;    /* A name such as "FILE" for the man page and completion. NULL uses a default. */
+	const char *value_name;    /* A name such as "FILE" for the man page and the help. NULL uses a default. */
 	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
 	const char *shown_default; /* A default that is only shown in the help, or OPTION_VARIES. */
 	const char *bare_text;     /* The value for a bare --name. If NULL, a value is required (except for flags). */
@@ -136,8 +136,8 @@ const struct option *option_find(const struct option *options, const char *name,
 bool option_is_bare(const struct option *option);
 
 /*
- * Returns the placeholder for the option's value in --help as a new string, such as "FILE", "client|server|none" or
- * "DURATION". Returns NULL for a flag.
+ * Returns the placeholder for the option's value in the man page and in --help as a new string, such as "FILE",
+ * "client|server|none" or "DURATION". Returns NULL for a flag.
  */
 char *option_value_text(const struct option *option) __attribute__((warn_unused_result));
 

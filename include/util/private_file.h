@@ -1,6 +1,6 @@
 /*
  * util/private_file.h - writes a file that only its owner can read, and that has a temporary name until it is complete.
- * It is used for snapshots, copies of Raft directories and reports.
+ * It is used for snapshots, copies of Raft directories, reports and the configuration files of client machines.
  */
 #ifndef UTIL_PRIVATE_FILE_H
 #define UTIL_PRIVATE_FILE_H

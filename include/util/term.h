@@ -121,7 +121,7 @@ char *term_visible(const struct term *term, const char *text) __attribute__((war
  * the start of the line below the block and is never hidden, so that the terminal remains usable after an interrupt.
  * Lines are wrapped to the window's width, and the block is truncated to the window's height.
  *
- * If fd is not a terminal, each change is printed as one line of the form "TIMESTAMP SUMMARY".
+ * If fd is not a terminal, or is a dumb terminal, each change is printed as one line of the form "TIMESTAMP SUMMARY".
  */
 struct term_live {
 	int fd;
@@ -141,15 +141,18 @@ void term_live_init(struct term_live *live, int fd, const struct term *term);
 void term_live_refresh(struct term_live *live);
 
 /*
- * On a terminal, displays `block`, in which each line must end with a newline. Otherwise prints the timestamp (such as
- * "10:04:05") and the summary, if the summary has changed.
+ * On a terminal that is not dumb, displays `block`, in which each line must end with a newline. Otherwise prints the
+ * timestamp (such as "10:04:05") and the summary, if the summary has changed.
  */
 void term_live_show(struct term_live *live, const char *timestamp, const char *block, const char *summary);
 
 /* Draws the block again if the window has been resized. */
 void term_live_redraw(struct term_live *live);
 
-/* Prints a permanent line above the block. If fd is not a terminal, prints the timestamp and the line. */
+/*
+ * Prints a permanent line above the block. If fd is not a terminal, or is a dumb terminal, prints the timestamp and the
+ * line.
+ */
 void term_live_log(struct term_live *live, const char *timestamp, const char *line);
 
 /* Removes the block from the screen, so that something else can be printed. */

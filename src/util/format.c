@@ -8,7 +8,7 @@
 #include "util/buf.h"
 #include "util/mem.h"
 
-#define NAMES_SHOWN 8  /* list_names shows this many names, and only counts the rest. */
+#define NAMES_SHOWN 8  /* list_names shortens a list that has more names than this. */
 #define WORD_MAX    64 /* format_edit_distance does not compare longer words. */
 #define NEAR_ENOUGH 3  /* The largest edit distance at which format_nearest considers two words similar. */
 

@@ -2,8 +2,9 @@
  * kube/apply/apply.h - locates, reads and applies Kubernetes objects.
  *
  * Objects are written using server-side apply (PATCH, application/apply-patch+yaml), under the field manager name that
- * is passed to apply_locate. Objects that are created only once are sent with POST, so that an existing object is never
- * overwritten. Unless force_conflicts is set, the apply fails if another manager has set a field to a different value.
+ * is passed to apply_locate (with the suffix "-part" if is_part is set). Objects that are created only once are sent
+ * with POST, so that an existing object is never overwritten. Unless force_conflicts is set, the apply fails if another
+ * manager has set a field to a different value.
  *
  * Sources: kubernetes staging/src/k8s.io/apiserver pkg/endpoints/handlers (1.20 and newer).
  */
@@ -28,8 +29,8 @@ struct apply_object {
 	bool create_only; /* If true, an existing object is never modified. */
 	bool must_be_new; /* With create_only: fail if another run created the object after apply_read. */
 	/*
-	 * is_part is true if json is a partial object from a file. The omitted fields are kept, even if the same
-	 * manager applied them earlier.
+	 * is_part is true if json is a partial object from a file, which has no pod template. The omitted fields are
+	 * kept, even if the same manager applied them earlier.
 	 */
 	bool is_part;
 	bool takes_strategy; /* True for a StatefulSet whose updateStrategy is taken over from other managers. */
@@ -91,7 +92,7 @@ void apply_list_release(struct apply_list *list);
  * in the order of known_kinds in apply.c. Namespaces are first, and workloads are last.
  *
  * The objects must have passed apply_check. An object without a namespace is placed in namespace_name. client may be
- * NULL if all kinds are in the built-in table.
+ * NULL if all kinds are in the built-in table and all objects except PodDisruptionBudgets have version v1.
  */
 int apply_locate(struct kube_client *client, const char *manager, struct apply_list *list, const char *namespace_name,
                  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

@@ -3,8 +3,8 @@
  * the pod's service account.
  *
  * The merging rules, precedence and messages follow kubectl (client-go tools/clientcmd: loader.go, client_config.go,
- * validation.go), with three deliberate differences. --token overrides everything in the user entry, even invalid
- * fields. Auth providers are not supported. A missing username or password causes an error instead of a prompt.
+ * validation.go), with three deliberate differences. --token overrides all credentials in the user entry, even invalid
+ * ones. Auth providers are not supported. A missing username or password causes an error instead of a prompt.
  *
  * This module validates a credential plugin and checks it against kuberc. The credential plugin runs when the first
  * request needs it (kube/rest/transport.h).

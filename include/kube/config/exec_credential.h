@@ -4,7 +4,7 @@
  *
  * The supported versions are client.authentication.k8s.io/v1 and v1beta1. A credential plugin reads its input from the
  * variable KUBERNETES_EXEC_INFO, and prints an ExecCredential on standard output. The output is secret, so error
- * messages do not quote it. src/kube/rest/transport_plugin.c runs the credential plugins.
+ * messages quote only its kind and apiVersion. src/kube/rest/transport_plugin.c runs the credential plugins.
  *
  * Source: client-go pkg/apis/clientauthentication/v1, plugin/pkg/client/auth/exec, tools/clientcmd/validation.go.
  */

@@ -5,8 +5,8 @@
  * the loopback address refers to another machine.
  *
  * Without proxy-url, Go's rules for environment variables apply. HTTPS_PROXY is used for HTTPS servers and HTTP_PROXY
- * for HTTP servers, unless the server has a loopback address or is listed in NO_PROXY. ALL_PROXY is ignored, and values
- * that are not URLs are also ignored.
+ * for HTTP servers, unless the server has a loopback address or is listed in NO_PROXY. A value without a scheme means
+ * an HTTP proxy. ALL_PROXY and values that cannot be parsed are ignored.
  *
  * Source: client-go tools/clientcmd/validation.go, rest/transport.go; golang.org/x/net/http/httpproxy.
  */

@@ -32,7 +32,10 @@ struct kube_env {
 	char *secret_key;
 };
 
-/* This struct holds an envFrom entry, which turns all keys of a ConfigMap into environment variables. */
+/*
+ * This struct holds an envFrom entry, which turns all keys of a ConfigMap into environment variables. config_map is
+ * NULL if the entry refers to a Secret.
+ */
 struct kube_env_from {
 	char *config_map;
 	char *prefix; /* The prefix for the variable names, or NULL. */
@@ -134,9 +137,9 @@ struct kube_pod {
 	bool ready;    /* True if the Ready condition is True. */
 	int64_t unready_since; /* When the pod became unready or unschedulable. 0 if it is ready or the time is unknown. */
 	/*
-	 * node_lost is true if the node is NotReady, which means that the rest of the status is outdated. In that
-	 * state, the node controller has set Ready to False, but the kubelet's last report still shows all containers
-	 * as ready.
+	 * node_lost is true if the pod's status suggests that its node is NotReady, which means that the rest of the
+	 * status is outdated. Either status.reason is "NodeLost", or the pod has no readiness gates and is not ready,
+	 * although the kubelet's last report still shows all containers as ready.
 	 */
 	bool node_lost;
 	char *unscheduled_message; /* The message of the condition PodScheduled=False, or NULL. */

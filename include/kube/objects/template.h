@@ -17,8 +17,8 @@
 
 /*
  * Returns a pod with the given name, for use in a dry run. `owner` is the object that contains the template. If the
- * owner is a StatefulSet, the pod also gets its PVC volumes, its pod-name label and an owner reference. The caller owns
- * the result.
+ * owner is a StatefulSet, the pod also gets its PVC volumes, its pod-name label and, if the StatefulSet has a uid, an
+ * owner reference. The caller owns the result.
  */
 cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *name) __attribute__((warn_unused_result));
 

@@ -2,7 +2,8 @@
  * kube/rest/client.h - sends REST requests to one API server. Concurrent requests share one HTTP/2 connection.
  *
  * GET requests are retried after a connection reset. All requests are retried after a 429 or 5xx response that has an
- * integer Retry-After header. Retries stop at the call's deadline. Credentials are sent only over HTTPS.
+ * integer Retry-After header. Retries stop after ten retries, or at the call's deadline. Credentials are sent only over
+ * HTTPS.
  */
 #ifndef KUBE_CLIENT_H
 #define KUBE_CLIENT_H

@@ -26,7 +26,8 @@ struct cJSON *kube_status_parse(const char *body, size_t length) __attribute__((
  * Sets err from a response whose HTTP status is not 2xx, and returns -1. The error kind is derived from the status
  * code, and the label is "Error from server (Reason)". If the body is a Status object, the message is taken from it,
  * including the causes of an Invalid error. Any other body (a proxy's HTML page, plain text or an empty body) gets a
- * generic message. Text from the body is escaped and truncated. `connection` is used for the hint, and may be NULL.
+ * generic message. Text from the body is escaped and truncated. A 401 always gets a fixed message, and a 422 with
+ * causes gets a label that names the invalid object. `connection` is used for the hint, and may be NULL.
  */
 int kube_status_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,
 		      struct err *err) __attribute__((nonnull(5)));

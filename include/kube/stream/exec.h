@@ -9,11 +9,11 @@
  * kill the process in the container, or may leave it running. The command never sees the end of stdin, because v4
  * cannot close a single stream. The command must therefore stop reading on its own (`head -c N`, `read -r line`).
  *
- * Error messages include the pod name. The error kinds are:
+ * Error messages include the pod name, except those of a sink or an interrupt. The error kinds are:
  * - ERR_FAILED for an error from the container runtime, such as a missing executable.
  * - ERR_PROTOCOL, which includes a stream that ended without an exit code. In that case, the command may have run.
  * - ERR_TIMEOUT and ERR_TOO_LARGE.
- * - The errors of kube_status_error, such as ERR_NOT_FOUND and ERR_FORBIDDEN, if the upgrade is rejected.
+ * - The errors of kube_status_upgrade_error, such as ERR_NOT_FOUND and ERR_FORBIDDEN, if the upgrade is rejected.
  *
  * Source: kubernetes staging/src/k8s.io/apiserver pkg/util/wsstream, client-go tools/remotecommand (v4).
  */
@@ -69,8 +69,8 @@ struct kube_exec kube_exec_in(const struct kube_pod *pod, const struct kube_cont
 typedef void kube_exec_done(void *context, struct kube_exec *exec);
 
 /*
- * Starts the command. loop_run calls `done` exactly once, at deadline_ms at the latest. `exec` must not be moved in
- * memory until then.
+ * Starts the command. loop_run calls `done` exactly once, at the latest at deadline_ms, which idle_ms can extend.
+ * `exec` must not be moved in memory until then.
  */
 void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t deadline_ms, kube_exec_done *done,
                      void *context);

@@ -7,13 +7,15 @@
  * socket accepts no connections from other programs. The user needs the RBAC permission get on pods/portforward, and
  * since Kubernetes 1.35 also create.
  *
- * Any number of requests can be queued. Up to three run concurrently through one WebSocket, each on its own connection
- * to the port. With HTTPS, only one runs at a time, because additional handshakes cost more than waiting. The remaining
- * requests reuse the connections (keep-alive). If all connections have ended, the next request reopens the tunnel.
+ * Any number of requests can be queued. By default, up to three run concurrently through one WebSocket, each on its own
+ * connection to the port. With HTTPS, only one runs at a time, because additional handshakes cost more than waiting.
+ * The remaining requests reuse the connections (keep-alive). If all connections have ended, the next request reopens
+ * the tunnel.
  *
- * Error messages begin with "pod NAME port N". ERR_UNREACHABLE means that nothing is listening on the port, that TLS
- * failed, or that the response was incomplete. The other errors are ERR_TIMEOUT and, for a rejected upgrade, the errors
- * of kube_status_error. A request is retried on another connection only if none of it was sent.
+ * Error messages begin with "pod NAME port N", unless they already contain the pod name or come from a sink.
+ * ERR_UNREACHABLE means that nothing is listening on the port, that TLS failed, or that the response was incomplete.
+ * Other errors include ERR_TIMEOUT, ERR_TOO_LARGE, ERR_PROTOCOL and, for a rejected upgrade, the errors of
+ * kube_status_upgrade_error. A request is retried on another connection only if none of it was sent.
  *
  * With containerd before 1.6, the tunnel cannot detect that the pod closed the connection, so responses must specify
  * their length. A response without a length is considered complete after 300 ms of silence if its status is 400 or
@@ -69,7 +71,7 @@ void kube_tunnel_free(struct kube_tunnel *tunnel); /* Cancels the tunnel's reque
  *
  * If no connection is ready after 25 ms, the latency to the API server is high, and the total is raised to far_count
  * connections. On later calls, far_count is capped at the number of WebSockets that were opened since the previous
- * call.
+ * call, if there were any.
  */
 void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
 
@@ -134,7 +136,7 @@ void kube_tunnel_call_release(struct kube_tunnel_call *call);
 typedef void kube_tunnel_done(void *context, struct kube_tunnel_call *call);
 kube_tunnel_done kube_tunnel_count_down; /* Decrements the size_t that context points to, for loop_run_all. */
 
-/* Queues the request. loop_run calls `done` exactly once, at deadline_ms at the latest. */
+/* Queues the request. loop_run calls `done` exactly once, at the latest at deadline_ms, which idle_ms can extend. */
 void kube_tunnel_start(struct kube_tunnel *tunnel, struct kube_tunnel_call *call, int64_t deadline_ms,
                        kube_tunnel_done *done, void *context);
 

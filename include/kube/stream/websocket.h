@@ -5,8 +5,9 @@
  * kube/stream/handshake.h performs the upgrade, and kube/stream/frames.h (wslay) does the framing. kube_tunnel_warm
  * opens "warm" connections before the target pods are known, and kube_websocket_open uses them.
  *
- * A request is never sent twice, because the command may already have run. If the connection breaks before anything was
- * sent, a new connection is used. If it breaks later, the request fails.
+ * A request is sent again only if the server rejected its subprotocol or its credentials. In any other case, the
+ * command may already have run. If the connection breaks before anything was sent, a new connection is used. If it
+ * breaks later, the request fails.
  *
  * Because load balancers close idle connections, an open WebSocket sends pings at the same interval as kubectl. No
  * pings are sent while data is arriving. The server may already have closed its side, and a ping would then reset the
@@ -51,7 +52,7 @@ void kube_websocket_cool(struct kube_client *client);
  * Opens a connection, or uses one from kube_tunnel_warm, and requests an upgrade for `path` with the first entry of the
  * NULL-terminated list `protocols`. If the server responds with 400 or 403 without a Status, the next protocol is tried
  * on a new connection. Nothing is retried after a 101 response. If the upgrade is rejected, on_end receives the error
- * from kube_status_error. path and events are copied. protocols is borrowed, and must outlive the WebSocket.
+ * from kube_status_upgrade_error. path and events are copied. protocols is borrowed, and must outlive the WebSocket.
  */
 struct kube_websocket *kube_websocket_open(struct kube_client *client, const char *path, const char *const *protocols,
                                            const struct kube_websocket_events *events, void *context);

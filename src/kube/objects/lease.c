@@ -40,9 +40,9 @@ struct kube_lease {
 	char *list_path;
 	char *path;
 	char *acquired; /* The acquireTime that this process writes. NULL before kube_lease_take. */
-	cJSON *object;  /* The Lease as last read. NULL if it does not exist or was not read. */
+	cJSON *object;  /* The Lease as last read or written. NULL if it does not exist or was not read. */
 	bool held;
-	int64_t renewed_ms; /* The monotonic time at which the last renewal was sent. */
+	int64_t renewed_ms; /* The monotonic time at which the last successful renewal was sent. */
 
 	/* These fields hold the state of the renewal, which runs in the background on the event loop. */
 	struct loop_timer *timer;

@@ -44,9 +44,9 @@ char *channel_path(const char *pod, const char *container, const char *const *ar
     __attribute__((warn_unused_result));
 
 /*
- * Decodes one message. Fails with ERR_PROTOCOL for an unknown channel or an invalid Status. Fails with ERR_FAILED and
- * the Status message if the command did not run normally, for example because the executable or the container does not
- * exist.
+ * Decodes one message. Fails with ERR_PROTOCOL for an unknown channel or an incomplete Status, with ERR_INVALID if the
+ * Status is not JSON, and with ERR_TOO_LARGE if it is too large. Fails with ERR_FAILED and the Status message if the
+ * command did not run normally, for example because the executable or the container does not exist.
  */
 int channel_decode(const unsigned char *message, size_t length, struct channel_event *ret_event, struct err *err)
     __attribute__((warn_unused_result));

@@ -4,8 +4,8 @@
  *
  * A 101 response that conforms to RFC 6455, section 4, completes the handshake. Any bytes after its headers are the
  * first WebSocket frames, which the caller must process. Any other status is a rejection, and its body is read for
- * kube_status_error (kube/rest/status.h). The body is delimited by Content-Length, by chunked encoding, or by the end
- * of the connection. At most HANDSHAKE_BODY_MAX bytes are read.
+ * kube_status_upgrade_error (kube/rest/status.h). The body is delimited by Content-Length, by chunked encoding, or by
+ * the end of the connection. At most HANDSHAKE_BODY_MAX bytes are read.
  */
 #ifndef KUBE_STREAM_HANDSHAKE_H
 #define KUBE_STREAM_HANDSHAKE_H
