@@ -143,8 +143,8 @@ extern const struct option cmd_help_option_table[];
 
 /*
  * Finds the command in `words`, parses its options, and runs it. `words` is the NULL-terminated argv without the
- * program name. The caller sets the program, environment, output, messages, both terminals and interrupt_fd in
- * `context`, and this function sets the other members. Prints help if no command is specified, or for --help. The
+ * program name. The caller sets the program, environment, output, messages, input_fd, both terminals and interrupt_fd
+ * in `context`, and this function sets the other members. Prints help if no command is specified, or for --help. The
  * return value is the same as for command->run.
  */
 int cmd_dispatch(struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
@@ -153,7 +153,7 @@ int cmd_dispatch(struct cmd_context *context, char *const *words, int *ret_exit_
 /* Serves as the `run` function of every command group. */
 int cmd_run_group(const struct cmd_context *context, int *ret_exit_code, struct err *err);
 
-/* Returns the command with this name, or NULL. */
+/* Returns the command with this name or alias, or NULL. */
 const struct command *cmd_find(const struct program *program, const char *name);
 
 /*

@@ -71,7 +71,11 @@ struct deploy_options {
 	/* The following members are derived from the options above, or set by the command. */
 	enum deploy_mode mode;
 	bool is_upgrade; /* The command is `upgrade`, which never creates a cluster. */
-	bool is_diff;    /* The command is `diff`. It refuses whatever `deploy` refuses, and its exit code reports differences. */
+	/*
+	 * The command is `diff`, whose exit code reports differences. It fails if `deploy` would refuse the request
+	 * itself, but only warns if `deploy` would refuse because of the health of the servers.
+	 */
+	bool is_diff;
 	struct values_file file;          /* Owned by this struct. Other members point into it. */
 	struct schedule_options schedule; /* Valid only if schedule.request.is_of_file is set. */
 };
@@ -88,14 +92,17 @@ extern const char *const deploy_client_choices[]; /* Indexed by enum clients_kin
 extern const struct values_options deploy_file_options[];
 
 /*
- * Copies the parsed options of `deploy`, merges in the keys of the values file, and sets the derived members (`mode`
- * and the members after it). Fails with ERR_USAGE if the options cannot be combined. The caller must release
- * ret_options->file, even after a failure.
+ * Copies the parsed options of `deploy`, merges in the keys of the values file, and sets `mode`, `file` and `schedule`.
+ * Fails with ERR_USAGE if the options cannot be combined. The caller must release ret_options->file, even after a
+ * failure.
  */
 int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
     __attribute__((warn_unused_result));
 
-/* Returns whether the options print objects in a way that works without a cluster. */
+/*
+ * Returns whether the options are -o with --dry-run=client, without -f or --rollback. Such a run can print the objects
+ * of a new cluster even if there is no kubeconfig.
+ */
 bool deploy_prints_on_client(const struct deploy_options *options);
 
 /*
@@ -106,8 +113,9 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
                int *ret_exit_code, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Returns the commands that upgrade the servers step by step to upgrade->image, one per line. The caller frees the
- * result.
+ * Returns lines of advice for reaching upgrade->image: the command for the next step and the command that runs all
+ * steps. If there is no upgrade path, returns upgrade->advice and the command with --force instead. The caller frees
+ * the result.
  */
 char *deploy_next_versions(struct command_target target, const struct deploy_options *options,
 			   const struct upgrade *upgrade) __attribute__((warn_unused_result));

@@ -18,7 +18,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Limits the wait for the verdict HEALTHY after all servers have become voters. */
+/*
+ * Limits the wait for the verdict HEALTHY after all servers have become voters. Also limits the wait for a server's
+ * state in check_log.
+ */
 #define SETTLES_MS          ((int64_t)30 * 1000)
 #define OBSERVE_INTERVAL_MS ((int64_t)1000)
 #define TIMEOUT_MS          ((int64_t)15 * 60 * 1000)

@@ -1,6 +1,6 @@
 /*
- * cmd/cli/environment.h - the environment variables that the plugin uses. Only this module reads them, once, at
- * startup.
+ * cmd/cli/environment.h - the environment variables that the plugin uses. This module reads them once, at startup. The
+ * only other reader is util/process.c, which reads PATH.
  */
 #ifndef CMD_CLI_ENVIRONMENT_H
 #define CMD_CLI_ENVIRONMENT_H

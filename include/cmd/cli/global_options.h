@@ -13,7 +13,10 @@
 #include "kube/config/config.h"
 #include "util/option.h"
 
-/* The strings are borrowed from argv. A string is NULL if its option was not specified. */
+/*
+ * The strings are borrowed from argv. A string is NULL if its option was not specified, except for `name`, which has a
+ * default.
+ */
 struct global_options {
 	/* These are kubectl's standard options. */
 	const char *kubeconfig;

@@ -9,6 +9,7 @@
  *  4. Acquire the Lease "SET-kubectl-consul", so that no other run can change the cluster.
  *  5. Observe again. If the plan now has steps that the user did not confirm, show it and ask again. If the confirmed
  *     plan ended in a wait, the confirmation also covers the steps after that wait, except the deletion of a PVC.
+ *     This step is skipped with --yes.
  *  6. Save a snapshot of Consul's data, if --snapshot was specified.
  *  7. Execute the plan (consul/run/reconcile.h), print progress on context->messages, and release the Lease.
  *  8. Report the state of the cluster. After a failure, also print the finished and started steps, and the command to
@@ -37,7 +38,7 @@ struct change {
 	const char *snapshot_path; /* The file for the snapshot, or NULL to save no snapshot. */
 	bool yes;                  /* Do not ask for confirmation. */
 	bool dry_run;
-	int64_t timeout_ms;        /* Applies to the prompt, and again to everything after it. */
+	int64_t timeout_ms;        /* Restarts after the prompt. Without --timeout, progress extends it. */
 
 	/* This callback repeats the command's own checks after the Lease has been acquired. It may be NULL. */
 	int (*check)(void *context, struct err *err);
@@ -58,7 +59,10 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 
 /* ---------------------------------------------------------------------------------------------- parts, for `recover` */
 
-/* This struct holds the state of one run of change_run, `recover`, `failover` or `uninstall`. */
+/*
+ * This struct holds the state of one run of change_run, or of a command that uses only the parts below, such as
+ * `recover`, `failover` or `uninstall`.
+ */
 struct change_run {
 	const struct cmd_context *context;
 	const struct change *change;
@@ -86,10 +90,10 @@ struct change_run {
 int change_begin(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_end(struct change_run *run);
 
-/* Starts the run's timeout. It is called once before the confirmation prompt and once after it. */
+/* Starts the run's timeout. Call it before the first request. change_approve calls it again after the confirmation. */
 void change_begin_clock(struct change_run *run);
 
-/* Returns whether the user specified --timeout. If so, no other time limit applies. */
+/* Returns whether the user specified --timeout. If so, progress does not extend the run's deadline. */
 bool change_has_timeout(const struct change_run *run);
 
 /*
@@ -98,7 +102,10 @@ bool change_has_timeout(const struct change_run *run);
  */
 void change_renew_clock(struct change_run *run, int64_t more_ms);
 
-/* These functions acquire and release the Lease. Both do nothing if the caller of the run already holds the Lease. */
+/*
+ * These functions acquire and release the Lease. If the caller of the run already holds the Lease, change_take_lease
+ * only verifies that it is still held, and change_give_lease_back does nothing.
+ */
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);
 
@@ -137,7 +144,7 @@ struct change_output {
 /*
  * Displays a progress event. This is a reconcile_notify callback whose context is a struct change_output. On a
  * terminal, the current step is redrawn in place, and each finished step leaves one line. Otherwise, each event is
- * printed as a line.
+ * printed as a line, unless event->again is set.
  */
 void change_notify(void *context, const struct reconcile_event *event);
 

@@ -12,7 +12,8 @@
  *
  * *ret_server is borrowed from *ret_state. The caller initializes the state with CLUSTER_STATE_INIT, and releases it
  * even after a failure. Fails with ERR_NOT_FOUND if there is no such pod, and with ERR_UNAVAILABLE if no server
- * responds. Blocks for at most --timeout, or 15 seconds by default.
+ * responds. A server selected with `pod` does not have to respond, but the function fails with ERR_UNAVAILABLE if its
+ * container is not running. Blocks for at most --timeout, or 15 seconds by default.
  */
 int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
 		  const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));

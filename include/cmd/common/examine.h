@@ -10,9 +10,9 @@
 #include "consul/observe/cluster.h"
 
 /*
- * Assesses `state`. If the assessment finds a problem, collects more evidence from the cluster and assesses the state
- * again. `state` must have been observed with OBSERVE_FOR_HEALTH. Fails only if interrupted. The caller releases
- * *ret_assessment even after a failure.
+ * Assesses `state`. If the assessment finds a problem, or the clients need further checks, collects more evidence from
+ * the cluster and assesses the state again. `state` must have been observed with OBSERVE_FOR_HEALTH. Fails only if
+ * interrupted. The caller releases *ret_assessment even after a failure.
  */
 int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment, struct err *err)
 	__attribute__((warn_unused_result));

@@ -22,7 +22,7 @@ struct forward {
 	struct agent_endpoint endpoint;
 	char *server;
 
-	/* forward_open sets these fields. */
+	/* forward_open sets `port`. `has_failed` changes while connections are forwarded. */
 	struct kube_local_port *port;
 	bool has_failed; /* A connection failed, so the server may have stopped. */
 };

@@ -23,8 +23,9 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 
 /*
  * Restores the StatefulSet's update strategy if the change overrode it, and makes the owner (such as Helm) the field
- * manager of `replicas` again; see consul/run/partition_override.h. Adds notes about what the user must still do. Call
- * it after a change, whether the change succeeded or failed. Blocks while it observes the cluster. Fails if that
+ * manager of `replicas` again; see consul/run/partition_override.h. The strategy is not restored while pods are
+ * missing, or while servers run with both the old and the new template. Adds notes about what the user must still do.
+ * Call it after a change, whether the change succeeded or failed. Blocks while it observes the cluster. Fails if that
  * observation fails, if a partition cannot be restored, or if it is interrupted.
  */
 int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct strv *lines, struct err *err)

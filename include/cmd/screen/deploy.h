@@ -11,9 +11,9 @@
 #include "util/term.h"
 
 /*
- * Appends one row for each preflight check, with its outcome, name and text. The text is wrapped at the terminal's
- * width. The hints follow, with any commands for the user to paste. These commands are not indented, and long ones
- * continue after a backslash.
+ * Appends one row for each preflight check, with its outcome, name and text. If `only_problems` is true, checks that
+ * found no problem are omitted. The text is wrapped at the terminal's width. The hints follow, with any commands for
+ * the user to paste. These commands are not indented, and long ones continue after a backslash.
  */
 void preflight_screen(const struct preflight *preflight, bool only_problems, const struct term *term, struct buf *out);
 

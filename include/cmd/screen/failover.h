@@ -46,7 +46,7 @@ char *failover_screen_probe(const struct kv_probe_result *probe);
 
 /*
  * Appends a summary after a failure: which server crashed, when it crashed, and which events have not happened yet.
- * Appends nothing if no server was crashed.
+ * Appends nothing if no server was crashed, or if the round has already finished.
  */
 void failover_screen_left(const struct drill *drill, const struct term *term, struct buf *out);
 

@@ -15,7 +15,7 @@
 struct health_screen_options {
 	bool wide;           /* Show more columns, and show every finding in full. */
 	bool no_headers;
-	bool only_faults;    /* Omit informational and CLASS_STANDING findings. */
+	bool only_faults;    /* Omit informational and CLASS_STANDING findings, unless `wide` is set. */
 	enum finding_id omitted; /* A finding to omit, because the command reports it separately. */
 	const char *program; /* "kubectl consul" */
 };

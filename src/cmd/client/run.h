@@ -2,8 +2,8 @@
  * run.h - contains the code that the subcommands of `client` share.
  *
  * The subcommands work on any cluster, and do not modify the cluster's own Kubernetes objects. Text for the user to
- * apply comes from a template in texts/ (see util/template.h), and goes to standard output. All other messages go to
- * standard error.
+ * apply comes from a template in texts/ (see util/template.h), and goes to standard output. Other messages go to
+ * standard error, except that `client machine` prints its result on standard output.
  */
 #ifndef CMD_CLIENT_RUN_H
 #define CMD_CLIENT_RUN_H
@@ -47,9 +47,9 @@ struct client_run {
 	const struct self *self;  /* The leader's settings. */
 	struct acl_caller caller; /* Sends ACL requests to the leader. */
 	struct progress progress;
-	struct client_secret secret; /* Each subcommand sets the kind, name, token key and grant. */
+	struct client_secret secret; /* To write it, a subcommand sets the kind, name, token key and grant. */
 	int64_t port; /* The port on which other pods reach the HTTP API. */
-	char *token; /* The token in the Secret, once it is written. Never log it. */
+	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
 	cJSON *values; /* The values for the placeholders in the templates. */
 };
 
@@ -74,8 +74,8 @@ void client_tell_rights(const struct client_run *run, const char *rights);
 
 /*
  * Checks whether Consul grants all `rights` to run->token, and prints `sentence` using client_tell_rights if it does.
- * Otherwise, warns about each denied permission, or reports that the check was not possible. Fails only when
- * interrupted.
+ * Otherwise, warns about each denied permission. If the check is not possible, prints `sentence` and reports that it
+ * was not checked. Fails only when interrupted.
  */
 int client_check_rights(const struct client_run *run, const char *sentence, struct acl_right *rights, size_t count,
 			struct err *err) __attribute__((warn_unused_result));

@@ -7,15 +7,15 @@
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_objects *objects, enum apply_mode mode);
 
 /*
- * Sets object->result and object->change using a server-side dry run. If the run only shows a diff and the user has
- * read-only access, the function predicts the result locally instead, and sets run->is_predicted.
+ * Sets object->result and object->change using a server-side dry run. If the run only shows a diff and the user is not
+ * permitted to send the dry run, the function predicts the result locally instead, and sets run->is_predicted.
  */
 int deploy_test_object(struct deploy_run *run, const struct deploy_objects *objects, struct apply_object *object,
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Applies the objects, or only tests them if --dry-run is set. Prints the result for each object, unless -o is set.
- * After a real apply, the caller must call deploy_record.
+ * Deletes objects->removed and applies objects->applied. With --dry-run, nothing is changed. Prints the result for each
+ * object, unless -o is set. After a real apply, the caller must call deploy_record.
  */
 int deploy_apply(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 

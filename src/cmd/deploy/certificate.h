@@ -33,7 +33,8 @@ int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *want
 /*
  * Performs the remaining renewals once the servers are running, makes the servers load a newer certificate, and updates
  * wanted->renewal. A failed renewal, or a CA that expires soon, is an error only if a certificate expires in less than
- * CERTIFICATE_WARN_S. Otherwise, a failed renewal causes a warning.
+ * CERTIFICATE_WARN_S. Otherwise, a failed renewal causes a warning. A failure to change the DNS names in the
+ * certificate is always an error.
  */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
 

@@ -21,8 +21,9 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
 
 /*
  * Runs the checks in consul/preflight/preflight.h, unless --skip-preflight is set. If the checks find problems, prints
- * them and fails with ERR_REFUSED. With --preflight, prints all results. The function completes `request` with the
- * run's namespace and cluster name, and with the details from `upgrade`.
+ * them and fails with ERR_REFUSED. With --preflight, prints all results. Without --preflight, the function succeeds if
+ * a refused upgrade is the only problem, and the caller must report that refusal. The function completes `request` with
+ * the run's namespace and cluster name, and with the details from `upgrade`.
  */
 int deploy_preflight(struct deploy_run *run, struct preflight_request request, const struct upgrade *upgrade, struct err *err)
 	__attribute__((warn_unused_result));
@@ -32,7 +33,8 @@ void deploy_print_no_problem(const struct deploy_run *run);
 
 /*
  * Adds details to the error of a round, and returns -1. If the upgrade was refused, adds a hint with the supported
- * upgrade path. If no plan could be computed, runs the preflight checks to report all other problems as well.
+ * upgrade path. If no plan could be computed because of a refusal, a missing object or a missing permission, may run
+ * the preflight checks to report all other problems as well.
  */
 int deploy_explain_failure(struct deploy_run *run, const struct deploy_round *round, struct err *err);
 

@@ -13,8 +13,8 @@ int deploy_distribute_ca(struct deploy_run *run, const struct deploy_objects *ob
 	__attribute__((warn_unused_result));
 
 /*
- * Prints the steps that the user must still take if this run has distributed a CA with a new key. Fails only when
- * interrupted.
+ * Prints the steps that the user must still take if this run has distributed a CA that has a new key or replaces an
+ * expired CA. Fails only when interrupted.
  */
 int deploy_print_ca_steps(const struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 

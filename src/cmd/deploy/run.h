@@ -7,7 +7,7 @@
 #include "consul/deploy/execute.h"
 #include "util/clock.h"
 
-/* This is the timeout for replacing servers, unless --timeout is set. */
+/* This is the timeout for a stage, such as replacing or scaling servers, unless --timeout is set. */
 #define DEPLOY_ROLL_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 
 struct deploy_run {
@@ -32,8 +32,8 @@ struct deploy_run {
 	bool has_applied;         /* Objects were applied, so unchanged objects are not printed again. */
 	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
 	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */
-	bool has_renewed;         /* The run has renewed the server certificate. */
-	bool has_new_ca;          /* The run has distributed a CA with a new key to the clients. */
+	bool has_renewed;         /* The run has renewed the server certificate, or made the servers load it. */
+	bool has_new_ca;          /* The CA that the clients trusted had expired or had a different key. */
 	bool overwrites_schedule; /* The snapshot schedule may overwrite fields that others have changed. */
 	char *asked_secret;       /* The name of the Secret for a Certificate that this run created. */
 

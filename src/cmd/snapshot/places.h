@@ -25,7 +25,7 @@
 struct places {
 	struct consul_cluster *cluster;
 	cJSON *template;                   /* The template for the temporary pods. */
-	struct schedule_settings settings; /* Read from `template`. Its series ID is empty with --from. */
+	struct schedule_settings settings; /* Read from `template`. Its series ID is NULL with --from. */
 	bool has_cron_job;
 	struct temporary_pod pod; /* Only one pod exists at a time, because a quota may not allow two. */
 	bool pod_reads_remote;
