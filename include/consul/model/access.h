@@ -28,8 +28,8 @@ struct access {
 	/* The following fields are set when the servers' Secret is read or created. The struct owns them. */
 	char *found;       /* The token from the Secret, or NULL. Must be kept secret. */
 	char *recovery;    /* The recovery token from that Secret, or NULL. Must be kept secret. */
-	bool looked; /* True if reading the Secret was already attempted, so it is not read again. */
-	struct err err;    /* Why the Secret could not be read. Empty if it was read, or if deploy did not create it. */
+	bool looked; /* The Secret is not read again. This stays false after a failure that may be temporary. */
+	struct err err;    /* Why the Secret provided no token. Empty if it did, or if it was not requested. */
 };
 
 #define ACCESS_INIT { 0 }

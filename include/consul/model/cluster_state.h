@@ -104,7 +104,7 @@ struct schedule_state {
 	 */
 	int64_t held_count;
 	char *held_because; /* The reason, safe to print, or NULL if no snapshots are held. */
-	int64_t held_at;    /* The creation time of the job that holds the snapshots. */
+	int64_t held_at;    /* The creation time of that job's pod, even if no snapshots are held. */
 
 	/* The following fields describe the newest job that has finished or has a problem. */
 	char *job;          /* The job's name, or NULL if there is none. */
@@ -122,8 +122,8 @@ enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
 struct token_state {
 	enum token_source source;
 	/*
-	 * Why the token could not be read from the Secret. Empty if it was read or not needed, or if there is no
-	 * Secret.
+	 * Why the token could not be read from the Secret. Empty if it was read or not needed, or if the servers are
+	 * not expected to have such a Secret.
 	 */
 	struct err err;
 };
@@ -157,7 +157,7 @@ struct cluster_state {
 	struct err claims_err;
 	bool mounts_unknown;      /* Not all pods were listed, so an unlisted pod may mount a PVC. */
 	struct pdb_state budget;
-	struct autopilot_state autopilot; /* Read only with OBSERVE_AUTOPILOT. */
+	struct autopilot_state autopilot; /* Read with OBSERVE_AUTOPILOT, and in some cases with OBSERVE_OWNER. */
 	struct expect_state expect;       /* Read only with OBSERVE_AUTOPILOT. */
 	struct schedule_state schedule;   /* Read only with OBSERVE_SCHEDULE. */
 	/*
@@ -172,8 +172,8 @@ struct cluster_state {
 	bool shares_injector_label;
 	struct token_state token;
 	struct diagnostics diagnostics;
-	struct inventory inventory; /* Read only with OBSERVE_INVENTORY. */
-	struct proxies proxies;   /* Read only with OBSERVE_PROXIES. */
+	struct inventory inventory; /* Read with OBSERVE_INVENTORY or OBSERVE_HOLDERS. */
+	struct proxies proxies;   /* Read with OBSERVE_PROXIES, or by calling applications_read_proxies. */
 	bool hides_unready;       /* A check found that the Service of `set` has no DNS names for pods that are not ready. */
 	int64_t taken_at;         /* The observation time in seconds, by the API server's clock, or else the local clock. */
 };
@@ -214,8 +214,8 @@ const char *server_address(const struct server *server);
 bool server_has_address(const struct server *server, const char *address);
 
 /*
- * Returns the running server's entry in the member list of `view`, or NULL. The entry must have the server's node ID
- * and current address, so an entry left by a previous pod does not match.
+ * Returns the server's entry in the member list of `view`, or NULL. The entry must have the server's current address,
+ * and its node ID if both IDs are known, so an entry that a previous pod left at another address does not match.
  */
 const struct member *server_member_in(const struct agent_view *view, const struct server *server);
 
@@ -225,7 +225,10 @@ const struct member *server_member_in(const struct agent_view *view, const struc
  */
 const struct peer *server_peer_in(const struct agent_view *view, const struct server *server);
 
-/* Returns true if `server` is running, and the member list of the server `viewer` shows it as alive. */
+/*
+ * Returns true if the member list of the server `viewer` shows `server` as alive. The function does not check whether
+ * the container of `server` is running.
+ */
 bool server_sees_alive(const struct server *viewer, const struct server *server);
 
 /* Returns the PVC with this name, or NULL if there is none. name may be NULL. */
@@ -257,7 +260,10 @@ int64_t cluster_state_claim_ordinal(const struct cluster_state *state, const cha
  */
 const char *cluster_state_claim_pod(const struct cluster_state *state, const char *claim_name);
 
-/* Adds to ret_pods the names of the pods whose StatefulSet is scaled to 0 but whose PVCs still exist. */
+/*
+ * Adds to ret_pods the names of the pods whose StatefulSet is scaled to 0 but whose PVCs still exist and are not being
+ * deleted.
+ */
 void cluster_state_asleep(const struct cluster_state *state, struct strv *ret_pods);
 
 /*
@@ -283,7 +289,7 @@ bool cluster_state_has_old_pod(const struct cluster_state *state, const struct s
 
 /*
  * Returns true if the StatefulSet's rolling update partition excludes the server from updates. Even a recreated pod
- * then gets the old template.
+ * then gets the old template. Always returns false for the servers of state->others.
  */
 bool cluster_state_is_held(const struct cluster_state *state, const struct server *server);
 

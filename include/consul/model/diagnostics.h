@@ -43,14 +43,20 @@ struct throttling {
 
 struct server_diagnostics {
 	struct recent_log log;
-	struct usage volume; /* The file system of the data directory. Read only with OBSERVE_DEEP. */
-	struct usage memory; /* The container's memory, excluding the page cache. Read only with OBSERVE_DEEP. */
-	struct throttling cpu; /* CPU throttling in the last few seconds. Read only with OBSERVE_DEEP. */
-	bool has_wal;          /* The Raft log store is the write-ahead log. Read only with OBSERVE_DEEP. */
-	/* The address with the most connections to an HTTP API port, or NULL. Read only with OBSERVE_DEEP. */
+
+	/*
+	 * The fields from volume to usage_err are read by diagnostics_read_usage, which runs for OBSERVE_DEEP,
+	 * cluster_investigate and `top`.
+	 */
+	struct usage volume; /* The file system of the data directory. */
+	struct usage memory; /* The container's memory, excluding the page cache. */
+	struct throttling cpu; /* CPU throttling in the last few seconds. */
+	bool has_wal;          /* The Raft log store is the write-ahead log. */
+	/* The address with the most connections to an HTTP API port, or NULL. */
 	char *busiest_client;
 	int64_t its_connections;
 	struct err usage_err;
+
 	/* The voter is missing committed entries, and its log did not grow. Read only with OBSERVE_STORES. */
 	bool stores_nothing;
 	/* The Consul container's output, if it has exited or does not respond and was investigated. */
@@ -91,14 +97,22 @@ struct certificates {
 	/* The CA in the ConfigMap NAME-ca does not verify the certificate that `renewer` issued. */
 	bool publishes_other_authority;
 	int64_t published_expires_s; /* When the CA in NAME-ca expires, if the servers' Secret has a renewed CA. Otherwise 0. */
-	bool is_own_ca;              /* The certificate that `renewer` issued is its own CA (tls_secret_is_own_ca). */
-	struct early_expiry early_expiry; /* Set for the RPC certificate if another tool is known to renew it. */
+	/* Another tool renews the RPC certificate, which is its own CA (tls_secret_is_own_ca). */
+	bool is_own_ca;
+	/*
+	 * This is set for the RPC certificate if another tool is known to renew it, and the CA is in the same object.
+	 */
+	struct early_expiry early_expiry;
 	struct err mesh_err;
 	bool mesh_lacks_root; /* The service mesh is enabled, but has no active root CA. */
 };
 
 struct federation {
-	struct strv lost; /* other datacenters that have no live server */
+	/*
+	 * These other datacenters have no live server. A datacenter whose servers have all left is listed only if it is
+	 * the primary datacenter.
+	 */
+	struct strv lost;
 	struct err err;
 
 	bool replication_known;  /* this is a secondary datacenter that replicates ACLs */
@@ -180,7 +194,8 @@ struct diagnostics {
 	struct certificates certs;
 	struct federation federation;
 	struct client_access clients;
-	struct instance_counts instances; /* Read only with OBSERVE_CLIENTS and OBSERVE_DEEP. */
+	/* These counts are read with OBSERVE_CLIENTS and OBSERVE_DEEP together, or by cluster_investigate_clients. */
+	struct instance_counts instances;
 	struct token_holders tokens;      /* Read only with OBSERVE_HOLDERS and OBSERVE_DEEP. */
 	struct investigation investigation;
 	bool is_deep; /* The containers' resource usage was queried, for OBSERVE_DEEP or by cluster_investigate. */

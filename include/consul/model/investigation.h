@@ -58,7 +58,7 @@ enum change_effect {
 struct template_change {
 	int64_t from_number; /* The older ControllerRevision's number, or 0 if it is missing or unreadable. */
 	struct object_change made;
-	int64_t first_at;        /* when the first of these changes was made, if there were several; 0 if unknown */
+	int64_t first_at;        /* When the first revision after from_number was created, or 0 if unknown. */
 	struct strv differences; /* "securityContext.runAsUser 0 -> 100" */
 	unsigned int effects;    /* A mask of enum change_effect. */
 	bool is_of_spec;         /* The pod spec differs, not just labels and annotations. */

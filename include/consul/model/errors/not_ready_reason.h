@@ -50,7 +50,8 @@ void not_ready_explain(const struct server *server, bool peer, bool voter, struc
 
 /*
  * If needs_events is set, appends the newest relevant event about the server to the reason, as in "…: FailedCreate: …".
- * Does nothing if events is NULL.
+ * Also sets broken if the event shows that a probe cannot run or that the pod cannot be created. Does nothing if events
+ * is NULL.
  */
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
 			 struct not_ready *not_ready);

@@ -22,10 +22,11 @@ char *data_too_new_text(const struct server *server, enum startup_error startup_
  * Returns the shell command that returns the servers to their previous image, as a new string. server->container must
  * not be NULL.
  *
- * If the pod template already has the required image, the command only replaces the pod. If deploy created the cluster,
- * the command restores the previous pod template. If Helm, Argo CD or Flux owns the cluster, the command comes from
- * owner_advice_back. Otherwise the command sets the image of the newest other server, or restores the previous template
- * if no server has another image.
+ * If the pod template already has the required image, the command deletes the pod, or is `restart --force` if a
+ * partition is set or the data might not survive the deletion. If deploy created the cluster, the command restores the
+ * previous pod template. If Helm, Argo CD or Flux owns the cluster, the command comes from owner_advice_back. Otherwise
+ * the command sets the image of the newest other server, or restores the previous template if no server has another
+ * image.
  */
 char *data_too_new_command(const struct cluster_state *state, const struct server *server)
 	__attribute__((warn_unused_result));

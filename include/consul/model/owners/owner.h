@@ -45,10 +45,14 @@ struct owner {
 	 * knows. It can be true even with OWNER_NONE, for example after `helm template`.
 	 */
 	bool is_chart;
-	char *token_secret; /* The chart's Secret for the management token if ACLs are enabled. NULL without the chart. */
+	/* The chart's Secret for the management token, even if ACLs are disabled. NULL without the chart. */
+	char *token_secret;
 	char *token_key;
 
-	/* The following fields come from the Helm release. The pointers are NULL if the release was not read. */
+	/*
+	 * The following fields come from the Helm release. The pointers are NULL if the release was not read.
+	 * chart_version is also NULL if the release's chart is not named "consul", as with a parent chart.
+	 */
 	char *chart_version;
 	bool has_expect; /* The values set server.bootstrapExpect, which must not be less than server.replicas. */
 	cJSON *spec; /* The StatefulSet's spec as the chart rendered it. */

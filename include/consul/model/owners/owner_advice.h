@@ -18,8 +18,8 @@
 
 /*
  * Returns the `helm upgrade` command that sets values of HashiCorp's chart, such as
- * "server.replicas=3,server.updatePartition=1". Returns NULL if values is NULL, if the chart is not HashiCorp's, or if
- * Helm is not the owner.
+ * "server.replicas=3,server.updatePartition=1". Returns NULL if values is NULL, if the chart is not HashiCorp's, if the
+ * chart's version is unknown, or if owner_takes_helm returns false.
  */
 char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 
@@ -94,7 +94,11 @@ void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct 
  */
 bool owner_takes_helm(const struct cluster_state *state);
 
-/* Returns a command that rolls the servers back to image or, if image is NULL, to the previous pod template. */
+/*
+ * Returns the `helm upgrade` command that rolls the servers back to image. If image is NULL or owner_advice_command has
+ * no such command, returns `helm rollback` instead. If owner_takes_helm returns false, returns a command that only
+ * shows instructions.
+ */
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
 enum owner_secret { OWNER_CERTIFICATES, OWNER_AUTHORITY, OWNER_GOSSIP_KEY };

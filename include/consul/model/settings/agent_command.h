@@ -61,7 +61,10 @@ void agent_command_read(const struct kube_container *container, const cJSON *con
 /* Returns true if the environment defines the variable, even if its value is unknown. */
 bool agent_command_has_variable(const struct agent_command *command, const char *name);
 
-/* Returns the value of an environment variable, or NULL if it is not set or is known only at run time. */
+/*
+ * Returns the value of an environment variable, or NULL if it is not set or its source cannot be read, as with a
+ * Secret. The value may still contain unresolved references (agent_command_is_open).
+ */
 const char *agent_command_variable(const struct agent_command *command, const char *name);
 
 /* Returns true if the value is known only at run time, because it contains a variable or a command substitution. */

@@ -45,8 +45,8 @@ struct agent_settings {
 	bool in_memory;      /* The agent runs with -dev, and keeps its data in memory. */
 	bool has_mesh;       /* The configuration enables the service mesh. */
 
-	int64_t http_port;   /* 0 if HTTP is disabled or the port is unknown. */
-	int64_t https_port;  /* 0 if HTTPS is disabled or the port is unknown. */
+	int64_t http_port;   /* 0 if HTTP is disabled or the port is unknown. Guessed if not configured. */
+	int64_t https_port;  /* 0 if HTTPS is disabled or the port is unknown. Guessed if not configured. */
 	bool prefers_https;  /* The container's own CONSUL_HTTP_ADDR uses HTTPS. */
 	bool on_pod_address; /* the API listens on the pod's address, not on the loopback address */
 	bool wants_certificate; /* HTTPS requires a client certificate, signed by ca_file */

@@ -16,8 +16,8 @@
 #include "util/err.h"
 
 /*
- * Parses the servers' configuration in a ConfigMap that deploy created. *ret_config is owned by the caller, and is NULL
- * if the ConfigMap has no such configuration. Fails with ERR_INVALID if the configuration cannot be parsed.
+ * Parses the servers' configuration in a ConfigMap that deploy created. *ret_config is owned by the caller, and is left
+ * unchanged if the ConfigMap has no such configuration. Fails with ERR_INVALID if the configuration cannot be parsed.
  */
 int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err) __attribute__((warn_unused_result));
 

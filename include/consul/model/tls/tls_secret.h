@@ -40,8 +40,8 @@ bool tls_secret_is_own_ca(const char *certificate_pem, const char *bundle_pem);
  */
 struct server_tls {
 	const char *certificate; /* Includes the intermediate certificates. */
-	const char *key;         /* If key, authorities or name is NULL, that part is not checked. */
-	const char *authorities;
+	const char *key;         /* If key or name is NULL, that part is not checked. */
+	const char *authorities; /* If NULL, only the key is checked against the certificate. */
 	const char *name;        /* "server.dc1.consul" */
 	bool needs_client_auth;
 };

@@ -6,8 +6,8 @@
 #include "util/mem.h"
 
 /*
- * This limits the size of one variable's value in bytes, because variables that refer to each other could grow without
- * limit.
+ * This limits the size in bytes of one expanded variable or argument, because variables that refer to each other could
+ * grow without limit.
  */
 #define PARSE_MAX ((size_t)64 * 1024)
 

@@ -20,8 +20,8 @@
 #define AGENT_CONFIG_OPEN INT64_MIN
 
 /*
- * This struct holds the merged configuration. Unset values are -1 or NULL, except that unset ports and expect are 0.
- * The struct owns its strings, which may contain unexpanded variables (agent_command_is_open).
+ * This struct holds the merged configuration. Unset values are -1 or NULL, except that unset ports, expect and mesh are
+ * 0. The struct owns its strings, which may contain unexpanded variables (agent_command_is_open).
  */
 struct agent_config {
 	int64_t server;
