@@ -33,7 +33,7 @@ struct agents_plan {
 	struct strv foreign;    /* the DaemonSets that appear to serve another cluster, as "namespace/daemonset/name" */
 	struct agent_step *steps;
 	size_t count;
-	struct strv notes; /* notes about agents that are not restarted */
+	struct strv notes; /* notes about agents that are skipped, or that could not be checked */
 };
 
 /* Returns true if the workload is a DaemonSet of client agents. */

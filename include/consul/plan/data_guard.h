@@ -6,9 +6,9 @@
  * A step is allowed if one of these conditions holds:
  *
  * 1. The data is on a volume that survives the step (consul/model/settings/data_volume.h).
- * 2. There is no data to lose: the server is running and has no data, or the container that had the data has already
- *    exited. Data with which Consul fails to start is still protected, because it might be the only copy left to
- *    repair.
+ * 2. There is no data to lose: the server has no pod or reports that it has no data, the container that had the data
+ *    has already exited, or the data is kept in a pod in which Consul has never run. Data with which Consul fails to
+ *    start is still protected, because it might be the only copy left to repair.
  * 3. The other servers have the data, which means that a quorum of voters is still alive after the step. A majority has
  *    every write that Consul has acknowledged, and only a server that has these writes can become the leader. These
  *    voters must belong to the same cluster, because a server that lost its data might have bootstrapped a new cluster.
@@ -36,7 +36,8 @@
 /*
  * Returns 0 if the step, as planned from this state, is safe for the data. Fails with ERR_REFUSED if it is not, and the
  * error explains why and how to save the data first. Fails with ERR_UNAVAILABLE if this state has too little
- * information, in which case a later state might have enough.
+ * information, or if the step replaces a volume while the other servers do not form a quorum. In both cases, a later
+ * state might allow the step.
  */
 int data_guard_step(const struct cluster_state *state, const struct goal *goal, const struct step *step, struct err *err)
 	__attribute__((warn_unused_result));

@@ -3,10 +3,10 @@
  *
  * The result is one of four decisions: a step, a wait, "done", or a refusal that identifies the violated rule.
  *
- * The plugin stores no state between steps, so an interrupted run can be started again, and continues from the observed
- * state. Each step is checked against the following safety rules, here and nowhere else. Removing a dead server
- * requires only a leader, a quorum and agreement (rules 4, 5 and 6). src/manual/safety.md lists the same rules with the
- * same numbers.
+ * The planner stores no state between steps, so an interrupted run can be started again, and continues from the
+ * observed state. Each step is checked against the following safety rules. The reconcile loop checks rule 7 again just
+ * before it performs the step. Removing a dead server requires only a leader, a quorum and agreement (rules 4, 5 and
+ * 6). src/manual/safety.md lists the same rules with the same numbers.
  *
  * 1. Every step must preserve the quorum: at least as many voters must be alive as the resulting peer set requires.
  * 2. Only one server changes at a time. The next step waits until every live server shows the previous change in Raft,
@@ -41,17 +41,19 @@
  * the log, and has a ready pod. If other servers wrongly list a server as "left", that server is told to join again,
  * because nothing else corrects this status.
  *
- * A rollout restarts one server at a time. This requires the updateStrategy OnDelete. With any other strategy,
- * Kubernetes replaces the pods, and the plan waits. Each server is stopped as in scaling down, except that its pod is
- * deleted. The server must then be back, as in scaling up, before the next server is stopped. Outdated pods that are
- * not live voters are replaced first, which does not affect the quorum and allows the rollback of a broken template.
- * The followers are next, starting with the highest ordinal, and the leader is last. A cluster with a single server is
- * also restarted, if its data survives the restart.
+ * A rollout restarts one server at a time. To roll out a new template, this requires the updateStrategy OnDelete. With
+ * any other strategy, Kubernetes replaces the outdated pods, and the plan waits. A restart (goal.created_before) works
+ * with any strategy, once no rolling update is in progress. Each server is stopped as in scaling down, except that its
+ * pod is deleted. The server must then be back, as in scaling up, before the next server is stopped. Outdated pods that
+ * are not live voters are replaced first, which does not affect the quorum and allows the rollback of a broken
+ * template. The followers are next, starting with the highest ordinal, and the leader is last. A cluster with a single
+ * server is also restarted, if its data survives the restart.
  *
- * Rule 5 has two exceptions, both for pods whose data is on a PVC. First, an outdated pod in which Consul cannot run is
- * replaced, because there is no other way to roll back a template with which no server starts. Second, a server whose
- * write-ahead log is sealed (it rejects all new entries) is restarted first, regardless of the state of the other
- * servers. Such a server contributes to no write, and only a restart fixes it.
+ * In a rollout, rule 5 has two exceptions, both for pods whose data is on a PVC. First, an outdated pod in which Consul
+ * cannot run is replaced, because there is no other way to roll back a template with which no server starts. Second, a
+ * server whose write-ahead log is sealed (it rejects all new entries) is restarted first, even without a leader or a
+ * quorum. Such a server contributes to no write, and only a restart fixes it. With the OrderedReady policy, the
+ * second exception applies only to a single-server cluster.
  *
  * A rollout with old_claims replaces volumes instead. Each server is stopped in the same way, but its PVC is deleted
  * just before its pod. The server returns empty, with a new node ID, and the Raft peer with the previous ID is removed.
@@ -126,7 +128,8 @@ struct goal {
 
 	/*
 	 * The remaining members record what the reconcile loop (consul/run/reconcile.h) has learned about the cluster
-	 * while performing steps. They are initially NULL or false.
+	 * while performing steps. They are usually NULL or false at first. The loop never sets cannot_delete, which is
+	 * set by deploy.
 	 */
 	const char *cannot_leave; /* the pod whose server cannot leave */
 	const struct strv *gone;  /* node names of the servers removed by scaling down, if they differ from the pod names */
@@ -226,7 +229,7 @@ struct decision {
 	 */
 	bool is_transient;
 	char *subject;      /* for a wait or a refusal: the affected pod, or NULL for the whole cluster */
-	char *text;         /* the reason for a wait ("consul-3: joined, not a voter yet") or a refusal; NULL for DECISION_DONE */
+	char *text;         /* the reason for a wait ("consul-3: joined, not a voter yet") or a refusal, or NULL */
 	char *hint;         /* for a refusal: what the user should do; may be NULL */
 	bool needs_events; /* the Kubernetes events for `subject` might contain more details */
 	bool broken;         /* waiting is unlikely to help, for example because the image cannot be pulled */

@@ -27,15 +27,22 @@ struct planner {
 	struct decision *decision;  /* receives the result */
 };
 
-/* Refuses if the servers do not agree on the leader or the peers, or if too few servers respond (rules 5 and 6). */
+/*
+ * Refuses if the servers do not agree on the leader or the peers, if too few servers respond, or if fewer voters than
+ * the quorum are alive (rules 1, 5 and 6).
+ */
 bool plan_check_agreement(struct planner *planner);
 
-/* Waits if Kubernetes has not finished an earlier change (rules 2 and 3). */
+/*
+ * Waits if Kubernetes has not finished an earlier change (rules 2 and 3). It may instead plan a leave for a server that
+ * is being removed (plan_saves_quorum), or refuse if a missing pod cannot start.
+ */
 bool plan_check_in_progress(struct planner *planner);
 
 /*
  * Waits or refuses if a server within the desired replicas is not a live and stable voter (rules 1 and 2). The server
- * `except` is skipped, and may be NULL.
+ * `except` is skipped, and may be NULL. Plans a join if a server is wrongly listed as "left". Also refuses while
+ * outdated pods remain that this goal does not replace.
  */
 bool plan_is_unsettled(struct planner *planner, const struct server_info *except);
 
@@ -54,7 +61,7 @@ bool plan_registers_again(struct planner *planner);
  */
 bool plan_reap_peers(struct planner *planner);
 
-/* Like plan_is_unsettled, but checks only this server. */
+/* Like plan_is_unsettled, but checks only this server, and does not check for outdated pods. */
 bool plan_is_server_unsettled(struct planner *planner, const struct server_info *info);
 
 /*
@@ -72,7 +79,7 @@ bool plan_check_orphan_voter(struct planner *planner);
 /*
  * Refuses if writes are not being committed, if they could not be committed without target, or if a starting server
  * could not connect to the other servers (rules 9 and 10). target is the server to be stopped, or NULL if a server is
- * to be added.
+ * to be added. Never refuses if target is not alive or is the only server.
  */
 bool plan_check_writes(struct planner *planner, const struct server_info *target);
 

@@ -26,7 +26,10 @@ struct volumes_plan {
 	 */
 	struct strv sealed;
 	bool template_changes;
-	/* Raft has a peer without a server, as when a volume replacement was interrupted in its last step */
+	/*
+	 * Raft has a peer without a server, as when a volume replacement was interrupted in its last step. This is
+	 * checked only if no template, PVC or sealed server needs a change.
+	 */
 	bool has_former_id;
 	bool has_registrations; /* an interrupted volume replacement has yet to restore services and checks */
 };
@@ -35,11 +38,13 @@ struct volumes_plan {
 
 /*
  * Compares the PVCs with `wanted`. `wanted` always has a size, and its class is NULL if the PVCs keep their class.
- * `template` is the current PVC template. All PVCs that are too small are added to `expanded`, and the caller uses
- * volumes_plan_replace for PVCs that cannot be expanded.
+ * `template` is the current PVC template. A PVC that is too small is added to `expanded`, unless its class changes, it
+ * is being deleted, or it has no volume, in which case it is added to `replaced`. The caller uses volumes_plan_replace
+ * for other PVCs that cannot be expanded.
  *
- * Fails with ERR_REFUSED if a volume would shrink, or if the user has no permission to list PVCs. Fails with
- * ERR_UNAVAILABLE if listing failed for another reason. The caller releases ret_plan even after a failure.
+ * Fails with ERR_REFUSED if a volume would shrink, or if the template changes and the user has no permission to list
+ * PVCs. Fails with ERR_UNAVAILABLE if listing failed for another reason. The caller releases ret_plan even after a
+ * failure.
  */
 int volumes_plan(const struct cluster_state *state, const struct volume_spec *template, const struct volume_spec *wanted,
 		 struct volumes_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));

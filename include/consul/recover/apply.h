@@ -38,14 +38,16 @@ struct recovery_apply_options {
 
 /*
  * Some reasons to refuse a recovery are temporary, such as a server that is still starting. This is how long to wait
- * for such a reason to disappear. The wait also applies with --force.
+ * for such a reason to disappear. The wait also applies with --force. An unfinished step of a recovery is also repeated
+ * after this time.
  */
 #define RECOVERY_GRACE_MS ((int64_t)20 * 1000)
 
 /*
  * Observes the cluster every second until the plan is stable. Waits for at most RECOVERY_GRACE_MS, but starts that wait
  * again if the unfinished steps of an earlier recovery change. Never waits beyond options->deadline_ms. Reports what it
- * is waiting for to options->notify. Returns 0 even if the plan is a refusal. ret_observation must be initialized with
+ * is waiting for to options->notify. Returns 0 even if the plan is a refusal, but fails with ERR_REFUSED if a server
+ * that the plan restarts would not start again (consul/plan/start_guard.h). ret_observation must be initialized with
  * RECOVERY_OBSERVATION_INIT, and the caller releases it even after a failure.
  */
 int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_options *options,
@@ -55,10 +57,11 @@ int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_
  * Performs the plan `agreed` (RECOVERY_GO or RECOVERY_TIDY). If the cluster now needs a different plan, fails with
  * ERR_CONFLICT and changes nothing.
  *
- * Writes a peers.json to each surviving server and then kills its process. Then waits until all servers agree on a
- * leader whose peers are these servers, each server has the leader's peers, and no unread peers.json is left. If a
- * request to a server was lost, its unfinished steps are repeated. The function does not add missing servers. For that,
- * use GOAL_SCALE with spec.replicas (consul/plan/plan.h).
+ * Writes a peers.json to each surviving server (for RECOVERY_TIDY, only to those that lack the leader's peers) and then
+ * kills its process. Then waits until all servers agree on a leader whose peers are these servers, each server has the
+ * leader's peers, and no unread peers.json is left. If a request to a server was lost, its unfinished steps are
+ * repeated. The function does not add missing servers. For that, use GOAL_SCALE with spec.replicas
+ * (consul/plan/plan.h).
  *
  * *ret_begun is true if something was, or may have been, changed. The message of ERR_TIMEOUT describes what is still
  * missing.

@@ -62,7 +62,8 @@ struct recovery_server {
 	const struct data_dir *dir;    /* Borrowed. NULL if server is NULL. */
 	char *name;                    /* The pod name if known, or else the node name, or else the address. */
 	char *id;                      /* The Raft ID, or NULL if there is none or it is unknown. */
-	char *address;                 /* HOST:PORT or NULL. The current address for ROLE_REMAINS, else the one in Raft. */
+	/* HOST:PORT or NULL. For ROLE_REMAINS, this is the current address. Otherwise, it may be the one in Raft. */
+	char *address;
 	enum recovery_role role;
 	char *why;                     /* One line that explains the role. */
 	bool peer;                     /* Whether it is in the best server's peer set, or could be an unidentified peer. */
@@ -96,17 +97,17 @@ struct recovery {
 	char *hint;        /* For RECOVERY_REFUSED: what the user should do next. May be NULL. */
 	bool forceable;
 	bool is_transient; /* Whether the cause may be temporary (an election, a restart or a lost response). */
-	enum err_kind exit_is; /* For RECOVERY_REFUSED: ERR_REFUSED, or ERR_FAILED if too little is known. */
+	enum err_kind exit_is; /* For RECOVERY_REFUSED: ERR_REFUSED, or ERR_FAILED if a read or write fails. */
 
-	struct quorum quorum;              /* The quorum of the best server's peer set. */
-	const struct recovery_server *best; /* The server with the newest data, or NULL. */
+	struct quorum quorum;              /* The quorum of the best server's peer set. Not set if there is a leader. */
+	const struct recovery_server *best; /* The leader, or else the server with the newest data, or NULL. */
 	/*
 	 * The rows are sorted by role. Among the surviving servers, the one with the newest data comes first. If the
 	 * cluster has a leader, there are rows only if a server must be repaired or an earlier recovery is incomplete.
 	 */
 	struct recovery_server *servers;
 	size_t count;
-	size_t remaining;                  /* The number of servers with ROLE_REMAINS. */
+	size_t remaining;                  /* The number of servers with ROLE_REMAINS, or 0 if there is a leader. */
 
 	char *peers_json;      /* One line. Set for RECOVERY_GO, and for RECOVERY_TIDY if a server needs it. */
 	struct strv notes;     /* Warnings to show with the plan, for example about the data that will be lost. */

@@ -18,7 +18,8 @@
 /*
  * Removes as many entries from the start of `entries` as can be sent in one batch, and sets their outcomes. *ret_taken
  * is the size of the batch. The reason for the first OUTCOME_FAILED is stored in `refusal`. Entries that were not
- * processed keep their outcome. This function blocks, and fails if the leader cannot be reached.
+ * processed keep their outcome. This function blocks. It fails if the Lease was lost, if the leader cannot be reached,
+ * or if Consul rejects a transaction as a whole.
  */
 int catalog_remove_some(const struct consul_cluster *cluster, const struct cluster_state *state, struct catalog_entry **entries,
 			size_t count, size_t *ret_taken, struct err *refusal, struct err *err) __attribute__((warn_unused_result));

@@ -1,6 +1,7 @@
 /*
- * consul/run/progress.h - the callbacks that a change to ACLs, certificates or the gossip key gets from its caller. The
- * change uses them to report progress, and to check the Lease before each write.
+ * consul/run/progress.h - the callbacks that a change gets from its caller, for example a change to ACLs, certificates
+ * or the gossip key, or a restart of the client agents. The change uses them to report progress, and to check the Lease
+ * before each write.
  */
 #ifndef CONSUL_RUN_PROGRESS_H
 #define CONSUL_RUN_PROGRESS_H

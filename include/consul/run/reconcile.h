@@ -2,7 +2,8 @@
  * consul/run/reconcile.h - changes the cluster until a goal is reached. The loop (consul/run/poller.h) observes the
  * cluster, plans the next step, performs it, and waits until the step takes effect. The functions block.
  *
- * Progress is reported through events. An interrupted run can be restarted, because it depends on no stored state.
+ * Progress is reported through events. An interrupted run can be restarted, because each step is planned from the
+ * observed state.
  */
 #ifndef CONSUL_RUN_RECONCILE_H
 #define CONSUL_RUN_RECONCILE_H
@@ -27,7 +28,7 @@ int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *s
 enum reconcile_event_kind {
 	RECONCILE_STEP,    /* `step` starts. `number` is its position in this run. */
 	RECONCILE_DONE,    /* `step` took effect, took_ms after it started. */
-	RECONCILE_WAITING, /* The run is waiting for `text`. Sent in every iteration. */
+	RECONCILE_WAITING, /* The run is waiting for `text`. Sent in every iteration that waits. */
 	RECONCILE_NOTE,    /* `text` is a notice, such as an error that will be retried. */
 };
 
@@ -56,7 +57,7 @@ struct reconcile_options {
 };
 
 #define RECONCILE_STEP_MS     ((int64_t)3 * 60 * 1000)
-/* A server shows no progress while it loads its data, so a step's timeout is extended by 1 second for each 2 MB. */
+/* A server shows no progress while it loads its data, so a step's default timeout grows by 1 second for each 2 MB. */
 #define RECONCILE_LOAD_MS(bytes_) ((int64_t)((bytes_) / 2000))
 #define RECONCILE_INTERVAL_MS ((int64_t)500)       /* The pause between observations. */
 /*
@@ -91,7 +92,8 @@ struct reconcile_result {
 /*
  * Runs the loop, and returns 0 when the goal is reached. Fails with ERR_REFUSED if a safety rule forbids the next step,
  * with ERR_TIMEOUT if a step has no effect or the deadline passes, and with ERR_CONFLICT if another user or program
- * changes the replicas. Other errors, such as ERR_FAILED, mean that Kubernetes or Consul rejected a change.
+ * recreates the StatefulSet, changes the replicas during scaling, or keeps changing an object that a step must change.
+ * Other errors, such as ERR_FAILED, mean that Kubernetes or Consul rejected a change.
  *
  * The caller adds the command for resuming to the error's hint, and releases *ret_result even after a failure.
  */

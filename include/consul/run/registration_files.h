@@ -34,8 +34,8 @@ int registration_files_try(const struct consul_cluster *cluster, struct server *
 	__attribute__((warn_unused_result));
 
 /*
- * Creates or updates the copy. Sets *ret_unstored if the copy could not be stored in the Secret, in which case only
- * this run has it.
+ * Creates or updates the copy. An existing copy is kept if it has yet to be restored, or if the files cannot be read.
+ * Sets *ret_unstored if the copy could not be stored in the Secret, in which case only this run has it.
  */
 int registration_files_save(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
 			    struct err *ret_unstored, struct err *err) __attribute__((warn_unused_result));

@@ -1,9 +1,9 @@
 /*
  * consul/run/state_annotations.h - annotations in which one command leaves state for a later command.
  *
- * These annotations are on the StatefulSet and the CronJob, but the rendered manifests do not contain them. They belong
- * to the field manager MANIFEST_STATE_MANAGER, so that they remain when Flux reconciles the object (see
- * consul/model/labels.h).
+ * These annotations are on the StatefulSet, the CronJob and the ConfigMap NAME-ca, but the rendered manifests do not
+ * contain them. They belong to the field manager MANIFEST_STATE_MANAGER, so that they remain when Flux reconciles the
+ * object (see consul/model/labels.h).
  *
  * Both functions block until the deadline at the latest, and return the errors of kube/rest/client.h.
  */

@@ -51,8 +51,8 @@
  * Creates the ACL tokens and policies that are missing in the Secrets and in Consul. After an interruption, the next
  * run continues the setup. If Consul already knows the servers' tokens, no management token is needed, so users may
  * delete its Secret. The recovery token is created last, and a failure to create it does not fail the function. This
- * function blocks. On success, `access` contains the management token, unless the user passed a token or the Secret
- * does not exist.
+ * function blocks. On success, `access` contains the management token, unless the user passed a token or the Secret is
+ * missing or may not be read.
  *
  * The management token is considered lost if ACLs are bootstrapped, but Consul does not know the Secret's token. If
  * *reset is true (deploy --reset-acls), the function then resets the ACL bootstrap as Consul documents, using exec on
@@ -100,9 +100,9 @@ int acl_add_agent_file(struct kube_client *client, const char *namespace_name, c
  */
 
 /*
- * Creates in Consul the token that is stored in secret/NAME-snapshot, unless Consul already knows it. Does nothing if
- * that Secret does not exist, because there is then no schedule. `access` must contain a management token. `leader` can
- * be any responding server. This function blocks.
+ * Creates in Consul the token that is stored in secret/NAME-snapshot, unless Consul already knows it. Also updates the
+ * policy if it has the rules of an earlier release. Does nothing if that Secret does not exist, because there is then
+ * no schedule. `access` must contain a management token. `leader` can be any responding server. This function blocks.
  */
 int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
 		       const struct access *access, const struct lease_check *lease, int64_t deadline_ms, struct err *err)

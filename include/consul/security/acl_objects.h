@@ -23,7 +23,10 @@ void acl_objects_release(struct acl_objects *objects);
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
 		    struct err *err) __attribute__((warn_unused_result));
 
-/* Reads the policies that `holder` links to, and adds them to objects. holder is a token or a role, and may be NULL. */
+/*
+ * Reads the policies that `holder` links to, except for global-management, and adds them to objects. holder is a token
+ * or a role, and may be NULL.
+ */
 int acl_objects_add_policies(const struct acl_caller *caller, const cJSON *holder, struct acl_objects *objects,
 			     struct err *err) __attribute__((warn_unused_result));
 

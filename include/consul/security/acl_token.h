@@ -1,8 +1,9 @@
 /*
  * consul/security/acl_token.h - manages the ACL tokens and policies of clients, in any cluster that has ACLs enabled.
  *
- * All functions block. They need a management token in `access`, and otherwise fail with ERR_FORBIDDEN. Source:
- * Consul's api-docs acl/tokens.
+ * All functions block. They need a management token in `access`, and otherwise fail with ERR_FORBIDDEN. The exceptions
+ * are acl_token_find and acl_token_read, which authenticate with the token that they look up. Source: Consul's api-docs
+ * acl/tokens.
  */
 #ifndef CONSUL_SECURITY_ACL_TOKEN_H
 #define CONSUL_SECURITY_ACL_TOKEN_H

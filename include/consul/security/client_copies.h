@@ -12,7 +12,7 @@
 /*
  * Writes bundle to each Secret that has a copy of the CA. A copy that the user has edited also keeps its existing
  * certificates. If a Secret cannot be changed, for example because permission is denied, a warning is reported to
- * progress. This function blocks.
+ * progress. However, a conflict or a transient error fails the function. This function blocks.
  */
 int client_copies_publish(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 			  const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

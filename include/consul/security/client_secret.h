@@ -1,6 +1,6 @@
 /*
- * consul/security/client_secret.h - manages the ACL token of an application or of Prometheus, and the Secret in that
- * client's namespace.
+ * consul/security/client_secret.h - manages the ACL token of an application, of Prometheus or of the UI, and the Secret
+ * in that client's namespace.
  *
  * The Secret is marked with the labels from consul/model/tls/client_copy.h. A Secret without these labels is never
  * changed, and causes ERR_REFUSED. Tokens are found by their description, so they can be found even after the Secret
@@ -30,7 +30,8 @@ struct client_secret {
 };
 
 /*
- * Writes the token and the entries of `texts`, an object of strings, to the Secret. If Consul does not know the
+ * Writes the token and the entries of `texts`, an object of strings, to the Secret. An entry that the user has edited
+ * is left unchanged, except for the CA, for which the function fails with ERR_CONFLICT. If Consul does not know the
  * existing token as this client's token, a new token is generated. The old token is never recreated, because it might
  * have been revoked. Sets *ret_changed if the contents of an existing Secret have changed. Free *ret_token with
  * free_secret. It is not set in a dry run.
@@ -43,7 +44,8 @@ int client_secret_remove(const struct client_secret *secret, struct err *err) __
 
 /*
  * Reads the CA for the servers' HTTPS API into *ret_pem, which the caller frees. For a cluster created by `deploy`,
- * this requires permission to get the Secret NAME-tls. For other clusters, it requires pods/exec.
+ * this requires permission to get the servers' TLS Secret, which is usually NAME-tls. For other clusters, it requires
+ * pods/exec.
  */
 int client_read_authority(const struct acl_caller *caller, const struct cluster_state *state, char **ret_pem, struct err *err)
 	__attribute__((warn_unused_result));

@@ -57,9 +57,10 @@ struct renew_result {
 /*
  * Renews the certificates. state must be recent, and ret_result may be NULL.
  *
- * Fails with ERR_REFUSED if a server is missing, TLS is disabled, deploy did not create the Secret, or the current CA's
- * key is neither in the Secret nor in the request. Fails with ERR_TIMEOUT if a server still presents the old
- * certificate, in which case another run continues the renewal. Errors from progress are returned unchanged.
+ * Fails with ERR_REFUSED if a server is missing, TLS is disabled, deploy did not create the Secret NAME-ca, the request
+ * needs a new certificate but another tool renews it, or the current CA's key is neither in the Secret nor in the
+ * request. Fails with ERR_TIMEOUT if a server still presents the old certificate, in which case another run continues
+ * the renewal. Errors from progress are returned unchanged.
  */
 int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,

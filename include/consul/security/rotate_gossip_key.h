@@ -9,8 +9,8 @@
  *   3. Make all agents use the key.
  *   4. Write the key to gossip.json, and remove "next".
  *   5. Remove the old keys from the keyring.
- * Before each step, all servers must see each other as alive. A server that is down would return with only the old key,
- * and could not join.
+ * At the start, all servers must see each other as alive. Before each step, all agents must respond to a keyring query.
+ * A server that is down would return with only the old key, and could not join.
  *
  * A server that starts without data between steps 3 and 4 gets the old key and cannot join. Its serf/local.keyring
  * keeps that key even after gossip.json changes (tested on 1.8.7). Step 4 therefore immediately follows step 3. To fix
@@ -50,7 +50,11 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 /* Returns the contents of gossip.json for this key. Free the result with free_secret. */
 char *keyring_gossip_file(const char *key) __attribute__((warn_unused_result));
 
-/* Fails with ERR_REFUSED if gossip is not encrypted, or if any server does not see another server as alive. */
+/*
+ * Fails with ERR_REFUSED if gossip is not encrypted, if a server's pod is missing or being deleted, if any server does
+ * not see another server as alive, or if any member, including a client agent, is neither alive nor has left. If a
+ * member list cannot be read, fails with ERR_FORBIDDEN for a missing permission, and otherwise with ERR_REFUSED.
+ */
 int keyring_check(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 /* Returns the number of alive agents in the LAN gossip pool, including client agents. */

@@ -20,11 +20,13 @@ struct recovery_planner {
 	const struct cluster_state *state;
 	const struct data_dir *dirs;
 	struct recovery *recovery;      /* The result. */
-	const struct server *best;      /* The server with the newest data, or NULL if no server with data responds. */
+	const struct server *best;      /* The leader, or else the responding server with the newest data, or NULL. */
 	const struct agent_view *peers; /* The view of `best`, whose peer set is authoritative, or NULL. */
 	int64_t heard_at;               /* The last contact with a leader (consul/model/claim_age.h). */
-	int64_t led_voters;             /* The number of live voters if they have a quorum and a leader, otherwise 0. */
-	bool is_transient;              /* Whether a server is starting or stopping, or did not respond. */
+	/* The number of live voters if a server is broken although there is a leader and a quorum, otherwise 0. */
+	int64_t led_voters;
+	/* Whether a server is starting or stopping or did not respond, or enough voters are alive to elect a leader. */
+	bool is_transient;
 	/*
 	 * Servers that a scale-down removed and whose PVC still exists. They have no row in the plan, because nothing
 	 * shows that they are still voters.
@@ -76,7 +78,7 @@ void recovery_match_peers(struct recovery_planner *planner);
 
 /* ------------------------------------------------------------------- hints.c, manual_repair.c */
 
-/* Sets the hint for a cluster that has a leader. If servers are missing, the hint shows how to add them. */
+/* For a cluster with a leader, sets a hint on how to add the missing voters. Does nothing if no voter is missing. */
 void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters);
 
 /* Sets the hint for a StatefulSet that has no servers. */

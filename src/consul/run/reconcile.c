@@ -18,8 +18,8 @@
 /* Data directories are measured only this often, because each measurement requires an exec in every server. */
 #define MEASURE_EVERY_MS ((int64_t)10 * 1000)
 /*
- * No change is based on an observation that is older than this. The limit is below 12 seconds because a server that has
- * left Raft can be a voter again after 12 seconds if its container restarts.
+ * No change is based on an observation that is older than this, except for a step with needs_no_quorum. The limit is
+ * below 12 seconds because a server that has left Raft can be a voter again after 12 seconds if its container restarts.
  */
 #define STALE_MS ((int64_t)10 * 1000)
 /* The run gives up if a pod appears broken for this long, for example because its image cannot be pulled. */
@@ -57,7 +57,7 @@ struct run {
 	int64_t ordered_ms; /* When the step's request was last sent. */
 	bool conflicted;    /* That request failed with a conflict, and changed nothing. */
 	int conflicts;      /* The number of conflicts during this step. */
-	bool has_copied;    /* The registrations that the step would erase were copied. */
+	bool has_copied;    /* The registrations were copied, or their loss was accepted. */
 	struct strv noted;  /* The errors of this step that were already reported. */
 
 	/* These fields describe what the run is waiting for. */

@@ -23,7 +23,7 @@ enum acl_response {
 	ACL_RESPONSE_UNKNOWN_TOKEN, /* 403 "ACL not found" */
 	ACL_RESPONSE_DENIED,        /* 403 "Permission denied" */
 	ACL_RESPONSE_OFF,           /* 401 "ACL support disabled": this server runs without ACLs */
-	ACL_RESPONSE_NOT_YET,       /* no leader, or some servers still run without ACLs ("legacy mode") */
+	ACL_RESPONSE_NOT_YET,       /* temporary: no leader, status 429 or 503, or servers without ACLs */
 	ACL_RESPONSE_TAKEN,         /* the token or policy already exists */
 	ACL_RESPONSE_BOOTSTRAPPED,  /* ACLs are already bootstrapped; a reset needs the index in the response */
 	ACL_RESPONSE_TOO_OLD,       /* 404: this Consul is older than 1.4, and does not have the API */
@@ -86,7 +86,7 @@ struct acl_state {
 	bool revives;             /* if the bootstrap generates a different token, recreate the Secret's token in Consul */
 	enum acl_known management; /* whether Consul knows the management token */
 	bool bootstrapped;        /* Consul reported that it is already bootstrapped, so another bootstrap needs a reset */
-	bool unkept;              /* the management token must still be written to its Secret */
+	bool unkept;              /* the bootstrap returned a management token that the Secret does not contain */
 	bool policies_asked;
 	bool policy[ACL_TOKENS];
 	enum acl_known token[ACL_TOKENS];
