@@ -79,7 +79,8 @@ struct assessment {
 	struct server_status *servers; /* The servers, in the same order as state->servers. */
 	size_t server_count;
 	struct findings findings;
-	bool views_agree;              /* Whether all member lists that were read have the same members and statuses. */
+	/* Whether all member lists that were read have the same servers, addresses and statuses. */
+	bool views_agree;
 	/* For example, "3/3 voters · leader consul-0 · tolerates 1 failure". The separator is " · ". */
 	char *summary;
 	/* For example, "agents 0/3 ready · injector 1/1". NULL if the installation has only servers. */

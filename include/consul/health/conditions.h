@@ -12,7 +12,10 @@
 
 #define USAGE_WARN_PERCENT 80
 
-/* Returns whether the server's data volume is full, according to df or to a recent error in the server's log. */
+/*
+ * Returns whether the server's data volume is full, according to df or to a recent error in the server's log. The
+ * volume also counts as full if the write-ahead log is sealed and there is no space for its next segment.
+ */
 bool condition_is_full(const struct cluster_state *state, const struct server *server);
 
 /* Returns the server's memory usage divided by its memory request, or 0 if either is unknown. */

@@ -312,7 +312,7 @@ bool diagnosis_works(const struct diagnosis *diagnosis);
 
 /*
  * Returns whether the server belongs to another cluster, because it has no Raft peer in common with the reference peer
- * set.
+ * set. Returns false for a server that has no peers, or that follows the agreed leader and is still catching up.
  */
 bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct server_info *info);
 

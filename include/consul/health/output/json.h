@@ -6,6 +6,8 @@
  * given a different meaning. A field whose value is unknown is omitted, unless stated otherwise. Times are in RFC 3339
  * format, in UTC. The reference member list and peer set are described in consul/health/assess.h.
  *
+ * The following list has only the main fields. src/consul/health/health.schema.json has the schema.
+ *
  * apiVersion        "kubectl-consul/v1"
  * kind              "Health"
  * metadata          .namespace, .name (of the StatefulSet, Deployment or DaemonSet), .takenAt

@@ -15,13 +15,16 @@ struct finding *finding_of_workload(const struct diagnosis *diagnosis, enum find
 				    const char *name);
 
 /*
- * Suggests the command that replaces the workload's pods. Does nothing for a pod without a controller, because nothing
- * would recreate that pod.
+ * Suggests the command that replaces the workload's pods. Does nothing unless `kubectl rollout restart` accepts the
+ * workload.
  */
 void remedy_restart_workload(const struct diagnosis *diagnosis, const struct inventory_workload *workload,
 			     struct finding *finding);
 
-/* Suggests printing the log of the pod's failing container, or describing the pod if that container has not run. */
+/*
+ * Suggests printing the log of the pod's failing container, running agent or controller. Suggests describing the pod if
+ * there is no such log.
+ */
 void remedy_inspect_client(const struct client_pod *pod, struct finding *finding);
 
 /* Suggests `health --from`, which checks why the application in this pod cannot use Consul. */

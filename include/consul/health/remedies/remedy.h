@@ -3,7 +3,8 @@
  * command.
  *
  * Each command can be pasted as it is, because the names, the namespace and the container are filled in and quoted for
- * a shell. If a required name is unknown, the finding gets no command.
+ * a shell. If a fix cannot be built, for example because a name is unknown, most functions suggest `explain` or
+ * `kubectl describe` instead.
  */
 #ifndef CONSUL_REMEDY_H
 #define CONSUL_REMEDY_H
@@ -50,7 +51,10 @@ void remedy_find_address(const char *address, struct finding *finding);
 /* Suggests `kubectl consul health OPTION` for this cluster. */
 void remedy_health(const char *option, struct finding *finding);
 
-/* Suggests doubling the size of these servers' PVCs. If one of the servers has no PVC, suggests describing its pod. */
+/*
+ * Suggests doubling the size of these servers' PVCs, or of all PVCs if `deploy` manages all servers. If no new size can
+ * be computed for a server's PVC, suggests describing its pod.
+ */
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /*
@@ -61,39 +65,49 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 
 /*
  * Suggests doubling the memory limit of the server's StatefulSet, and replacing the pods that are killed at every
- * start.
+ * start. If no tool such as Helm can make the change and the data would not survive it, or if there is no limit,
+ * suggests describing the pod.
  */
 void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* Suggests doubling the servers' CPU limit, to at least one whole CPU. */
+/*
+ * Suggests doubling the servers' CPU limit, to at least one whole CPU. Like remedy_memory, it may suggest describing
+ * the pod instead.
+ */
 void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /*
- * Suggests rolling back to the revision investigation.template_change.from_number. group contains the servers that the
- * newest template has broken.
+ * Suggests reverting the newest pod template with the tool that manages the servers, or else with `kubectl rollout
+ * undo` to the revision investigation.template_change.from_number. Suggests nothing if `kubectl rollout undo` would not
+ * revert the change. group contains the servers that the newest template has broken.
  */
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /*
  * Suggests deleting the pods of these broken servers, so that they get the newest template. Pods whose deletion could
- * lose data or the quorum are omitted.
+ * lose data or the quorum are omitted. Suggests nothing if no pod remains, or if the StatefulSet has an update
+ * partition.
  */
 void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /*
- * Suggests deleting these pods if all of them can be deleted safely. Otherwise adds the reason as evidence, and
- * suggests listing the pods' revisions.
+ * Suggests deleting these pods if all of them can be deleted safely and the StatefulSet has no update partition.
+ * Otherwise suggests listing the pods' revisions, and adds evidence if a deletion is unsafe.
  */
 void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /*
- * Suggests setting an environment variable for a container in the servers' pod template. assignment has the form
+ * Suggests setting an environment variable for a container in the servers' pod template, and deleting the unready pods
+ * that can be deleted safely. If a tool manages the servers, uses remedy_owner instead. assignment has the form
  * "NAME=value", and must not need shell quoting.
  */
 void remedy_set_variable(const struct diagnosis *diagnosis, const char *container, const char *assignment,
 			 struct finding *finding);
 
-/* Suggests removing the pod anti-affinity from the StatefulSet, so that several servers can run on one node. */
+/*
+ * Suggests removing the pod anti-affinity from the StatefulSet, so that several servers can run on one node, and
+ * deleting the pods that can be deleted safely. If a tool manages the servers, uses remedy_owner instead.
+ */
 void remedy_share_nodes(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
@@ -148,8 +162,9 @@ void remedy_explain(struct finding *finding);
 
 /*
  * Suggests `kubectl consul reap` to remove servers that no longer exist. `names` contains node names, peer IDs or peer
- * addresses. The names are omitted from the command if all of them belong to this StatefulSet, because `reap` finds
- * such servers by itself.
+ * addresses. The names are omitted from the command if a scale-down of this StatefulSet removed all of them, because
+ * `reap` finds such servers by itself. Without a StatefulSet, suggests `consul force-leave`. If the removal could hit a
+ * running server with the same name, suggests printing that server's log.
  */
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding);
 
@@ -166,7 +181,8 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 
 /*
  * Suggests `kubectl consul scale`. If a single server that a tool such as Helm manages must be scaled up, suggests
- * making the change through that tool instead, because `scale` would refuse.
+ * making the change through that tool instead, because `scale` would refuse. If a GitOps tool syncs the manifests that
+ * `deploy` rendered, appends the steps to the finding's cause and suggests `explain gitops`.
  */
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding);
 
@@ -193,11 +209,15 @@ void remedy_join(const struct diagnosis *diagnosis, const struct server_info *in
 
 /*
  * Suggests recreating the StatefulSet with podManagementPolicy Parallel, so that Kubernetes creates all pods at once.
- * The field cannot be changed in place. The existing pods are kept.
+ * The field cannot be changed in place. The existing pods are kept. If a tool manages the servers, uses remedy_owner
+ * instead.
  */
 void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* Suggests making the StatefulSet's Service publish DNS names for pods that are not ready. */
+/*
+ * Suggests making the StatefulSet's Service publish DNS names for pods that are not ready. If a tool manages the
+ * servers, uses remedy_owner instead.
+ */
 void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
@@ -208,7 +228,7 @@ void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info 
 
 /*
  * Suggests copying the gossip keys from diagnosis->members_of, which must not be NULL, and then restarting the server's
- * pod.
+ * pod. Suggests `explain` if the servers have no PVCs.
  */
 void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 

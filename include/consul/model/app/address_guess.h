@@ -9,7 +9,8 @@
 
 /*
  * Returns the name of the first flag or environment variable whose name contains "consul" and whose value looks like an
- * address. The result is a new string, or NULL.
+ * address. Names that indicate another purpose, such as "bind" or "token", are skipped. The result is a new string, or
+ * NULL.
  */
 char *app_guess_address_name(const struct app_container *scope) __attribute__((warn_unused_result));
 

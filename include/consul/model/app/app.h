@@ -18,7 +18,7 @@
 struct app_response {
 	long status;
 	cJSON *json; /* The body, if the status is 200 and the body is JSON. May contain secrets. */
-	char *words; /* The body in all other cases, made safe to print. */
+	char *words; /* An extract of the body if the status is not 200. Safe to print. */
 	struct err err;
 };
 
@@ -48,7 +48,7 @@ enum dns_path {
 };
 
 struct app_dns {
-	char *name; /* a name in Consul's domain that the pod's spec or log contains, or NULL */
+	char *name; /* a name in Consul's domain from the pod's address setting, log, spec or ConfigMaps, or NULL */
 	bool uses_cluster_dns;
 	bool knows_cluster_dns; /* True if the configuration of the cluster DNS could be read. */
 	char *cluster_dns_ip;   /* read only for a pod that has its own nameserver; NULL if it is unknown */
@@ -100,7 +100,10 @@ struct app {
 	struct app_dns dns;
 };
 
-/* Returns the Secret that contains the value if `client app` created that Secret, or NULL. The result is borrowed. */
+/*
+ * Returns the Secret that contains the value if it is one of the plugin's client Secrets (see
+ * client_secret_is_well_formed), or NULL. The result is borrowed.
+ */
 const cJSON *app_client_secret(const struct app *app, const struct app_value *value);
 
 /* Returns the status of the container that has the application's settings, or NULL. */
@@ -115,7 +118,10 @@ bool app_is_selected_by(const struct app *app, const cJSON *service);
 /* Returns whether the service mesh injector has added its containers to the pod. */
 bool app_is_in_mesh(const struct app *app);
 
-/* Returns whether the agent at the application's address reports a leader that is not one of the servers in state. */
+/*
+ * Returns whether the agent at the application's address reports a leader that is not one of the servers in state.
+ * Returns false if the route leads to a member of this cluster.
+ */
 bool app_uses_other_cluster(const struct app *app, const struct cluster_state *state);
 
 /* Returns whether the address leads, or might lead, to something other than an agent of this cluster. */

@@ -42,7 +42,7 @@ bool app_pod_is_active(const cJSON *pod);
 /*
  * Returns the workload's pod that is most likely to show a fault, or NULL. A pod that is not ready is preferred. The
  * next choice is the oldest ready pod, because it has the oldest credentials. The last choice is the newest terminated
- * pod.
+ * pod, except for a Deployment, StatefulSet or DaemonSet.
  */
 const cJSON *app_choose_pod(const struct app_reference *reference, const cJSON *pods);
 

@@ -6,14 +6,15 @@
 #include "util/str.h"
 
 struct app_settings {
-	const cJSON *container; /* The container that has the address setting, or else the first container. Borrowed. */
+	/* The container with the address setting, or else preferably the first one that runs no agent. Borrowed. */
+	const cJSON *container;
 
 	struct app_value address; /* Unset if the pod spec contains no address. */
 	char *host;               /* NULL if unknown. Defaults to 127.0.0.1 if the pod runs an agent. */
-	int64_t port;             /* 0 if the address is invalid */
+	int64_t port;             /* 0 if the address is unknown or invalid */
 	bool uses_tls;
 	bool uses_grpc;     /* The pod is a mesh pod or a controller of HashiCorp's chart. */
-	bool is_full_url;   /* The address setting alone determines the scheme, host and port. */
+	bool is_full_url;   /* The client takes the scheme, host and port from a URL in the address setting. */
 
 	struct app_value ca_path;
 	struct app_value ca; /* PEM */

@@ -90,7 +90,11 @@ struct catalog_node {
 	bool is_virtual;
 	bool has_agent; /* The node is a gossip member, with any status. */
 	bool has_live_agent;
-	char *agent_pod; /* The pod in the servers' namespace through which the agent can be reached, or NULL. */
+	/*
+	 * The pod in the servers' namespace through which the agent can be reached, or NULL. It is looked up only if
+	 * the node has a live agent and a dead instance.
+	 */
+	char *agent_pod;
 	size_t first, count; /* The range of the node's instances in catalog.entries, sorted by ID. */
 };
 
@@ -105,14 +109,16 @@ struct catalog_entry {
 	char *destination;                /* For a sidecar proxy, the ID of the instance that it serves. */
 	char *synced_node;                /* the Kubernetes node that catalog sync recorded for the pod */
 	int64_t index;                    /* ModifyIndex */
-	int64_t created_at;               /* The creation time of a token, by Consul's clock. */
+	/* The creation time by Consul's clock. Set only for a token that names no pod. */
+	int64_t created_at;
 	bool is_synced;                   /* Catalog sync registered the instance for a Kubernetes Service. */
 	bool is_external;                 /* Its metadata or its node shows that the instance runs outside Kubernetes. */
 	bool is_critical;                 /* A check of the instance or its node is critical, so lookups omit the instance. */
 	bool is_failing;                  /* The instance's own check or its agent has failed, and it is not in maintenance. */
-	bool is_probed;                   /* The instance has a passing check that connects to it or runs a command. */
-	bool has_heartbeat;               /* The instance has a passing TTL check. */
-	bool is_shared;                   /* The token is global, so all datacenters share it. */
+	/* The instance has a non-critical check that connects to it or runs a command. */
+	bool is_probed;
+	bool has_heartbeat;               /* The instance has a non-critical TTL check. */
+	bool is_shared;                   /* The token is global, and other datacenters may exist that share it. */
 
 	enum entry_reason reason;
 	enum entry_outcome outcome;
@@ -169,8 +175,8 @@ const struct catalog_entry *catalog_instance(const struct catalog *catalog, cons
  * catalog_take_part decodes a service or check of a node, and catalog_take_node decodes the node itself.
  * catalog_take_token decodes an item of /v1/acl/tokens.
  *
- * Entries imported from a cluster peer are skipped, and so are tokens that were not created by a login. The callbacks
- * fail with ERR_TOO_LARGE if there are more than CATALOG_MAX entries.
+ * Entries imported from a cluster peer are skipped, and so are the servers' own service "consul" and tokens that were
+ * not created by a login. The callbacks fail with ERR_TOO_LARGE if there are more than CATALOG_MAX entries.
  */
 int catalog_take_part(void *context, const cJSON *json, struct err *err) __attribute__((warn_unused_result));
 int catalog_take_node(void *context, const cJSON *json, struct err *err) __attribute__((warn_unused_result));

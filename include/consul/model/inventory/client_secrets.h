@@ -1,6 +1,6 @@
 /*
- * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app` and `client prometheus` write, in
- * any namespace. Pure.
+ * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app`, `client prometheus` and `ui
+ * --create-token` write, in any namespace. Pure.
  *
  * These Secrets are recognized by their labels, which any user who can write a Secret can set. If the plugin knows a
  * Secret only by its labels, it therefore writes nothing but the public CA to that Secret.
@@ -28,7 +28,7 @@ bool client_secret_is_of_app(const cJSON *secret, const char *namespace_name, co
 char *client_secret_selector(const char *namespace_name, const char *set_name) __attribute__((warn_unused_result));
 
 /*
- * Returns whether the Secret's labels and annotations are ones that `client` could have written. Unless stated
+ * Returns whether the Secret's labels and annotations are ones that `client` or `ui` could have written. Unless stated
  * otherwise, the other functions require such a Secret.
  */
 bool client_secret_is_well_formed(const cJSON *secret);

@@ -30,8 +30,8 @@ const cJSON *client_next_container(const cJSON *spec, const cJSON *container);
 void client_flag_values(const cJSON *container, const char *const *flags, struct strv *values);
 
 /*
- * Adds the server addresses that a pod spec contains to addresses. They come from the join flags of agents, and from
- * the variables and flags of controllers.
+ * Adds the server addresses that a pod spec contains to addresses. They come from the join flags of agents, from the
+ * variables and flags of controllers and consul-dataplane, and from CONSUL_HTTP_ADDR.
  */
 void client_server_addresses(const cJSON *spec, struct strv *addresses);
 

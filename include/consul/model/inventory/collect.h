@@ -5,7 +5,8 @@
  * A workload in the servers' namespace belongs to the installation unless its labels or addresses assign it to other
  * servers in that namespace. A wrong address does not exclude a workload, because a wrong address is a fault to report.
  * A workload in another namespace belongs to the installation only if it refers to these servers, or uses a Secret
- * created by `client`.
+ * created by `client`. A mesh pod whose spec does not show its servers belongs to the installation if the installation
+ * has an injector.
  */
 #ifndef CONSUL_MODEL_COLLECT_H
 #define CONSUL_MODEL_COLLECT_H
@@ -29,7 +30,10 @@ void collector_finish(struct collector *collector);
 
 #define _cleanup_collector_ _cleanup_(collector_finish)
 
-/* Returns whether a pod or a pod template runs a client agent or a part of the chart. If so, sets ret_component. */
+/*
+ * Returns whether a pod or a pod template runs a client agent or a part of the chart other than a server. If so, sets
+ * ret_component.
+ */
 bool collect_classify(const cJSON *pod, enum component *ret_component);
 
 /*

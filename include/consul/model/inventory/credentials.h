@@ -63,7 +63,10 @@ bool credentials_are_known(const struct held_credentials *credentials, const cha
 
 void credentials_release(struct held_credentials *credentials);
 
-/* Returns the CA's PEM text that the injector has copied into a pod spec, or NULL. The result is borrowed. */
+/*
+ * Returns the CA's PEM text from a literal CONSUL_CACERT_PEM in a pod spec, such as the injector adds, or NULL. The
+ * result is borrowed.
+ */
 const char *credentials_copied_ca(const cJSON *spec);
 
 /*

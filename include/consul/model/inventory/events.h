@@ -43,7 +43,10 @@ void rejections_find(const cJSON *list, const struct inventory_webhook *webhook,
 		     struct rejections *ret_rejections);
 void rejections_release(struct rejections *rejections);
 
-/* Returns whether a Deployment, StatefulSet or DaemonSet has fewer pods than desired. */
+/*
+ * Returns whether a Deployment, StatefulSet or DaemonSet has fewer pods than desired, or has the condition
+ * ReplicaFailure.
+ */
 bool workload_misses_pods(const cJSON *controller);
 
 /*

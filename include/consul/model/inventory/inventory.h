@@ -41,7 +41,7 @@ const char *component_name(enum component component);
 
 /*
  * This struct holds the few facts that are kept for every pod, because there can be thousands of pods. Terminated pods
- * are omitted.
+ * and the pods of Jobs are omitted.
  */
 struct inventory_pod {
 	char *name;
@@ -49,7 +49,8 @@ struct inventory_pod {
 	char *node;         /* NULL if the pod is not scheduled */
 	char *ip, *host_ip; /* NULL if the pod has none yet */
 	char *member_name;  /* The Consul node name of the pod's client agent, or NULL if there is none or it is unknown. */
-	char *problem;      /* Why the pod is not scheduled or a container is waiting, or NULL. Safe to print. */
+	/* Why the pod is not scheduled, or a container cannot start or was OOM-killed, or NULL. Safe to print. */
+	char *problem;
 	const char *ca_pem; /* The CA in the pod's spec, or NULL. Borrowed from inventory.copied_cas. */
 	int64_t created_at;
 	int64_t started_at;     /* when its oldest running container started; 0 if no container runs */
@@ -59,7 +60,7 @@ struct inventory_pod {
 	bool is_initializing; /* The pod is waiting for an init container that the injector added. */
 	bool deleting;
 	bool node_lost;
-	bool has_node_address; /* The agent has a host port or hostNetwork, so it can advertise the node's address. */
+	bool has_node_address; /* The agent has a host port, so it can advertise the node's address. */
 };
 
 /* This is the newest warning event about a workload, its ReplicaSets, or one of its pods that is not ready. */
@@ -151,7 +152,7 @@ struct inventory {
 	 */
 	bool has_holders;
 	bool misses_mesh_pods;  /* The list of mesh pods could not be read completely. */
-	cJSON *secrets;         /* An array of the Secrets that `client app` and `client prometheus` wrote. Contains secrets. */
+	cJSON *secrets;         /* An array of the Secrets that client_secrets.h describes. Contains secrets. */
 	struct strv copied_cas; /* The distinct CAs found in pod specs, as PEM. */
 
 	struct ca_copies ca; /* Read only with OBSERVE_DIAGNOSTICS. */
@@ -189,7 +190,7 @@ bool inventory_is_unready(const struct inventory_workload *workload);
 
 /*
  * inventory_pod_is_member returns whether a client member has the address of the agent in this pod.
- * inventory_pod_has_name returns whether the member has that agent's name.
+ * inventory_pod_has_name returns whether the member has the name of that agent, of the pod or of the pod's node.
  */
 typedef bool inventory_member_test(const struct inventory_pod *pod, const struct member *member);
 inventory_member_test inventory_pod_is_member, inventory_pod_has_name;
@@ -216,7 +217,7 @@ char *inventory_workload_text(const struct inventory_workload *workload, const c
 
 /*
  * Returns the command that replaces the workload's pods, as a new string. If there is no such command, as for a pod
- * without a controller, returns the workload's name instead. target identifies the Consul cluster.
+ * without a controller, returns the workload's name and namespace instead. target identifies the Consul cluster.
  */
 char *inventory_restart_command(const struct inventory_workload *workload, struct command_target target)
 	__attribute__((warn_unused_result));

@@ -42,7 +42,8 @@ void login_tokens_sort(struct login_tokens *tokens);
 
 /*
  * Returns the number of the workload's ready pods that get their token from a login, but for which no token was found.
- * Tokens that a planned change removes (`is_lost`) are treated as already gone.
+ * Tokens that a planned change removes (`is_lost`) are treated as already gone. Pods that have only just become ready
+ * are not counted, nor are the pods of a workload that uses other servers.
  */
 size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
 				  int64_t now_s);

@@ -43,7 +43,7 @@ struct machine {
 
 	/* The following fields are set only by connection_tests_run_machines. */
 	enum machine_connection connection;
-	char *connection_text; /* "consul-0 to 10.0.0.7:8301 (TCP): timed out" */
+	char *connection_text; /* "TCP connection from consul-0 to 10.0.0.7 port 8301: succeeded" */
 };
 
 struct machines {

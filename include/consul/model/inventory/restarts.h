@@ -14,7 +14,7 @@
 struct restart_step {
 	enum component component;
 	char *title;          /* "mesh pods (12 pods in 3 namespaces)" */
-	struct strv commands; /* The commands in order. They wait for the new pods if a later step depends on them. */
+	struct strv commands; /* The commands in order. For agents and the injector, they wait for the new pods. */
 	struct strv notes;    /* Instructions for workloads that no command can restart, such as pods without a controller. */
 };
 

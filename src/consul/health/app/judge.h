@@ -43,7 +43,8 @@ void step_unknown_value(const struct judge *judge, const struct app_value *value
 
 /*
  * next_restart adds the command that restarts the application. next_edit adds the command that edits the object that
- * contains the value, or the workload if value is NULL or comes from no other object.
+ * contains the value, or the workload if value is NULL or comes from no other object. After editing a Secret or
+ * ConfigMap, the commands also restart the application.
  */
 void next_restart(const struct judge *judge);
 void next_edit(const struct judge *judge, const struct app_value *value);

@@ -18,7 +18,7 @@ enum sighting {
 	SEEN_POD,     /* A pod has the agent's address. */
 	SEEN_NAME,    /* The agent in a pod with another address has the same name. */
 	SEEN_JOINING, /* The agent failed soon after it joined. */
-	SEEN_GONE,    /* No pod on a working node has the agent's address. */
+	SEEN_GONE,    /* No pod on a working node has the agent's address, unless it runs another member. */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };
@@ -283,8 +283,12 @@ struct agents {
 	const struct inventory_workload *workload; /* The workload, or NULL if it is not in the inventory. */
 	const struct client_pod *example;          /* The first pod that logs faults. */
 	struct log_quotes quotes;
-	size_t logging;       /* The number of pods that log faults. */
-	struct strv outside;  /* The pods whose agent is running, but is not an alive member. */
+	size_t logging; /* The number of pods that log faults. */
+	/*
+	 * The pods whose agent is running, but is not an alive member. For a workload in the inventory, pods that have
+	 * just started or whose agent is a failed member are omitted.
+	 */
+	struct strv outside;
 	int64_t newest_start; /* The latest start time among the pods in `outside`. */
 };
 

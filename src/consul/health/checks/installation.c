@@ -12,8 +12,8 @@
 #include "util/json.h"
 
 /*
- * A pod counts as stuck only if it has been unready for at least this long. Pods are briefly unready during a leader
- * election, or while the scheduler waits for a pod to terminate.
+ * A pod counts as stuck only if it has been unready for at least this long, unless it is crashing and no container is
+ * running. Pods are briefly unready during a leader election, or while the scheduler waits for a pod to terminate.
  */
 #define UNREADY_S ((int64_t)30)
 /* A container that has restarted this many times is treated as crashing, even if its pod is new. */

@@ -15,8 +15,8 @@
 #define DATE_LENGTH 10 /* The length of the date in an RFC 3339 timestamp. */
 
 /*
- * A TCP fault is reported only if the logs have at least this many lines about TCP failures, because restarting a
- * machine can cause one such line.
+ * Without a connection test, a TCP fault is reported only if the logs have at least this many lines about TCP failures,
+ * because restarting a machine can cause one such line.
  */
 #define TCP_LINES_MIN 2
 

@@ -3,7 +3,10 @@
 #include "consul/model/inventory/client_secrets.h"
 #include "util/format.h"
 
-/* At most this many agents are listed by name. For the rest, the output has a count and a command that lists them. */
+/*
+ * At most this many agents without a pod are listed by name. For the rest, the output has a count and a command that
+ * lists them.
+ */
 #define NAMED_AGENTS_MAX 40
 
 char *ca_steps_agents_command(const struct cluster_state *state)

@@ -7,7 +7,7 @@
 #define SAMPLE_DEEP ((size_t)15)
 /* In addition to the sample, up to this many agents are inspected if they appear to be broken. */
 #define SUSPECTS ((size_t)5)
-/* At most this many controller pods are inspected. */
+/* Controller pods are added to the sample until it has this many pods that run no agent. */
 #define CONTROLLERS ((size_t)8)
 
 struct sampler {
