@@ -24,7 +24,7 @@ struct keyring_entry {
 
 struct keyring_pool {
 	bool is_wan;
-	int64_t nodes; /* The number of agents that responded. */
+	int64_t nodes; /* The number of live agents in the pool, as the queried server sees it (NumNodes). */
 };
 
 struct keyring {

@@ -35,7 +35,10 @@ struct operation {
 	const char *argument; /* Borrowed, or "" if there is no argument. Any text is allowed, because it is escaped. */
 };
 
-/* An operation is not sent if less than this time remains before the deadline. */
+/*
+ * If less than this time remains before the deadline, an operation is not sent through the tunnel, and the other
+ * transport is not tried after a failure. A first attempt through exec has no such limit.
+ */
 #define OPERATION_SEND_MS 200
 
 /* OPERATION_TRANSFER_LEADER is supported since this minor version of Consul 1.x. */

@@ -20,7 +20,7 @@ struct discover_input {
 	const char *namespace_name;
 	const char *wanted;       /* The requested name, which no StatefulSet has. */
 	bool is_explicit;         /* True if the user specified that name. */
-	bool any_workload;        /* Also accept workloads that only the health command supports. */
+	bool any_workload;        /* Also accept a Deployment, a DaemonSet, or several StatefulSets. */
 	int64_t deadline_ms;
 	const cJSON *pods;        /* The namespace's PodList, or NULL if listing the pods failed. */
 	struct config_maps *maps; /* The search adds the ConfigMaps that it reads here. */
@@ -29,7 +29,7 @@ struct discover_input {
 /*
  * Finds the workload that runs the servers and stores it in ret. ret must be empty, and the caller releases it. If
  * there is no such workload, fails with ERR_NOT_FOUND and describes the workloads that exist instead. Also fails if
- * any_workload is false and only the health command supports the workload.
+ * any_workload is false and the servers are not in a single StatefulSet.
  */
 int discover_in_namespace(struct kube_client *client, const struct discover_input *input, struct workload *ret,
 			  struct err *err) __attribute__((warn_unused_result));

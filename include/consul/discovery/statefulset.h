@@ -32,8 +32,8 @@ int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err)
 
 /*
  * Finds the servers in a namespace that does not contain the StatefulSet specified by target. If exactly one
- * StatefulSet in list (a StatefulSetList) runs servers or might run servers, stores its name in *ret_name, which the
- * caller frees.
+ * StatefulSet in list (a StatefulSetList) runs servers, stores its name in *ret_name, which the caller frees. If none
+ * is known to run servers, the StatefulSets that might run servers are considered instead.
  *
  * If there is no such StatefulSet, or more than one, fails with ERR_NOT_FOUND. The error lists the existing
  * StatefulSets and has a hint. If the user specified the name (is_explicit), the function never selects another

@@ -40,17 +40,19 @@ struct workload_input {
 void workload_missing(const struct workload_input *input, struct strv *ret_names);
 
 /*
- * Stores the workload that runs the servers in `ret`, which must be empty. If several StatefulSets share a headless
- * Service, through which servers find each other, stores the first of them. In any other case in which only
- * StatefulSets run servers, `ret` remains empty.
+ * Stores the workload that runs the servers in `ret`, which must be empty. If the user specified no name, StatefulSets
+ * take precedence over other workloads. If several StatefulSets then run servers and all share a headless Service,
+ * through which servers find each other, the first of them is stored. In any other case, `ret` never receives a
+ * StatefulSet.
  *
- * Fails if several workloads run servers, if the workload is not the one that the user specified, or if its kind is not
- * supported. The error lists the workloads.
+ * A Deployment or DaemonSet is stored if it has the requested name, or if it is the only one and the user specified no
+ * name. Otherwise `ret` remains empty. If no StatefulSet runs servers either, but some pod does, the function then
+ * fails with an error that mentions the workloads or the pod.
  */
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
     __attribute__((warn_unused_result));
 
-/* Sets the error which explains that commands that change a cluster support only StatefulSets. Returns -1. */
+/* Sets the error which explains that the current command supports only StatefulSets. Returns -1. */
 int workload_refuse(const struct workload_input *input, const struct workload *workload, struct err *err);
 
 #endif

@@ -73,7 +73,8 @@ void drill_release(struct drill *drill);
  * Decides whether the server in pod may be crashed now. If pod is NULL, the leader is chosen.
  *
  * All servers must respond, agree on a leader, be stable voters, and list each other as alive. No other change may be
- * in progress, and the remaining servers must form a quorum.
+ * in progress, and the remaining servers must form a quorum. The crash must not erase the last copy of the data, writes
+ * must be committed, and the certificates must allow the server to rejoin (rules 7, 9 and 10 in consul/plan/plan.h).
  *
  * The decision is DECISION_DONE if the crash is allowed, and *ret_pod is then borrowed from state. Otherwise it is
  * DECISION_REFUSE, with is_transient set if the crash might be allowed later. The caller releases ret_decision.
@@ -128,12 +129,13 @@ struct drill_options {
 	void *context;
 };
 
-#define DRILL_INTERVAL_MS ((int64_t)100)        /* The time between two observations. */
+#define DRILL_INTERVAL_MS ((int64_t)100)        /* The time between two observations after the crash. */
 #define DRILL_DOUBT_MS    ((int64_t)30 * 1000)  /* The time to wait for evidence of a crash. An exec finishes much sooner. */
 
 /*
  * Observes the cluster until drill_check allows the crash. Temporary refusals and failed observations are tolerated for
- * RECONCILE_GRACE_MS. If the crash is refused, fails with ERR_REFUSED and the reason from drill_check.
+ * RECONCILE_GRACE_MS. If the crash is refused, fails with ERR_REFUSED and the reason from drill_check. Also fails if
+ * the chosen server would not start again.
  *
  * Initialize ret_state with CLUSTER_STATE_INIT, and release it even if the call fails. *ret_pod is borrowed from
  * ret_state.

@@ -3,8 +3,9 @@
  * really deleted.
  *
  * Access proxies such as Teleport and Capsule silently remove objects from a list. The functions block, send at most
- * KUBE_BATCH_AT_ONCE requests at a time, and fail only when interrupted. They add anything that they could not confirm
- * to catalog->unchecked, and set index->is_filtered if they find evidence that a list was filtered.
+ * KUBE_BATCH_AT_ONCE requests at a time, and fail only when interrupted. Except for catalog_count_pods, they add
+ * anything that they could not confirm to catalog->unchecked, and set index->is_filtered if they find evidence that a
+ * list was filtered.
  *
  * Optional RBAC: get on the pods that the entries refer to, get on nodes, and get and list on namespaces.
  */

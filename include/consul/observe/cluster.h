@@ -35,10 +35,14 @@ struct consul_cluster {
 	struct access access;       /* Shared by the whole command, so that the token is read only once. */
 	struct kube_lease *lease;   /* NULL if the cluster is not locked. */
 	int64_t deadline_ms;        /* The monotonic deadline of the current activity, which limits all waits. 0 for none. */
-	int64_t idle_ms;            /* A data transfer fails if it stalls for this long. 0 disables this limit. */
-	bool is_changing;           /* Whether the command has started to stop or add servers. */
+	int64_t idle_ms;            /* How long a data transfer or deploy's wait may stall. 0 for no limit. */
+	bool is_changing;           /* Whether the command has attempted a change through struct cluster_ops. */
 	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
-	bool has_failing_store;     /* Whether a voter failed to store Raft entries in the last observation. */
+	/*
+	 * Whether a voter failed to store Raft entries in the last observation through struct cluster_ops. deploy also
+	 * sets this before it replaces servers whose write-ahead log rejects all entries.
+	 */
+	bool has_failing_store;
 	/* Copies of the agents' registration files (secret; consul/run/registration_files.h), or NULL. */
 	cJSON *registrations;
 };

@@ -34,8 +34,9 @@ struct data_dir {
 	char *path;          /* "/consul/data" */
 	char *node_id;       /* The content of the file node-id in lower case, or NULL. */
 	/*
-	 * has_raft is true if there is a non-empty raft/raft.db, or a snapshot. A new server that has never joined also
-	 * has a raft.db, although without entries. Only the agent can report that case (self.last_log_index is 0).
+	 * has_raft is true if there is a non-empty raft/raft.db, a write-ahead log, or a snapshot. A new server that
+	 * has never joined also has a raft.db, although without entries. Only the agent can report that case
+	 * (self.last_log_index is 0).
 	 */
 	bool has_raft;
 	uint64_t raft_bytes; /* The disk usage of raft/ without the write-ahead log's open segment, or 0 if unknown. */
@@ -48,7 +49,7 @@ struct data_dir {
 	 * STARTUP_OTHER.
 	 */
 	enum startup_error startup_error;
-	char *exit_message;    /* The escaped log line that reports startup_error, or NULL if there is none. */
+	char *exit_message;    /* An escaped extract of the log message that reports startup_error, or NULL. */
 };
 
 #define DATA_DIR_INIT { 0 }

@@ -16,7 +16,7 @@
 #include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 
-/* Logs and resource usage are read from at most this many servers. */
+/* Recent logs and resource usage are read from at most this many servers. */
 #define DIAGNOSTICS_SERVERS_MAX ((size_t)15)
 /* The diagnostics read this many seconds from the end of each log. */
 #define DIAGNOSTICS_LOG_S 300

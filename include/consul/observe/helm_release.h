@@ -18,14 +18,15 @@
 
 /*
  * Adds the information from the Helm release, if there is one, to state->owner. Blocks for one request of up to a
- * megabyte, until deadline_ms at the latest. Fails only when interrupted.
+ * megabyte, and for a second request if the release must be looked up in Flux's namespace, until deadline_ms at the
+ * latest. Fails only when interrupted.
  */
 int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Adds the information from the release's Secret to owner. The release may contain the user's secrets, so only the
- * StatefulSet's spec is kept. Sends no requests.
+ * Adds the information from the release's Secret to owner. The release may contain the user's secrets, so only a few
+ * facts are kept, such as the chart version and the StatefulSet's replicas and updateStrategy. Sends no requests.
  */
 int helm_release_decode(const cJSON *secret, const char *set_name, struct owner *owner, struct err *err)
     __attribute__((warn_unused_result));

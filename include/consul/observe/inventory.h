@@ -2,8 +2,8 @@
  * consul/observe/inventory.h - reads the inventory (consul/model/inventory/inventory.h) in up to three steps.
  *
  * 1. With OBSERVE_INVENTORY, an observation finds the agents, the chart's workloads and the webhook while it
- *    queries the servers. No additional request is sent for a cluster created by `deploy` that shows no sign
- *    of a client.
+ *    queries the servers. With OBSERVE_CLIENTS but without OBSERVE_HOLDERS, no additional request is sent for a
+ *    cluster created by `deploy` that has no gRPC port and shows no sign of a client.
  * 2. With OBSERVE_HOLDERS, inventory_read_holders adds everything else that holds a CA or a token.
  * 3. If there is a problem, inventory_investigate adds the events and logs that explain it.
  *
@@ -54,7 +54,7 @@ void inventory_note_unread_machines(struct cluster_state *state);
 /*
  * Returns the current Secrets created by the `client` command in *ret_secrets, an array that the caller frees with
  * json_free_secret. If the Secrets cannot be listed in all namespaces, sets ret_gap and returns only the Secrets in the
- * servers' namespace.
+ * servers' namespace, or no Secrets if the error was transient.
  */
 int inventory_list_secrets(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
 			   cJSON **ret_secrets, struct err *ret_gap, struct err *err) __attribute__((warn_unused_result));

@@ -17,7 +17,11 @@ struct issuer_status {
 	char *issuer;          /* "Issuer \"company\"" */
 	bool is_ready;         /* the issuer was read, and is ready */
 	bool is_self_signed;   /* the issuer has the type SelfSigned */
-	bool request_failed;   /* the newest request was denied or has failed; cert-manager retries only after a backoff */
+	/*
+	 * Whether the newest request was denied or has failed, or the Certificate reports a failure. cert-manager then
+	 * retries only after a backoff.
+	 */
+	bool request_failed;
 	struct strv problems;  /* sentences that quote cert-manager, the root cause first */
 	struct strv unchecked; /* The objects that could not be read, each with the reason. */
 };

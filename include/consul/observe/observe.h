@@ -45,7 +45,10 @@ enum observe_wants {
 	OBSERVE_DIAGNOSTICS = 1 << 10, /* Recent logs, certificates and other datacenters. */
 	OBSERVE_DEEP = 1 << 11,   /* With OBSERVE_DIAGNOSTICS: checks that need exec or an additional round trip. */
 	OBSERVE_NEEDS = 1 << 12,       /* The NetworkPolicies, and whether the objects that the pod template uses exist. */
-	/* The Services and some client agents' logs. With OBSERVE_DEEP, also DNS and dead instances. */
+	/*
+	 * The Services. With OBSERVE_DIAGNOSTICS, also some clients' logs. With OBSERVE_DEEP, also DNS and dead
+	 * instances.
+	 */
 	OBSERVE_CLIENTS = 1 << 13,
 	OBSERVE_PROXIES = 1 << 14,     /* The proxies of the service mesh, if it is enabled (applications.h). */
 
@@ -53,7 +56,8 @@ enum observe_wants {
 	 * The following flags select the parts of the installation other than the servers (consul/observe/inventory.h).
 	 */
 	OBSERVE_INVENTORY = 1 << 15, /* Client agents, the workloads of HashiCorp's chart, and the injector's webhook. */
-	OBSERVE_HOLDERS = 1 << 16,   /* The inventory, plus mesh pods, applications and their Secrets. cluster_observe only. */
+	/* The inventory. cluster_observe also adds mesh pods, applications and their Secrets. */
+	OBSERVE_HOLDERS = 1 << 16,
 
 	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |
 	                     OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_OWNER | OBSERVE_CLIENTS | OBSERVE_INVENTORY,
@@ -70,10 +74,10 @@ struct observe_options {
 };
 
 /*
- * Observes one cluster. Fails if the StatefulSet cannot be found or read, if the pods cannot be listed, or if there are
- * more than OBSERVE_SERVERS_MAX servers (ERR_TOO_LARGE). The message of ERR_NOT_FOUND lists what was found instead.
- * Servers that do not respond are not a failure. ret_state must be initialized with CLUSTER_STATE_INIT, and the caller
- * releases it even after a failure.
+ * Observes one cluster. Fails if the StatefulSet cannot be found or read, if it runs client agents instead of servers,
+ * if the pods cannot be listed, or if it has more than OBSERVE_SERVERS_MAX servers (ERR_TOO_LARGE). The message of
+ * ERR_NOT_FOUND lists what was found instead. Servers that do not respond are not a failure. ret_state must be
+ * initialized with CLUSTER_STATE_INIT, and the caller releases it even after a failure.
  */
 int observe(struct kube_client *client, const struct observe_options *options, struct cluster_state *ret_state,
 	    struct err *err) __attribute__((warn_unused_result));

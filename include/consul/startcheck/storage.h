@@ -60,10 +60,10 @@ char *startcheck_quota_hint(const struct cluster_state *state, const char *quota
 
 /*
  * Checks that the servers can get new volumes before the PVCs named in claims are deleted (rule 8 in
- * src/manual/safety.md). Fails with ERR_REFUSED if the servers would get no new volume that matches spec, if the new
- * volume would be too small for the data, or if the user lacks permission to delete their pods. If spec is NULL, the
- * StatefulSet's PVC template is used. The function blocks. It replaces state->blockers, which then lists the skipped
- * checks that the plan must show (goal.new_volumes).
+ * src/manual/safety.md). Fails with ERR_REFUSED if the servers would get no new volume that matches spec, if a
+ * ResourceQuota does not allow the new PVCs, if a new PVC would be smaller than the old one, or if the user lacks
+ * permission to delete the servers' pods. If spec is NULL, the StatefulSet's PVC template is used. The function blocks.
+ * It replaces state->blockers, which then lists the skipped checks that the plan must show (goal.new_volumes).
  */
 int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state,
 			   const struct strv *claims, const struct volume_spec *spec, struct err *err)

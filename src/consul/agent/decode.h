@@ -3,14 +3,15 @@
  * requests.
  *
  * Every response has two formats: the JSON of the HTTP API (through the tunnel) and the text of the CLI (through exec).
- * Sources: command/members, command/operator/raft, command/info and agent/agent_endpoint.go in each version of Consul.
+ * The exception is autopilot's state, which is read only as JSON. Sources: command/members, command/operator/raft,
+ * command/info and agent/agent_endpoint.go in each version of Consul.
  *
  * Each function fills one part of the view (members, peers, self or autopilot) and marks that part as known. On
  * failure, it returns -1 (ERR_INVALID) and leaves the part unknown. A part that is already known is replaced. The
  * exception is peers that came from `self`, which are kept if the response of the Raft endpoint cannot be decoded.
- * Strings are stored unchanged, and are made printable when they are printed. A list that exceeds the limits below
- * causes ERR_TOO_LARGE. An empty member list causes ERR_FORBIDDEN: an agent always lists itself, so the ACL token must
- * be missing node:read.
+ * Strings are not escaped until they are printed, but most are truncated to PARSE_MAX bytes. A list that exceeds the
+ * limits below causes ERR_TOO_LARGE. An empty member list causes ERR_FORBIDDEN: an agent always lists itself, so the
+ * ACL token must be missing node:read.
  */
 #ifndef CONSUL_DECODE_H
 #define CONSUL_DECODE_H

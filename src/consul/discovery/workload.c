@@ -66,8 +66,8 @@ struct found {
 	struct workload *items;
 	size_t count;
 	bool has_sets;     /* StatefulSets run servers as well */
-	char *unsupported; /* A server pod that belongs to no supported workload, or NULL. */
-	char *orphaned;    /* The cluster name of such a pod if deploy created it, or NULL. */
+	char *unsupported; /* A server pod that has no supported workload and is not from deploy, or NULL. */
+	char *orphaned;    /* The cluster name of a server pod from deploy that has no workload, or NULL. */
 };
 
 static void found_release(struct found *found)

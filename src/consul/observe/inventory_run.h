@@ -24,8 +24,9 @@ struct inventory_run {
 };
 
 /*
- * Starts the requests if the namespace's pods and Services, or the member list, suggest that there is a client.
- * Repeated calls do not start the requests again. services may be NULL.
+ * Starts the requests if the namespace's pods and Services, or the member list, suggest that there is a client. Also
+ * starts them without such a sign if is_thorough is set, if `deploy` did not create the servers, or if the servers may
+ * have a gRPC port. Repeated calls do not start the requests again. services may be NULL.
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services);
 

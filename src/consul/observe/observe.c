@@ -49,7 +49,8 @@
 #define FAR_CONNECTIONS  7
 
 /*
- * The pods of the namespace are listed together with the StatefulSet, up to this limit, which is kubectl's page size.
+ * The pods and Services of the namespace are listed together with the StatefulSet, each up to this limit, which is
+ * kubectl's page size.
  */
 #define PODS_AT_ONCE "500"
 

@@ -27,7 +27,7 @@ struct start_input {
 	const struct kube_batch *batch; /* Contains the requests for the PersistentVolumes of the PVCs. */
 	const cJSON *set;
 	const cJSON *template;     /* The template of the next pods. */
-	bool is_planned;           /* No pod has that template yet. */
+	bool is_planned;           /* Whether the template comes from the plan of a deploy. */
 	struct kube_pod_test test; /* The dry run of a pod with that template. */
 	const cJSON *pods;         /* The pods of the StatefulSet. */
 	const cJSON *nodes;
