@@ -52,7 +52,7 @@ int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **
 
 /*
  * Returns the reason why the pod's container terminated, such as "OOMKilled", or NULL if it is still running or the
- * reason is unknown. The caller frees the result.
+ * reason is unknown. The caller frees the result. The function also closes the connection that keeps the pod running.
  */
 char *temporary_pod_end(struct temporary_pod *pod) __attribute__((warn_unused_result));
 

@@ -23,9 +23,9 @@ enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
  * load a renewed certificate (consul/security/client_agents.h). It blocks, and changes no server. In a dry run, it only
  * sets *progress->would_write to indicate whether a Secret is needed.
  *
- * From request, the function uses namespace_name, name, now_s, and authority if the user holds the CA's key. Fails with
- * ERR_NOT_FOUND if the cluster does not exist. Fails with ERR_REFUSED if deploy did not create the cluster, or if the
- * client needs the service mesh or the CA's key and the cluster does not have it.
+ * From request, the function uses connection, namespace_name, name, now_s, and authority if the user holds the CA's
+ * key. Fails with ERR_NOT_FOUND if the cluster does not exist. Fails with ERR_REFUSED if deploy did not create the
+ * cluster, or if the client needs the service mesh or the CA's key and the cluster does not have it.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
 		 struct agent_choices choices, const struct cluster_state *state, struct access *access,

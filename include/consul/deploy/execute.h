@@ -31,7 +31,7 @@ struct deploy_ops {
 
 	/* The operations in this group do not change the cluster's objects. */
 	int (*read)(void *context, const struct deploy_request *request, struct deploy_existing *ret, struct err *err);
-	/* Tests the wanted objects with a server-side dry run, and adds the snapshot schedule. */
+	/* Tests the changes to a live cluster's existing objects in a dry run, and adds the snapshot schedule. */
 	int (*test)(void *context, struct deploy_round *round, struct err *err);
 	/*
 	 * Observes the servers. wants is a bit mask of enum observe_wants. The caller releases ret even after a
@@ -54,7 +54,10 @@ struct deploy_ops {
 	void (*announce)(void *context, const struct deploy_round *round, const struct deploy_stage *stage);
 	void (*notify)(void *context, const char *line);
 
-	/* The following operations check the Lease before each write. */
+	/*
+	 * The following operations change the cluster. Most of them check the Lease before each write, but `record` and
+	 * STAGE_TOKEN_FILE do not, and the final `wait` releases the Lease.
+	 */
 	int (*apply)(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err);
 	int (*apply_set)(void *context, struct deploy_objects *objects, struct err *err);
 	/* Writes the record ConfigMap. A failure only causes a warning, unless is_required is true. */
@@ -78,8 +81,9 @@ int deploy_prepare(const struct deploy_ops *ops, const struct deploy_request *re
 		   bool is_patient, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Runs all stages. Nothing is written until the user has confirmed the plan and the whole plan has passed its checks
- * with the Lease held. ret_last receives the last round. The caller releases history and ret_last even after a failure.
+ * Runs all stages. No stage starts until the user has given any confirmation that the plan needs, and the whole plan
+ * has passed its checks. If ops->lock takes the Lease, the checks are repeated with the Lease held. ret_last receives
+ * the last round. The caller releases history and ret_last even after a failure.
  */
 int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *request, struct deploy_history *history,
 		   struct deploy_round *ret_last, struct err *err) __attribute__((warn_unused_result));

@@ -22,9 +22,9 @@ struct deploy_secret {
 };
 
 enum deploy_state {
-	DEPLOY_NEW,      /* No description of an earlier cluster exists. */
+	DEPLOY_NEW,      /* No earlier cluster is described, or its pods and data were deleted. */
 	DEPLOY_LIVE,     /* The StatefulSet exists. */
-	DEPLOY_STOPPED,  /* The StatefulSet was deleted, and its data still exists. */
+	DEPLOY_STOPPED,  /* The StatefulSet was deleted, and its data exists or cannot be checked. */
 	DEPLOY_ORPHANED, /* The StatefulSet was deleted, and its pods still exist. */
 };
 
@@ -61,7 +61,7 @@ struct deploy_existing {
 	struct deploy_secret gossip, authority, tls, acl, bootstrap;
 	/* The Secret NAME-acl contains the token file for Consul 1.11 and later (MANIFEST_AGENT_FILE_1_11). */
 	bool has_token_file;
-	bool gets_token_file;     /* A stage adds that file before any server restarts. */
+	bool gets_token_file;     /* If that file is missing, a stage can add it before any server restarts. */
 	bool serves_recovery;     /* NAME-acl contains a recovery token */
 	bool stores_recovery;     /* NAME-acl-bootstrap contains a recovery token */
 	struct key_pair authority_pair;   /* From NAME-ca. */
@@ -71,7 +71,7 @@ struct deploy_existing {
 	struct {
 		char *name, *bundle, *certificate;
 	} mounted;                /* The TLS Secret that the servers use now, if they are about to switch to another one. */
-	char *agents_certificate; /* From the Secret NAME-agent. */
+	char *agents_certificate; /* From the Secret NAME-agent, if the plugin created that Secret. */
 	const char *unpublished;  /* Why deploy does not write the ConfigMap NAME-ca (static). */
 	struct strv certified_names;
 	char *certified_datacenter, *certified_domain; /* Derived from certified_names. */
@@ -99,13 +99,16 @@ struct deploy_existing {
 int deploy_read_cluster(const struct deploy_source *source, const struct deploy_request *request,
 			struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 
-/* Reads only the live StatefulSet, its configuration and its Secrets. */
+/*
+ * Reads the namespace, the live StatefulSet, and the cluster's ConfigMaps and Secrets. Unlike deploy_read_cluster, it
+ * does not reconstruct a deleted StatefulSet, and does not fill ret->objects.
+ */
 int deploy_read_existing(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 			 struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Fills ret as if the cluster were new, regardless of what exists. This is used for objects that are only printed or
- * checked. client may be NULL.
+ * checked. client may be NULL. Otherwise, the live versions of ret->objects are read where possible.
  */
 int deploy_assume_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 		      struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));

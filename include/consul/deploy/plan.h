@@ -20,8 +20,8 @@ enum deploy_stage_kind {
 	 */
 	STAGE_ISSUER,
 	/*
-	 * All later stages need a StatefulSet. A deleted StatefulSet is recreated with its former pod template, so that
-	 * no pod restarts.
+	 * All later stages need a StatefulSet. If its pods still exist, a deleted StatefulSet is recreated with its
+	 * former pod template, so that no pod restarts.
 	 */
 	STAGE_RECREATE,
 	/* The snapshot needs running servers, and must be saved before any server is changed. */
@@ -37,7 +37,8 @@ enum deploy_stage_kind {
 	STAGE_VOLUMES,
 	/*
 	 * The names in the certificate are changed before the objects are applied. The names to remove are known only
-	 * from the values stored on the StatefulSet, and the apply overwrites those values.
+	 * from the values stored on the StatefulSet, and the apply overwrites those values. If the StatefulSet exists,
+	 * this stage also renews a server certificate that expires soon.
 	 */
 	STAGE_CERTIFICATE,
 	/*
@@ -62,8 +63,8 @@ enum deploy_stage_kind {
 	/* The schedule follows the changes to the servers, because its jobs use their final image, address and ACLs. */
 	STAGE_SCHEDULE,
 	/*
-	 * Certificates are renewed last, because a renewal needs all servers, and an earlier stage may have repaired a
-	 * broken server.
+	 * The remaining certificates are renewed last, because a renewal needs all servers, and an earlier stage may
+	 * have repaired a broken server.
 	 */
 	STAGE_RENEWAL,
 };
@@ -72,7 +73,7 @@ struct deploy_stage {
 	enum deploy_stage_kind kind;
 	char *title;            /* "restart the servers to require TLS (step 3 of 3)" */
 	bool is_routine;        /* The stage is not expected to change anything, so it is not shown. */
-	/* No objects are left to change after this stage, so the rest of the plan runs without replanning. */
+	/* This is the last STAGE_OBJECTS or a later stage, so the rest of the plan runs without replanning. */
 	bool is_final;
 	struct strv writes;     /* The objects that it creates, changes or deletes: "statefulset.apps/consul" */
 	struct strv restarts;   /* The servers that it restarts. */
@@ -106,7 +107,7 @@ struct deploy_plan {
 	struct strv doubts;     /* Possible reasons why new pods might not start, and skipped checks. */
 	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */
 	struct upgrade upgrade; /* Empty if the image is unchanged. A refused upgrade also refuses the plan. */
-	struct err refusal;     /* The first precondition of any stage that is not met. */
+	struct err refusal;     /* An unmet precondition of a stage: the first one with the lowest obstacle. */
 	enum deploy_obstacle obstacle;
 	enum deploy_stage_kind refused;
 };
@@ -118,7 +119,7 @@ struct deploy_observed {
 	/* `servers` also contains the results of the operation `inspect` (consul/deploy/execute.h). */
 	bool is_inspected;
 	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
-	struct volume_spec volume;    /* The wanted size and class (borrowed). */
+	struct volume_spec volume;    /* The wanted size and class (borrowed), if the request specifies either. */
 	struct volumes_plan volumes;
 	/* The result of checking whether the replaced PVCs can get new volumes, including skipped checks. */
 	struct start_blockers new_volumes;

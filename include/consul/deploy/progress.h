@@ -9,14 +9,18 @@
 struct deploy_waiting {
 	char *server;
 	char *reason;        /* One line: "cannot pull image …", "starting", "joined, not a voter yet" */
-	bool broken;         /* Its container cannot run without a change. */
+	bool broken;         /* Its pod cannot be created or cannot become ready without a change. */
 	bool old;            /* Its pod has an older revision. */
 	bool stuck;          /* It is broken, and waiting will not help; see deploy_progress. */
 	bool needs_events; /* Kubernetes' events may explain more (deploy_explain) */
 };
 
 struct deploy_progress {
-	bool done;  /* The rollout is complete, all servers are ready voters, and there is a leader. */
+	/*
+	 * The rollout is complete, all servers are ready voters, and there is a leader. If the quorum is unknown, the
+	 * readiness of the pods that deploy created is sufficient.
+	 */
+	bool done;
 	bool stuck; /* At least one server is stuck. */
 	int64_t wanted;
 	int64_t voters;  /* The number of servers that are ready voters. */

@@ -22,7 +22,7 @@ struct deploy_request {
 	struct cluster_settings given;
 	const cJSON *extra;               /* Consul settings from --set-config */
 	const cJSON *values;              /* The new values (consul/manifest/values.h), which replace the stored values. */
-	/* The keys, in the values file, of those members of `given` that came from that file. */
+	/* The keys of the values file that correspond to options (`keys` in struct values_file). */
 	const cJSON *keys;
 	const char *license;              /* The license text, which is secret. */
 	const struct key_pair *authority; /* The user's own CA, with its key. */

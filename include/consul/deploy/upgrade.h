@@ -27,9 +27,12 @@ struct upgrade {
 	char *warning;        /* A sentence about another risk, or NULL. */
 	struct strv before;   /* Sentences about prerequisites of the next step that cannot be checked. */
 	struct strv notes;    /* Sentences about the effects of the whole upgrade on applications. */
-	struct strv images;   /* The image of each step, ending with the target. Empty if no path is known. */
+	/*
+	 * The image of each step, ending with the target. Empty if no path is known, or if --force overrides a refusal.
+	 */
+	struct strv images;
 	struct strv versions; /* The Consul version of each step. */
-	char *from;           /* The oldest version that the servers report, or NULL. */
+	char *from;           /* The servers' oldest version (with of_data, from the former image's tag), or NULL. */
 	bool mixed;           /* The servers run several minor versions, after an interrupted upgrade. */
 	bool of_data;         /* The StatefulSet was deleted, so the image was checked against its data. */
 };

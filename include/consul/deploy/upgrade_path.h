@@ -19,9 +19,9 @@
  *
  * The patch releases in the table were looked up in December 2026. For 1.8 to 1.20, they are the newest Community
  * Edition tags in the release data of endoflife.date. 1.21.5, 1.22.7, 2.0.4 and 2.1.0 are tags of hashicorp/consul that
- * are used in public files. For Enterprise, 1.18.12, 1.19.10 and 1.20.8 are listed on releases.hashicorp.com, and
- * 1.21.7 is in the documentation. For the other lines, Enterprise is assumed to have the same number, because both
- * editions were released together.
+ * are used in public files. For Enterprise, 1.18.12, 1.19.10 and 1.20.8 are listed on releases.hashicorp.com, 1.21.7 is
+ * in the documentation, and 1.15.11, 1.16.7 and 1.17.4 are tags in Consul's source. For the other lines, Enterprise is
+ * assumed to have the same number, because both editions were released together.
  */
 #ifndef CONSUL_DEPLOY_UPGRADE_PATH_H
 #define CONSUL_DEPLOY_UPGRADE_PATH_H
@@ -111,8 +111,9 @@ char *upgrade_image_at(const char *image, const struct upgrade_version *version)
 
 /*
  * Returns the image that the user's argument refers to, as a new string, or NULL if given is NULL. If given is only a
- * version ("1.21", "v1.21.7-ent"), the result is that version from the repository of the image in like. Any other value
- * is used as the image name.
+ * version ("1.21", "v1.21.7-ent"), the result is that version from the repository of the image in like. For an
+ * Enterprise version, "-enterprise" is appended to a repository that does not have it. Any other value is used as the
+ * image name.
  */
 char *upgrade_image_for(const char *given, const char *like) __attribute__((warn_unused_result));
 

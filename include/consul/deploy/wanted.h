@@ -51,7 +51,7 @@ struct deploy_secrets {
 struct deploy_objects {
 	struct apply_list applied; /* In order, with their live versions. */
 	struct apply_list removed; /* Objects that only earlier values files needed. They are deleted before the apply. */
-	bool takes_over;           /* Some fields belong to other field managers, so the apply is forced. */
+	bool takes_over;           /* The apply changes fields of other field managers, so it is forced. */
 };
 
 void deploy_objects_release(struct deploy_objects *objects);
@@ -97,7 +97,7 @@ struct deploy_wanted {
 
 	/* The following lists contain text for the user. */
 	struct strv warnings;
-	struct strv losses;  /* Settings that the deploy removes, overwrites or weakens. They need confirmation. */
+	struct strv losses;  /* Removed, overwritten or weakened settings, and other changes that need confirmation. */
 	struct strv kept;    /* Settings that differ from the request or the defaults, and are kept. */
 	struct strv unsaid;  /* Settings that are kept although the values file omits them: "mesh: true" */
 	struct strv changes; /* The changes, using the keys of a values file: "replicas: 3 -> 5". */

@@ -15,6 +15,7 @@
  *   ConfigMap            NAME-server         server.json, which contains bootstrap_expect
  *   Service              NAME                headless, includes unready pods; servers use it to find each other
  *   Service              NAME-client         the HTTP API and DNS of the ready servers (the voters), for clients
+ *   Service, Ingress     NAME-ui             see consul/manifest/ui_service.h                    (ui)
  *   PodDisruptionBudget  NAME                allows one server to be unavailable at a time
  *   StatefulSet          NAME                the servers, with the PVCs data-NAME-N
  *
@@ -151,8 +152,8 @@ struct manifest_settings {
 };
 
 /*
- * Validates the settings, except for the Secrets. Fails with ERR_USAGE, and reports the option of the first invalid
- * setting.
+ * Validates the names, the number of servers, the image and the storage settings. It does not check `values` or
+ * `extra`. Fails with ERR_USAGE, and reports the option of the first invalid setting.
  */
 int manifest_check(const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
 
@@ -191,8 +192,9 @@ cJSON *manifest_render(const struct manifest_settings *settings) __attribute__((
 void manifest_keep_immutable(cJSON *set, const cJSON *live);
 
 /*
- * Sets the update strategy. If rolling is true, Kubernetes replaces outdated pods automatically, and a rollback in
- * progress is marked as finished. If rolling is false, Kubernetes replaces pods only after they are deleted.
+ * Sets the update strategy. If rolling is true, Kubernetes replaces outdated pods automatically, and the annotations
+ * for an unfinished rollback and for autopilot's upgrade migration are removed. If rolling is false, Kubernetes
+ * replaces pods only after they are deleted.
  */
 void manifest_set_rolling(cJSON *set, bool rolling);
 

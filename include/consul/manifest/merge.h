@@ -42,7 +42,7 @@ struct merge {
 	/* The overwritten values, as in "statefulset.apps/consul: spec.template.spec.nodeSelector.disktype \"nvme\"" */
 	struct strv *losses;
 	struct strv *kept;   /* the kept fields that differ from wanted, in the same format; may be NULL */
-	bool takes_over;     /* true if a field belongs to another field manager, so the apply must be forced */
+	bool takes_over;     /* true if a changed field has another field manager, so the apply must be forced */
 };
 
 /*

@@ -46,8 +46,9 @@ enum setting_target {
 enum setting_merge {
 	SETTING_REPLACE,
 	/*
-	 * Each entry of an object, such as a label, is set separately, and null removes an entry. The pods of jobs and
-	 * client agents keep the entries that they already have, and do not get entries that request sidecar injection.
+	 * Each entry of an object, such as a label, is set separately, and null removes an entry. Unless the field is
+	 * inherited (see is_inherited), the pods of jobs keep the entries that they already have, and do not get
+	 * entries that request sidecar injection.
 	 */
 	SETTING_ADD_ENTRIES,
 	SETTING_ADD_ITEMS, /* appends to a list */

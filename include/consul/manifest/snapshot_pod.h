@@ -70,13 +70,14 @@ struct schedule_settings {
 	const char *storage_size;  /* a Kubernetes quantity */
 	const char *storage_class; /* NULL for the default StorageClass */
 	struct snapshot_remote remote;
-	bool https;               /* for servers created by deploy: they use HTTPS, and NAME-tls contains their CA */
+	/* for servers created by deploy: they use HTTPS, and their TLS Secret contains their CA */
+	bool https;
 	/* For servers that deploy did not create: the environment variables that `consul` needs to reach them. */
 	const cJSON *environment;
 	/* For servers that deploy did not create: the sources of a projected volume at SNAPSHOT_TLS_DIRECTORY. */
 	const cJSON *files;
 	bool acls;
-	const char *token; /* the ACL token for a new Secret, or NULL if the Secret already exists */
+	const char *token; /* the ACL token to store if the Secret does not exist; NULL omits the Secret */
 };
 
 /*

@@ -10,7 +10,7 @@
  *  - The values are written together with the pod template that is rendered from them. A change to the annotation
  *    itself restarts no server.
  *  - Kubernetes copies the annotations into each ControllerRevision, where --rollback finds the earlier values.
- *  - The values are deleted with the StatefulSet.
+ *  - The values are deleted with the StatefulSet, but the record ConfigMap keeps a copy.
  * The Consul settings under "config" are written to an annotation of the pod template, like the settings from
  * --set-config.
  */
@@ -52,8 +52,9 @@ struct values_file {
 
 /*
  * Parses a values file in YAML or JSON, which must be empty or contain one object. Keys without a value are ignored,
- * except in security contexts. A label or an annotation without a value is an error. Fails with ERR_CONFIG, and lists
- * the invalid keys with their line numbers. options may be NULL.
+ * except in security contexts. A label or an annotation without a value is an error. Fails with ERR_CONFIG and lists
+ * the first problems, with line numbers for unknown keys and wrong types. Fails with ERR_TOO_LARGE if the values exceed
+ * VALUES_TEXT_MAX. options may be NULL.
  */
 int values_parse(const char *text, size_t length, const struct values_options *options, struct values_file *ret_file,
 		 struct err *err) __attribute__((warn_unused_result));

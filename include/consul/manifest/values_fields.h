@@ -32,7 +32,8 @@ struct values_field {
 	const struct values_field *fields; /* for VALUES_OBJECT: the allowed keys */
 	const char *const *choices;        /* for VALUES_TEXT: the allowed strings, or NULL to allow any string */
 	const struct option *option;       /* for VALUES_OPTION: the command-line option */
-	const char *help;                  /* NULL for fields that the Kubernetes documentation describes */
+	/* NULL for VALUES_OPTION, and for fields that the Kubernetes documentation describes */
+	const char *help;
 };
 
 /* These tables define the fields of the objects that the settings accept. */

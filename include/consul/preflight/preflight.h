@@ -2,8 +2,9 @@
  * consul/preflight/preflight.h - finds all problems of a deploy at once, before the first change.
  *
  * The checks change nothing. Their POST requests are access reviews or dry runs, which are not stored. If the user
- * lacks permission to read something, the result is "unknown", which is not a problem. Objects that could not be read
- * are treated as new. In that case (request->blind), the checks never suggest deleting data.
+ * lacks permission to read something, the result is "unknown", which is not a problem. If the cluster is only assumed
+ * to be new (request->blind), objects that could not be read are treated as missing, and the checks never suggest
+ * deleting data.
  *
  * The checks are based on these parts of the Kubernetes API reference: authorization.k8s.io/v1 SelfSubjectAccessReview,
  * authentication.k8s.io/v1 SelfSubjectReview (from 1.28), storage.k8s.io/v1 StorageClass, core/v1 Node, and dryRun=All
@@ -78,22 +79,25 @@ struct preflight_request {
 	const struct apply_list *removed; /* The objects to delete, or NULL. */
 	/* Deploy renders the objects itself, so the printed Role can also cover later deploys. */
 	bool is_repeated;
-	bool acls;                        /* ACLs will be set up, which needs port forwarding and the Secrets. */
-	bool exists;                      /* The cluster exists, so the deploy needs the Lease. */
+	/* The cluster will have ACLs, so deploy needs port forwarding and the Secrets. */
+	bool acls;
+	/* The StatefulSet exists, so the deploy needs the Lease. Not set for `deploy -f`. */
+	bool exists;
 	unsigned needs;                   /* The needs of all stages, as a bit mask of enum preflight_need. */
 	bool needs_ready_issuer;          /* An issuer that is missing or not ready is a problem, not a warning. */
 	const char *refusal;              /* Why the servers cannot be upgraded to the image, or NULL if they can. */
 	const char *refusal_paste;        /* The commands for a supported upgrade, one per line. */
 	const char *way;                  /* The upgrade path ("Consul 1.12.9 to 1.14.11"), or NULL without an upgrade. */
-	bool blind;                       /* Some live objects could not be read, so the StatefulSet may already exist. */
+	/* The cluster is only assumed to be new, so the StatefulSet may already exist. */
+	bool blind;
 	int64_t stopped_s;                /* When the servers of an earlier cluster stopped, or 0 if unknown. */
 	int64_t rejoin_age_max_s;         /* The configured server_rejoin_age_max, or 0 for the default. */
 };
 
 /*
  * Runs all checks. The function blocks for one batch of requests, and then for the dry runs of the pods. It fails only
- * if the API server cannot be reached, or when interrupted. ret must be initialized with PREFLIGHT_INIT, and the caller
- * releases it.
+ * if the API server cannot be reached or rejects the user's credentials, or when interrupted. ret must be initialized
+ * with PREFLIGHT_INIT, and the caller releases it.
  */
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err) __attribute__((warn_unused_result));

@@ -19,7 +19,7 @@ struct live_counts {
 };
 
 /*
- * Counts the data, and blocks for a few seconds at most. Fails if no tunnel to the server can be opened, and fails with
+ * Counts the data, and blocks for ten seconds at most. Fails if no tunnel to the server can be opened, and fails with
  * ERR_FORBIDDEN if the token cannot read the ACLs, because a restore needs both. Sets *ret_token_unknown if Consul does
  * not recognize the token.
  */

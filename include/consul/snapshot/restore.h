@@ -41,11 +41,12 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 
 /*
  * Repairs the ACLs and the catalog after restore_send. `state` was observed before the restore, and `leader` points
- * into it. Waits for a leader until deadline_ms.
+ * into it. The repair of the ACLs waits for a leader until deadline_ms, and also recreates the token of the snapshot
+ * jobs.
  *
  * Afterwards, `access` holds a token that is valid in the restored data. The user's own token is dropped if it is no
- * longer valid. If `deploy` did not set up the ACLs, the caller must first use consul/security/owner_acls.h. Each
- * change is reported to `progress`, and the Lease is checked before each change.
+ * longer valid. If `deploy` did not set up the ACLs, the caller must first use consul/security/owner_acls.h. Changes
+ * other than the jobs' token are reported to `progress`, and the Lease is checked before each change.
  */
 int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
 		   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)

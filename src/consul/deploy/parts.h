@@ -55,7 +55,10 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 
 /* ----------------------------------------------------------------------------- definition.c, wanted.c */
 
-/* Returns the settings for the objects after the last stage. The result borrows from both arguments. */
+/*
+ * Returns the settings for rendering the objects, with the options from the request applied. The result has the stored
+ * values and, if the cluster exists, its current number of servers. It borrows from both arguments.
+ */
 struct manifest_settings deploy_resolve(const struct deploy_request *request, const struct deploy_existing *existing);
 
 /*
@@ -122,7 +125,10 @@ bool deploy_changes_addresses(const struct deploy_existing *existing, const stru
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Checks that no object belongs to another tool or cluster, and that no Service changes its address. */
+/*
+ * Checks that no object belongs to another tool or cluster, and that no Service changes its address. ServiceAccounts
+ * and Secrets are not checked.
+ */
 int deploy_check_objects(const struct deploy_request *request, const struct apply_list *objects, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -137,7 +143,7 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 
 /*
  * Generates the keys that settings requires and that do not exist yet, and points settings->secrets to them. Fails with
- * ERR_FORBIDDEN if a Secret for TLS or ACLs may exist but cannot be read.
+ * ERR_FORBIDDEN if a Secret for TLS or ACLs may exist but cannot be read, unless the cluster already uses that Secret.
  */
 int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
 			struct manifest_settings *settings, struct deploy_secrets *ret, struct err *err)
@@ -147,7 +153,7 @@ void deploy_secrets_release(struct deploy_secrets *secrets);
 /* Sets wanted->renewal, and the settings and warnings that depend on an external issuer. */
 void deploy_want_certificates(const struct deploy_existing *existing, struct deploy_wanted *wanted);
 
-/* Checks that servers can use a TLS Secret that they have not used before. */
+/* Checks that servers can use an existing TLS Secret that no running server uses yet. */
 int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
 			     const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
 

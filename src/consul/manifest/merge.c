@@ -19,7 +19,7 @@
  */
 struct field {
 	const struct field *above;
-	const char *name; /* NULL for a list item, and for the object itself */
+	const char *name; /* NULL for a list item; for the object itself, its resource name or NULL */
 	const cJSON *key; /* for a list item: the value of its merge key */
 	bool in_template;
 	const cJSON *before, *wanted, *plain, *live;

@@ -13,7 +13,7 @@
 /* server_rejoin_age_max was introduced in Consul 1.15. */
 enum { REJOIN_AGE_SINCE_MINOR = 15, HOUR_S = 3600 };
 
-/* A message lists at most this many PVCs. */
+/* A message about existing data lists at most this many PVCs. The command that deletes them lists all. */
 enum { CLAIMS_SHOWN = 5 };
 
 /* This struct collects the existing PVCs of one StatefulSet whose servers have no pod yet. */

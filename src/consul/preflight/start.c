@@ -41,7 +41,7 @@ static void say_unread(const struct preflight_input *input, enum start_fact fact
  */
 enum { MINOR_NEWEST_DEFAULT = 26 };
 
-/* This struct describes one PVC template of one StatefulSet. */
+/* This struct describes one PVC template of one StatefulSet, or a single PVC. For a PVC, `set` is the PVC. */
 struct wanted {
 	const struct apply_object *set;
 	const cJSON *template;

@@ -29,7 +29,7 @@
 #define HEADER_FIRST_BYTE 0x81
 
 #define SUM_BYTES 32
-#define SHOWN_MAX 100 /* The maximum length of a name in an error message. */
+#define SHOWN_MAX 100 /* The maximum length of a name or line from SHA256SUMS in an error message. */
 /* This is the size of zlib's input and output chunks. */
 #define PIECE ((size_t)32 * 1024)
 
