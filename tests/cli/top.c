@@ -156,6 +156,18 @@ Test(top, shortens_a_long_prefix_in_the_middle_to_fit_the_terminal)
 	cli_assert_says(&result, "a/last/* 100 ");
 }
 
+Test(top, explains_a_prefix_without_rows)
+{
+	_cleanup_buf_ struct buf state = full_state();
+	_cleanup_file_ struct file file = write_archive(&state, 0);
+	_cleanup_(run_result_release) struct run_result none, even;
+
+	cli_run(NULL, RUN_ARGV("top", file.path, "--prefix", "/vault"), &none);
+	cli_assert_says(&none, "do not start with a slash");
+	cli_run(NULL, RUN_ARGV("top", file.path, "--prefix", "vault/sys/expire/id/auth/approle/login/"), &even);
+	cli_assert_says(&even, "No key or longer prefix stands out");
+}
+
 Test(top, accounts_for_every_byte_in_json)
 {
 	_cleanup_buf_ struct buf state = full_state();

@@ -78,8 +78,15 @@ check 'the writes are counted by kind and by sender' json_has \
 	'.writes | .perSecond > 0 and .kinds.keys > 0 and .senders[0].workload == "deployment/web"'
 check 'nothing is reported as not checked' json_has '.notChecked == []'
 check 'no value, output or token is printed' test "$(grep -cE "secret-|lag lag|$token" <<<"$out$err")" = 0
+ours top --sample 5m --timeout 20s -o json
+check '--timeout shortens the sample' json_has '(.writes.sampleMs // 0) < 20000'
 ours top --prefix jobs/ --sample 0
 expect 'a prefix is broken down alone' 0 '^  jobs/results/\* +3,000 .*100%'
+
+for pod in consul-0 consul-1 consul-2; do [ -z "$(snapshots_of "$pod")" ] || reader=$pod; done
+in_pod "$reader" sh -c 'cd /consul/data/raft/snapshots/* && printf damage | dd of=state.bin bs=1 seek=40000000 conv=notrunc' 2>/dev/null
+ours top --sample 0
+expect 'a damaged snapshot is reported instead of analyzed' 0 'Data: unknown' "of $reader: .*does not match its checksum"
 
 ours health --deep
 expect 'health reports memory far above the request, and points to top' 0 'CON140 .* of memory' '128Mi' \
@@ -137,7 +144,7 @@ for pod in consul-0 consul-1 consul-2; do
 done
 on_terminal top
 expect 'the size is shown although no server can start' 0 "^  $leases +30,000 " 'in the last snapshot of consul-., saved .* ago' \
-	'^consul-2 .* 24Mi +24Mi +[0-9.]+[GMT]i/' 'not checked: writes: no server responded'
+	'^consul-2 .* 24Mi +24Mi +[0-9.]+[GMT]i/' 'not checked: writes: no server responded' "consul health -n $namespace"
 check 'the temporary pods are deleted' until_true 300 no_temporary_pods
 ours health
 expect 'health points to top' 2 "kubectl.consul top -n $namespace"

@@ -13,6 +13,10 @@
 
 #define REDRAW_MS ((int64_t)200)
 
+/* If --timeout is near, the sample is shortened to leave time for the requests around it, or is skipped. */
+#define SAMPLE_OVERHEAD_MS ((int64_t)2000)
+#define SAMPLE_SHORTEST_MS ((int64_t)500)
+
 /* The catalog's checks are listed only if they are smaller than this in the snapshot. */
 #define LISTED_CHECKS_MAX ((uint64_t)4 * 1024 * 1024)
 
@@ -238,9 +242,18 @@ static int read_writes(struct collection *run, int64_t duration_ms, struct err *
 			strv_add(&report->gaps, "writes: no server responded");
 		return 0;
 	}
+	if (run->cluster->deadline_ms > 0) {
+		const int64_t left_ms = run->cluster->deadline_ms - SAMPLE_OVERHEAD_MS - clock_monotonic_ms();
+
+		request.duration_ms = left_ms < duration_ms ? left_ms : duration_ms;
+	}
+	if (request.duration_ms < SAMPLE_SHORTEST_MS) {
+		strv_add(&report->gaps, "writes: --timeout left no time for the sample");
+		return 0;
+	}
 	request.server = files->server;
 	request.lists_checks = may_list_checks(report, files->server);
-	start_step(run, xstrdup("Watching for writes"), duration_ms);
+	start_step(run, xstrdup("Watching for writes"), request.duration_ms);
 	report->has_writes = true;
 	return sample_writes(run->cluster, &report->state, &request, &report->writes, &report->gaps, err);
 }

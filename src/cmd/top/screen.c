@@ -301,6 +301,15 @@ static char *detail_label(int kind, const char *name)
 	return xstrdup(name);
 }
 
+/* Returns whether the first entry of a ranked tally has a name, and is larger than the second entry. */
+static bool has_clear_winner(const struct tally *tally)
+{
+	const struct tally_entry *entries = tally->entries;
+
+	return *entries[0].name &&
+	       (tally->count == 1 || measure_growth(&entries[0].measure) > measure_growth(&entries[1].measure));
+}
+
 /*
  * Adds the row for a kind of data, and rows for its largest items. A kind that is too small for such rows names its
  * largest item in its own row instead.
@@ -314,7 +323,7 @@ static void add_kind(const struct data_table *data, int kind)
 	while (details && count < details->count && count < data->screen->detail_rows &&
 	       measure_growth(&details->entries[count].measure) > 0)
 		count++;
-	if (count > 0 && *details->entries[0].name && !is_noticeable(data, &space->kinds[kind])) {
+	if (count > 0 && has_clear_winner(details) && !is_noticeable(data, &space->kinds[kind])) {
 		_cleanup_free_ char *label = xasprintf("%s (top: %s)", space_kind_name(kind), details->entries[0].name);
 
 		add_data_row(data, "", label, &space->kinds[kind]);
@@ -419,6 +428,21 @@ static void add_data_heading(const struct screen *screen)
 	cmd_add_line(screen->out, screen->term, buf_text(&line), "  ");
 }
 
+/* Explains why --prefix shows nothing below the prefix itself. */
+static void explain_single_row(const struct screen *screen)
+{
+	const struct top_report *report = screen->report;
+	_cleanup_(prefix_rows_release) struct prefix_rows rows = { 0 };
+	const char *text = "No key or longer prefix stands out.";
+
+	prefix_tree_rows(report->space.keys, SIZE_MAX, &rows);
+	if (rows.count == 0 && report->prefix[0] == '/')
+		text = "No key starts with this prefix. Keys usually do not start with a slash.";
+	else if (rows.count == 0)
+		text = "No key starts with this prefix.";
+	cmd_add_line(screen->out, screen->term, text, "");
+}
+
 static void add_data(const struct screen *screen)
 {
 	const bool compares = screen->report->old_name;
@@ -437,6 +461,8 @@ static void add_data(const struct screen *screen)
 	else
 		add_kinds(&data);
 	table_render(table, screen->term, true, screen->out);
+	if (*screen->report->prefix && table_row_count(table) == 1)
+		explain_single_row(screen);
 }
 
 /* ---------------------------------------------------------------------------------------------- writes */
@@ -559,42 +585,66 @@ static void add_vault_advice(const struct screen *screen, struct buf *notes)
 	buf_addf(notes, "  %s\n", command);
 }
 
+/* Returns the size of the largest Raft log if it dwarfs the analyzed snapshot, and 0 otherwise. */
+static uint64_t unexplained_log_bytes(const struct top_report *report)
+{
+	uint64_t log_bytes = 0;
+
+	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
+		log_bytes = files->log_bytes > log_bytes ? files->log_bytes : log_bytes;
+	return log_bytes > 2 * report->info.data_bytes + LOG_NEGLIGIBLE ? log_bytes : 0;
+}
+
+static void add_command(const struct screen *screen, const char *words, struct buf *notes)
+{
+	_cleanup_free_ char *command = printed_command(cluster_state_target(&screen->report->state), words);
+
+	buf_adds(notes, "  ");
+	term_add_command(notes, command, strlen("  "), screen->term->width, "    ");
+	buf_addc(notes, '\n');
+}
+
 static void add_fresh_advice(const struct screen *screen, struct buf *notes)
 {
 	const struct top_report *report = screen->report;
-	_cleanup_free_ char *command =
-	    printed_text(cluster_state_target(&report->state), "kubectl consul top --fresh {set}");
 
 	if (!source_least_loaded(&report->volumes))
 		return;
 	if (report->risk)
 		cmd_add_linef(notes, screen->term, "",
 		              "No new snapshot was taken, because %s. To take one anyway, run:", report->risk);
-	else if (report->source == TOP_VOLUME && screen->wide)
-		cmd_add_line(notes, screen->term, "To analyze the current data, run:", "");
+	else if (report->source == TOP_VOLUME && top_entries_behind(report) > 0 && unexplained_log_bytes(report) > 0)
+		cmd_add_line(
+		    notes, screen->term,
+		    "The Raft log is much larger than this snapshot, so recent data may be missing. To take a new "
+		    "snapshot, run:",
+		    "");
 	else
 		return;
-	buf_addf(notes, "  %s\n", command);
+	add_command(screen, "top --fresh", notes);
 }
 
-/* While no server runs, the data that is only in the Raft log cannot be measured. */
-static void add_log_warning(const struct screen *screen, struct buf *notes)
+/* While no server works, the data that is only in the Raft log cannot be measured. */
+static void add_health_advice(const struct screen *screen, struct buf *notes)
 {
 	const struct top_report *report = screen->report;
-	_cleanup_free_ char *size = NULL, *command = NULL;
-	uint64_t log_bytes = 0;
+	_cleanup_free_ char *size = quantity_text(unexplained_log_bytes(report)), *names = NULL;
+	_cleanup_strv_ struct strv down = STRV_INIT;
 
+	if (!source_least_loaded(&report->volumes) && unexplained_log_bytes(report) > 0)
+		cmd_add_linef(notes, screen->term, "",
+		              "Much of the data may be only in the Raft log (%s), which can be analyzed only through a "
+		              "working server.",
+		              size);
 	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
-		log_bytes = files->log_bytes > log_bytes ? files->log_bytes : log_bytes;
-	if (source_least_loaded(&report->volumes) || log_bytes <= 2 * report->info.data_bytes + LOG_NEGLIGIBLE)
+		if (!files->server || !server_is_running(files->server))
+			strv_add(&down, files->name);
+	if (down.count == 0)
 		return;
-	size = quantity_text(log_bytes);
-	command = printed_text(cluster_state_target(&report->state), "kubectl consul health {set}");
-	cmd_add_linef(notes, screen->term, "",
-	              "Much of the data may be only in the Raft log (%s), which can be analyzed only through a working "
-	              "server. To find out why no server responds, run:",
-	              size);
-	buf_addf(notes, "  %s\n", command);
+	names = list_names(&down);
+	cmd_add_linef(notes, screen->term, "", "To find out why %s %s down, run:", names,
+	              down.count == 1 ? "is" : "are");
+	add_command(screen, "health", notes);
 }
 
 static void add_notes(const struct screen *screen)
@@ -605,7 +655,7 @@ static void add_notes(const struct screen *screen)
 	if (report->source != TOP_NO_DATA && space_is_filled_by_vault(&report->space))
 		add_vault_advice(screen, &notes);
 	add_fresh_advice(screen, &notes);
-	add_log_warning(screen, &notes);
+	add_health_advice(screen, &notes);
 	for (size_t i = 0; i < report->gaps.count; i++) {
 		_cleanup_free_ char *gap = term_visible(screen->term, report->gaps.items[i]);
 
