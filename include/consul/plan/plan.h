@@ -121,7 +121,7 @@ struct goal {
 
 	/*
 	 * rollout: if this list is not NULL, the run replaces only the servers whose data is on a PVC with one of these
-	 * UIDs, and deletes those PVCs.
+	 * UIDs, and deletes those PVCs. The run also replaces unscheduled pods whose PVC is missing.
 	 */
 	const struct strv *old_claims;
 	const struct start_blockers *new_volumes; /* the start check for the new PVCs, used for the notes; may be NULL */

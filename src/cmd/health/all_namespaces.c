@@ -79,7 +79,8 @@ static bool is_known(const struct health_all *all, const char *namespace_name, c
 /*
  * Adds the result `one` to the list, and takes ownership of it. `name` is the name of the cluster's workload. A cluster
  * that could not be checked is added with its error message. However, it is omitted if the user lacks permission to
- * read it, or if it no longer exists. Fails only when interrupted.
+ * read it, or if it no longer exists. A cluster that is already in the list is also omitted. Fails only when
+ * interrupted.
  */
 static int add(struct health_all *all, struct health_one *one, const char *name, struct err *failure, struct err *err)
 {

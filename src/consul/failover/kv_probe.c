@@ -460,7 +460,10 @@ static int count_lost(const struct kv_probe *probe, const char *text, size_t len
 	return 0;
 }
 
-/* `check` and `clean_up` both record their errors in `result`, and fail only if they are interrupted. */
+/*
+ * `check` and `clean_up` fail only if they are interrupted. `check` records other errors in result->check_err, and
+ * `clean_up` clears result->left only if it succeeds.
+ */
 static int check(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
 	struct err *why = &result->check_err;

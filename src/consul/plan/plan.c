@@ -254,7 +254,11 @@ static bool costs_nothing(const struct step *step)
 	        (step->after.voters == step->before.voters && step->after.live_voters == step->before.live_voters));
 }
 
-/* Refuses any step that would lose the quorum (rule 1). The figures include dead voters outside this StatefulSet. */
+/*
+ * Refuses a step that would leave fewer live voters than the quorum (rule 1). The restart of a sole voter, restarts
+ * that change no count, and steps with needs_no_quorum or has_no_vote are exempt. The figures include dead voters
+ * outside this StatefulSet.
+ */
 static void check_arithmetic(struct planner *planner)
 {
 	struct decision *decision = planner->decision;

@@ -170,7 +170,8 @@ void registration_files_mark(const struct consul_cluster *cluster, struct cluste
 /* ----------------------------------------------------------------------------------------------- files */
 
 /*
- * Runs a script in the server's data directory. `input` and `ret_output` may be NULL. Free the output with free_secret.
+ * Runs a script in the server's container, with the data directory as $1. `input` and `ret_output` may be NULL. Free
+ * the output with free_secret.
  */
 static int run_script(const struct consul_cluster *cluster, const struct server *server, const char *script,
                       const char *input, char **ret_output, struct err *err)

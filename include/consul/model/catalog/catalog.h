@@ -136,7 +136,7 @@ struct catalog {
 	struct strv own_methods; /* The auth methods that accept only pods of this Kubernetes cluster. */
 	int64_t tokens_read_at;  /* When the tokens were read, by Consul's clock, or 0 if unknown. */
 	struct err hidden;       /* why nodes may have more instances than are listed */
-	struct strv unchecked;   /* A description of each thing that could not be read, with the reason. */
+	struct strv unchecked;   /* A description of each thing that was not checked, with the reason. */
 
 	/* The following fields hold temporary data about the node that is being decoded. */
 	/* For each enum check_sign, the IDs of the instances that have the sign. "" stands for all instances. */

@@ -285,8 +285,9 @@ struct agents {
 	struct log_quotes quotes;
 	size_t logging; /* The number of pods that log faults. */
 	/*
-	 * The pods whose agent is running, but is not an alive member. For a workload in the inventory, pods that have
-	 * just started or whose agent is a failed member are omitted.
+	 * The pods whose agent is running, but is not an alive member. For a workload in the inventory, this omits
+	 * failed members, and pods that have just started, are being deleted or are on a lost node. For other
+	 * workloads, it includes only pods that log faults.
 	 */
 	struct strv outside;
 	int64_t newest_start; /* The latest start time among the pods in `outside`. */

@@ -21,7 +21,8 @@
 
 /*
  * If a workload already has ready pods, a pod that has not started counts as stuck only after this time, because it may
- * be waiting for a new node or for its image.
+ * be waiting for a new node or for its image. This does not apply if the pod is initializing, has restarted, or is
+ * scheduled and reports a problem.
  */
 #define SCALE_UP_S ((int64_t)5 * 60)
 
