@@ -92,7 +92,7 @@ int client_copies_record_change(struct kube_client *client, const struct cluster
 		return err_wrap(err, "cannot record the new CA in configmap/%s", name);
 	}
 	progress_notify(progress,
-	                "Warning: the CA change could not be recorded, so `kubectl consul health` cannot report which "
+	                "Warning: the CA change could not be recorded, so the health command cannot report which "
 	                "clients need a restart: %s",
 	                failure.message);
 	return 0;

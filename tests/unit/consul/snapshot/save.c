@@ -285,7 +285,7 @@ Test(backup, is_denied_by_both_ways)
 	expect_failure(save(VIA_EXEC), ERR_FORBIDDEN, "a token with acl = \"write\" is required");
 	expect_hint("CONSUL_HTTP_TOKEN");
 	expect_failure(save(VIA_NONE), ERR_FORBIDDEN, "a token with acl = \"write\" is required");
-	cr_assert_eq(strncmp(world.err.message, "pod consul-0: Consul refuses", 28), 0, "%s", world.err.message);
+	cr_assert_eq(strncmp(world.err.message, "pod consul-0: Consul refused", 28), 0, "%s", world.err.message);
 	expect_hint("CONSUL_HTTP_TOKEN");
 }
 
