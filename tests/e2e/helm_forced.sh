@@ -34,7 +34,13 @@ check 'the old server crashes under a newer leader' until_true 900 crash_until_t
 delete_pods "${newer[0]}" # it leaves: two voters remain
 check 'the quorum is lost' until_true 300 now_says 'CON401 .*cannot read' health
 expect 'health says to replace the pod' 2 "CON112 .* next +kubectl delete pod $old -n"
-kc restart --force --yes --timeout 15m
+
+# Each time the old server starts, it votes before it crashes, so there is briefly a leader. `restart` refuses at such a moment.
+restart_between_elections() {
+	kc restart --force --yes --timeout 15m
+	[[ $code != 4 || $err != *'that all servers agree on'* ]]
+}
+until_true 300 restart_between_elections
 expect 'restart does that without a leader' 0 "replace $old: it is not running" 'all servers are updated and voting'
 kc health --wait --timeout 6m
 expect 'all three vote again' 0 '3/3 voters'
