@@ -32,7 +32,8 @@ struct query_target {
 	 * port.
 	 */
 	uint16_t plain_port;
-	bool wants_mesh;     /* Whether to fill view.mesh for a leader that has the service mesh enabled. */
+	/* Whether to read view.mesh. It is needed only if the server is the leader and the service mesh is enabled. */
+	bool wants_mesh;
 	/* Whether the mesh is probably enabled, so that query_mesh may be sent before the server confirms it. */
 	bool expects_mesh;
 	/* The view is the output. Each of its parts (members, peers, self) is either known or has an err. */

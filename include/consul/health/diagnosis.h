@@ -134,9 +134,13 @@ void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *st
 void diagnosis_release(struct diagnosis *diagnosis);
 
 /*
- * Raises the number of live voters if a working leader reports voters as healthy that could not be queried. Voters
- * outside the cluster's workloads are all added. Those inside may have stopped without the leader noticing yet, so they
- * are added only as far as needed for a quorum. Call this before the checks.
+ * Corrects the number of live voters, using the leader's view of the voters that could not be queried. Does nothing
+ * without a working leader. Call this before the checks.
+ *
+ * A voter that the leader reports as healthy is counted as follows:
+ *  - If it runs outside the cluster's workloads, it always counts as live.
+ *  - If it belongs to these workloads, it may have stopped without the leader noticing yet. Such voters count only if
+ *    they complete a quorum, and the number is then raised only to the quorum size.
  */
 void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 

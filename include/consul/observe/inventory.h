@@ -2,8 +2,10 @@
  * consul/observe/inventory.h - reads the inventory (consul/model/inventory/inventory.h) in up to three steps.
  *
  * 1. With OBSERVE_INVENTORY, an observation finds the agents, the chart's workloads and the webhook while it
- *    queries the servers. With OBSERVE_CLIENTS but without OBSERVE_HOLDERS, no additional request is sent for a
- *    cluster created by `deploy` that has no gRPC port and shows no sign of a client.
+ *    queries the servers. The requests for this step are skipped if all of the following are true:
+ *     - OBSERVE_CLIENTS is set, and OBSERVE_HOLDERS is not.
+ *     - The cluster was created by `deploy`.
+ *     - The cluster has no gRPC port, and there is no sign that it has clients.
  * 2. With OBSERVE_HOLDERS, inventory_read_holders adds everything else that holds a CA or a token.
  * 3. If there is a problem, inventory_investigate adds the events and logs that explain it.
  *

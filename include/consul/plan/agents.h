@@ -69,8 +69,8 @@ enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set);
 struct agent_step *agents_next(const struct cluster_state *state, const struct agents_plan *plan, bool *ret_is_broken);
 
 /*
- * Returns the reason why no working agent may be stopped now, or NULL if an agent may be stopped. The caller frees the
- * string.
+ * Checks whether it is safe to stop a working client agent now. Returns NULL if it is safe. Otherwise, returns the
+ * reason to wait, which the caller frees.
  */
 char *agents_obstacle(const struct cluster_state *state, const struct agents_plan *plan) __attribute__((warn_unused_result));
 

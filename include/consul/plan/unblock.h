@@ -27,11 +27,14 @@
 void unblock_stuck_pods(const struct cluster_state *state, struct strv *names);
 
 /*
- * Finds new servers that have not found each other. If a server starts while DNS lists only its own address, it joins
- * itself and does not try again.
+ * Finds new servers that have failed to join each other. This happens if a server starts while DNS lists only its own
+ * address: the server joins itself and does not try again.
  *
- * Returns the running server with the lowest ordinal, and adds the servers that have no member in common with it to
- * names. Returns NULL, and adds nothing, unless every running server meets these conditions:
+ * Returns the server that the others should join, which is the running server with the lowest ordinal. Adds to `names`
+ * each running server whose gossip member list does not overlap with that of the returned server.
+ *
+ * This applies only to a new cluster. The function returns NULL and adds no names if any running server fails one of
+ * these conditions:
  *  - It reports its members, its Raft peers and its own state.
  *  - It has never been part of a cluster: it is not the leader, knows no leader, and has no Raft peers and no log.
  *  - All live servers in its member list are pods of this StatefulSet.

@@ -46,7 +46,11 @@ int saved_tokens_revive(const struct acl_caller *caller, const struct saved_toke
 /* This struct holds the ACL objects as they were in Consul before the restore. It contains secrets. */
 struct owner_acls {
 	bool is_reinstalled;
-	struct acl_objects kept; /* its tokens are the ones missing from the snapshot; the caller's own token is first */
+	/*
+	 * The objects to write back after the restore. kept.tokens contains only tokens that are missing from the
+	 * snapshot. If the caller's own token is among them, it comes first.
+	 */
+	struct acl_objects kept;
 };
 
 /* Reads the ACL objects that must be preserved, before the restore. As a side effect, sorts saved->accessors. */

@@ -34,7 +34,7 @@ struct deploy_run {
 	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */
 	bool has_renewed;         /* The run has renewed the server certificate, or made the servers load it. */
 	bool has_new_ca;          /* The CA that the clients trusted had expired or had a different key. */
-	bool overwrites_schedule; /* The snapshot schedule may overwrite fields that others have changed. */
+	bool overwrites_schedule; /* Whether to overwrite others' edits when applying the snapshot schedule. */
 	char *asked_secret;       /* The name of the Secret for a Certificate that this run created. */
 
 	/* The following members record the changes that the run has made to an existing StatefulSet. */

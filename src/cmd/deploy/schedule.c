@@ -104,8 +104,9 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 }
 
 /*
- * Returns the ID that identifies this schedule's files in the remote, as a new string. The ID depends only on the
- * datacenter, namespace and name, because objects that are printed for Git must be identical every time.
+ * Returns the ID that marks this schedule's snapshot files in the remote storage. The caller frees the string. The ID
+ * is a checksum of the datacenter, namespace and name, so that every run prints the same manifests for users who keep
+ * them in Git.
  */
 static char *steady_series(const struct deploy_wanted *wanted)
 {

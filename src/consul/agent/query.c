@@ -145,17 +145,19 @@ bool query_is_refused(const struct agent_view *view)
 /* ----------------------------------------------------------- all servers at the same time, each once */
 
 /*
- * Servers that are down must not delay the result for long. If Kubernetes reports a server's node as NotReady, the wait
- * ends when the servers on the other nodes have responded. If most servers report a server as failed, the wait ends
- * after 1.5 s. These limits are longer in a slow cluster. All other servers have until the deadline.
+ * The servers are queried in parallel. A query normally has until the deadline, but it is abandoned earlier if the
+ * server is probably down:
+ *  - after LOST_TICKS, if Kubernetes reports the server's node as NotReady;
+ *  - after FAILED_TICKS, if most other servers report the server as failed.
+ * Both timeouts are extended if the other servers respond slowly.
  *
- * If one server takes a long time, the other servers are queried again, because their responses may predate that
- * server's failure.
+ * If one server takes a long time, it may have failed after the others responded. The others are then queried again, so
+ * that their responses are current.
  *
- * At most AT_ONCE servers are queried at the same time, which limits the use of memory and file descriptors. A server
- * that takes longer than ROOM_TICKS no longer counts toward this limit.
+ * To limit the use of memory and file descriptors, at most AT_ONCE queries run at the same time. A query that has run
+ * for more than ROOM_TICKS no longer counts toward this limit.
  *
- * The tunnels are opened while the token is being read.
+ * To save time, the tunnels to the servers are opened while the ACL token is still being read.
  */
 
 /*

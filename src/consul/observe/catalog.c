@@ -286,8 +286,9 @@ static void complete(const struct cluster_state *state, const struct pod_index *
 }
 
 /*
- * Decides which entries are dead. Detecting a filtered pod list takes additional requests, so that check runs only if a
- * result depends on the list being complete.
+ * Decides which catalog entries are dead. The pod list from Kubernetes may omit pods that the user is not allowed to
+ * see, which could make a live entry look dead. Detecting such omissions takes additional requests, so
+ * catalog_detect_filter is called only if a decision depends on the list being complete.
  */
 static int judge_entries(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
                          struct err *err)

@@ -208,8 +208,8 @@ static struct server *add_server(struct cluster_state *state)
 }
 
 /*
- * Adds a server for each pod of a workload. The workload is `other`, which is another StatefulSet of the cluster. If
- * `other` is NULL, the workload is state->set.
+ * Adds a server to `state` for each pod of one StatefulSet. Pass NULL as `other` for the main StatefulSet (state->set),
+ * or pass one of the cluster's other StatefulSets.
  */
 static int take_pods(const cJSON *list, struct cluster_state *state, const struct kube_statefulset *other,
                      struct err *err)

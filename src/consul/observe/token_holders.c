@@ -143,8 +143,9 @@ int token_holders_list_logins(struct kube_client *client, const struct access *a
 }
 
 /*
- * Looks up each stored token that was not in Consul's list. The list shows the secret IDs only with acl:write, so only
- * a request with the token itself can prove that Consul does not know the token.
+ * Checks whether Consul knows the stored tokens that were not found in its token list. Tokens are matched by secret ID,
+ * and the list hides the secret IDs unless the caller has acl:write. A token that was not found may therefore still
+ * exist, so this function sends a request with each such token.
  */
 static int confirm_unlisted(struct holders_check *check, struct token_holders *holders, struct err *err)
 {

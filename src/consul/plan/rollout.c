@@ -124,8 +124,9 @@ static bool restart_dead(struct planner *planner, const struct server_info *info
 }
 
 /*
- * All servers that have already been replaced must be healthy. Dead servers with outdated pods are ignored, because
- * they are replaced next.
+ * Returns true if a server that has already been replaced is not healthy yet. Servers with outdated pods are ignored
+ * even if they are down, because the rollout still has to replace them. A server is also ignored if its pod cannot be
+ * created until an outdated pod with a lower ordinal is replaced.
  */
 static bool are_new_ones_unsettled(struct planner *planner)
 {

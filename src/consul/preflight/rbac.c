@@ -115,8 +115,9 @@ static bool is_same(const struct right *a, const struct right *b)
 }
 
 /*
- * Adds a permission. If it is already in the list, the entry keeps the more important weight. If is_new is true, the
- * search for an existing entry is skipped.
+ * Adds a permission to the list. If the permission is already listed, its entry gets the stricter of the two weights
+ * (for example, PERMISSION_NEEDED rather than PERMISSION_OPTIONAL). If is_new is true, the permission is appended
+ * without checking for a duplicate.
  */
 static void add(struct rights *rights, const struct right *wanted, bool is_new)
 {

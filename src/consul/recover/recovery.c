@@ -531,9 +531,10 @@ static bool has_waiting_peers(const struct recovery_planner *planner)
 }
 
 /*
- * Returns whether the server needs the leader's peers as a peers.json. Peers from a peers.json are not in any log
- * entry, so the leader does not replicate them to a server that missed only that change. The server's log must be a
- * prefix of the leader's log, because a server that starts with a peers.json treats its whole log as committed.
+ * Returns whether the server needs a peers.json with the leader's peers. A recovery with peers.json changes the peers
+ * without writing a Raft log entry. If a server missed the recovery but its log is up to date, the leader therefore
+ * never sends it the new peers. The server's log must be a prefix of the leader's log, because a server that starts
+ * with a peers.json treats its whole log as committed.
  */
 static bool differs(const struct recovery_planner *planner, const struct server *leader, const struct server *server)
 {

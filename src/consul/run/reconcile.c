@@ -35,7 +35,7 @@
 #define EXPLAIN_AFTER_MS ((int64_t)3 * 1000)
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
 
-/* A step's conflicts are reported once there have been this many. */
+/* A conflict error from Kubernetes is shown to the user only after a step has had this many conflicts. */
 #define CONFLICTS_REPORTED 5
 
 /* This struct holds the state of one run. Times come from ops->now_ms, and CLOCK_NEVER means that a time is not set. */

@@ -322,7 +322,10 @@ static struct amount amount_without(struct amount whole, struct amount part)
 	return (struct amount){ whole.count - part.count, whole.bytes - part.bytes };
 }
 
-/* Adds the rows for a node, longest prefixes first. Returns the part of the node's measure that these rows count. */
+/*
+ * Adds the rows for a node of the prefix tree and its descendants, children before their parent. Returns the total
+ * number and size of the keys that the added rows cover.
+ */
 static struct measure select_rows(struct selection *selection, const struct node *node)
 {
 	const size_t parent_length = selection->path.len, rows_before = selection->rows->count;

@@ -163,8 +163,8 @@ void judge_denials(const struct judge *judge)
 	    value_is_newer_than_container(judge, &app->settings.token, &manager))
 		return;
 	/*
-	 * A logged denial is more specific than a warning that was derived from the application's own log, so it
-	 * replaces that warning.
+	 * The step may already have a warning that is based on the application's log. The denial in the log of a Consul
+	 * server or client agent is more specific, so it replaces that warning.
 	 */
 	replace_string(&judge->step->cause, NULL);
 	strv_release(&judge->step->next);

@@ -6,7 +6,10 @@
 /* This keeps a command well below the 4,096 characters that a terminal accepts in one line. */
 #define WORKLOADS_PER_COMMAND 12
 
-/* If a namespace has more mesh pods without a controller than this, they are counted instead of listed. */
+/*
+ * The advice names at most this many mesh workloads per namespace that the user must recreate manually. If there are
+ * more, it shows their number and a command that lists the pods.
+ */
 #define NAMED_PODS_MAX 4
 
 /* A group holds the selected workloads of one component in one namespace. */
