@@ -16,7 +16,8 @@ static int fail_malformed(struct err *err)
 static int add(struct buf *text, char byte, struct err *err)
 {
 	return buf_add(text, &byte, 1) < 0
-	           ? err_set(err, ERR_TOO_LARGE, "an item of the list has more than %zu bytes", text->max)
+	           ? err_set(err, ERR_TOO_LARGE, "a list item in the JSON response exceeds the limit of %zu bytes",
+	                     text->max)
 	           : 0;
 }
 

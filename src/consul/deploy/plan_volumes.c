@@ -86,8 +86,8 @@ static char *title_of(const struct volumes_plan *volumes, const struct volume_sp
 		         ", because after a volume was full, the write-ahead log accepts no writes until the server "
 		         "restarts");
 	if (volumes->has_former_id)
-		strv_add(&tasks,
-		         "remove a Raft peer that belongs to no server; a server with a new volume has a new ID");
+		strv_add(&tasks, "remove a Raft peer that belongs to no server (it may be the old ID of a server whose "
+		                 "volume was replaced)");
 	if (volumes->has_registrations)
 		strv_add(&tasks, "restore the services and checks that an interrupted run saved from a server");
 	add_task(&tasks, &volumes->unused, "keep", " unchanged, because unused PVCs are not modified");

@@ -162,8 +162,8 @@ static char *untold_warning(const char *image, const struct running *running)
 		    "no server reports its version, so it is unknown whether an upgrade to \"%s\" is supported", image);
 	allowed = upgrade_followers(&running->oldest, &running->newest);
 	if (running->other_tag)
-		return xasprintf("the image tags are not Consul versions: \"%s\" runs Consul %s. Check that \"%s\" "
-		                 "contains Consul %s",
+		return xasprintf("the current image \"%s\" runs Consul %s, which does not match its tag. Check that "
+		                 "\"%s\" contains Consul %s",
 		                 running->other_tag, running->other_version, image, allowed);
 	return xasprintf("\"%s\" has no version in its tag. Check that it contains Consul %s", image, allowed);
 }

@@ -193,8 +193,8 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 		hint_rejoin_age(check, PREFLIGHT_PROBLEM, "to use the data", away);
 	} else if (leftovers->servers <= servers / 2) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "data from an earlier cluster is in %s, but not for a majority of the %" PRId64
-		          " servers: servers with data and servers without data would wait for each other",
+		          "data from an earlier cluster is in %s, but at most half of the %" PRId64
+		          " servers would have data: the servers with data and those without would wait for each other",
 		          shown, servers);
 		check_hint(check, PREFLIGHT_NOTE, "delete the PVCs if you do not need that data");
 	} else if (input->request->acls && makes_new(input, leftovers->set, "-acl-bootstrap")) {

@@ -363,7 +363,7 @@ static void object_to_scaled_away(struct recovery_planner *planner)
 	names = list_names(servers);
 	object(planner, "cannot determine whether the %s of %s (removed by a scale-down) %s newer data, because %s %s",
 	       servers->count == 1 ? "PVC" : "PVCs", names, servers->count == 1 ? "has" : "have", planner->best->name,
-	       planner->peers->self_known ? "has restarted since it last had a leader"
+	       planner->peers->self_known ? "has restarted and no longer knows what Raft had committed"
 	                                  : "needs an ACL token to report what was committed");
 	recovery_hint_scale_back(planner);
 }

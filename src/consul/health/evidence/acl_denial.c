@@ -126,8 +126,9 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 	 * without a token.
 	 */
 	if (acl_denial_is_unknown_token(diagnosis) && diagnosis->state->token.source == TOKEN_NONE)
-		return xstrdup("no token was specified; the servers have had no leader since they started, or do not "
-		               "recognize the container's own token");
+		return xstrdup(
+		    "no token was specified, and Consul denied access: either the servers have had no leader since "
+		    "they started, or they do not recognize the token that is set in the container");
 	if (acl_denial_is_unknown_token(diagnosis))
 		return xasprintf("Consul does not recognize %s: it was deleted, or belongs to another cluster", token);
 	if (diagnosis->state->token.source == TOKEN_GIVEN)

@@ -491,8 +491,8 @@ Test(assess_encryption, no_token_is_not_called_a_deleted_token)
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was specified; the servers have had no leader since they started, or do not recognize "
-	               "the container's own token",
+	               "no token was specified, and Consul denied access: either the servers have had no leader since "
+	               "they started, or they do not recognize the token that is set in the container",
 	               NULL, "UNKNOWN acl-denied");
 }
 

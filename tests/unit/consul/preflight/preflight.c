@@ -321,7 +321,7 @@ static const struct claims_row {
 	  1,
 	  1,
 	  { .gossip_exists = true },
-	  { "leftover claims", NOTE, "not for a majority of the 3 servers", "delete the PVCs", NULL } },
+	  { "leftover claims", NOTE, "at most half of the 3 servers", "delete the PVCs", NULL } },
 	{ "a key that may not be read",
 	  3,
 	  1,

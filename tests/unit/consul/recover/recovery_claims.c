@@ -91,7 +91,7 @@ Test(recovery_claims, after_a_restart_old_claims_need_force)
 		} else {
 			recovery_scene_text(&scene,
 			                    "cannot determine whether the PVCs of consul-3 and consul-4 (removed by a "
-			                    "scale-down) have newer data, because consul-0 has restarted since*");
+			                    "scale-down) have newer data, because consul-0 has restarted and*");
 			cr_expect(scene.recovery.forceable);
 			cr_expect(strstr(scene.recovery.hint, "--replicas=5"), "%s", scene.recovery.hint);
 		}
