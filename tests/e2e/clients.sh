@@ -17,7 +17,7 @@ in_catalog() { consul_in consul-1 catalog services | grep -x "$1"; }
 
 join_agents() { # HOW SERVICE
 	plugin client agent -n "$namespace"
-	expect "$1: the manifest" 0 '^kind: DaemonSet$' '^# A Consul client agent on each node'
+	expect "$1: the manifest" 0 '^kind: DaemonSet$' '^# This manifest runs a Consul client agent on each node'
 	check "$1: has no secret" eval '! grep -E "PRIVATE KEY|[0-9a-f]{8}-[0-9a-f]{4}-" "$scratch/out"'
 	check "$1: is applied" kubectl apply -f "$scratch/out"
 	check "$1: the agents are rolled out" kubectl -n "$namespace" rollout status daemonset consul-agent --timeout=120s
