@@ -7,7 +7,7 @@
 #include "support/archive.h"
 #include "util/json.h"
 
-TestSuite(top, .timeout = 600);
+TestSuite(top, .timeout = 300);
 
 #define REAL_SNAPSHOT "tests/unit/consul/fixtures/1.8.7/snapshot.tgz"
 

@@ -29,7 +29,7 @@ struct node {
 	bool is_key;  /* the path that ends with this segment is a whole key, not only a prefix */
 	struct measure measure;
 	struct node *children;
-	size_t child_count;
+	size_t child_count, child_capacity;
 };
 
 /* An open prefix is a prefix of the most recent key, so it can still receive keys. Its node has no name yet. */
@@ -135,6 +135,16 @@ static int compare_nodes(const void *a, const void *b)
 
 /* -------------------------------------------------------------------------------------------- building */
 
+/* A node can have 100,000 children, so its array doubles instead of growing by one element. */
+static void add_child(struct node *parent, const struct node *child)
+{
+	if (parent->child_count == parent->child_capacity) {
+		parent->child_capacity = parent->child_capacity > 0 ? 2 * parent->child_capacity : 1;
+		parent->children = xreallocarray(parent->children, parent->child_capacity, sizeof(*child));
+	}
+	parent->children[parent->child_count++] = *child;
+}
+
 static bool is_worth_keeping(const struct prefix_tree *tree, const struct node *node)
 {
 	return node->measure.now.bytes * tree->parts >= tree->bytes;
@@ -182,7 +192,7 @@ static void close_deepest(struct prefix_tree *tree)
 	}
 	closed->node.length = closed->end - parent->end;
 	closed->node.name = memcpy(xmalloc(closed->node.length), tree->path + parent->end, closed->node.length);
-	*ARRAY_PUSH(parent->node.children, parent->node.child_count) = closed->node;
+	add_child(&parent->node, &closed->node);
 	tree->kept_since_pruning++;
 }
 
@@ -240,7 +250,7 @@ static void sort_children(struct node *node)
 		}
 		measure_add(&kept->measure, &child.measure);
 		while (child.child_count > 0)
-			*ARRAY_PUSH(kept->children, kept->child_count) = child.children[--child.child_count];
+			add_child(kept, &child.children[--child.child_count]);
 		release_node(&child);
 	}
 	node->child_count = last + 1;

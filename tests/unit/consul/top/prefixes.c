@@ -7,7 +7,7 @@
 #include "util/buf.h"
 #include "util/str.h"
 
-TestSuite(top_prefixes, .timeout = 600);
+TestSuite(top_prefixes, .timeout = 300);
 
 #define SEPARATORS "/:_-."
 

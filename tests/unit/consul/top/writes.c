@@ -6,6 +6,8 @@
 #include "consul/top/writes.h"
 #include "util/json.h"
 
+TestSuite(top_writes, .timeout = 300);
+
 static const struct writes_agent agent = { "node-1", false };
 
 static void request(struct writes *writes, const char *method, const char *url, const char *from)
