@@ -16,26 +16,27 @@ struct data_place {
 	const char *node; /* NULL if the server has no scheduled pod */
 };
 
-static int find_place(const struct cluster_state *state, const char *server_name, const char *data_dir,
-                      struct data_place *place, struct err *err)
+/* Returns NULL on success. Otherwise, returns the reason as a constant text. */
+static const char *find_place(const struct cluster_state *state, const char *server_name, const char *data_dir,
+                              struct data_place *place)
 {
 	const struct server *server = cluster_state_server_by_name(state, server_name);
 	const bool has_pod = server && server->has_pod;
 	_cleanup_free_ char *raft = xasprintf("%s/raft", data_dir), *claim_name = NULL;
 
 	if (has_pod && server->pod.node_lost)
-		return err_set(err, ERR_UNAVAILABLE, "its node is not ready");
+		return "its node is not ready";
 	place->node = has_pod ? server->pod.node : NULL;
 	place->container = has_pod ? server->container : state->agent.container;
 	place->mount = place->container ? kube_container_mount(place->container, raft) : NULL;
 	if (!place->mount || place->mount->sub_path_expression)
-		return err_set(err, ERR_UNAVAILABLE, "the server is not running, and its data volume was not found");
+		return "the server is not running, and its data volume was not found";
 	claim_name = has_pod ? xstrdup_null(data_volume_of(state, server).claim)
 	                     : xasprintf("%s-%s", place->mount->volume, server_name);
 	place->claim = cluster_state_claim_by_name(state, claim_name);
 	if (!place->claim || place->claim->deleting || !str_equal(place->claim->phase, "Bound"))
-		return err_set(err, ERR_UNAVAILABLE, "the server is not running, and no bound PVC was found for it");
-	return 0;
+		return "the server is not running, and no bound PVC was found for it";
+	return NULL;
 }
 
 /*
@@ -75,10 +76,12 @@ int data_pod_open(struct temporary_pod *pod, const struct cluster_state *state, 
 {
 	_cleanup_json_ cJSON *set = NULL, *resources = NULL, *template = NULL;
 	struct data_place place = { 0 };
+	const char *problem = find_place(state, server_name, data_dir, &place);
 
+	if (problem)
+		return err_set(err, ERR_UNAVAILABLE, "%s", problem);
 	pod->deadline_ms = cluster_deadline(pod->cluster, START_MS);
-	if (find_place(state, server_name, data_dir, &place, err) < 0 ||
-	    cluster_read_workload(pod->cluster, state, pod->deadline_ms, &set, err) < 0 ||
+	if (cluster_read_workload(pod->cluster, state, pod->deadline_ms, &set, err) < 0 ||
 	    schedule_read_resources(pod->cluster, set, &resources, err) < 0)
 		return -1;
 	template = snapshot_pod_template(&(struct schedule_settings){

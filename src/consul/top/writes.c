@@ -266,6 +266,8 @@ void writes_prefix_rows(const struct writes *writes, const char *prefix, size_t 
 	prefix_tree_finish(tree);
 	prefix_tree_rows(tree, wanted, ret_rows);
 	prefix_tree_free(tree);
+	if (writes->keys.count == 0)
+		return;
 	/* If not all written keys were stored, scale the counts up to the total number of requests. */
 	ARRAY_FOR_EACH (row, ret_rows->items, ret_rows->count)
 		row->measure.now.count = row->measure.now.count * writes->key_requests / writes->keys.count;
