@@ -202,24 +202,23 @@ Test(top, counts_data_in_an_unknown_encoding_as_unknown)
 	cr_expect_eq(cJSON_GetArraySize(json_get(json, "notChecked")), 1);
 }
 
+static struct file write_growing_keys(unsigned int gone, unsigned int grown)
+{
+	_cleanup_buf_ struct buf state = BUF_TEXT;
+
+	buf_adds(&state, START);
+	add_keys(&state, "gone/", gone);
+	add_keys(&state, "grown/", grown);
+	add_keys(&state, "same/", 300000);
+	return write_archive(&state, 0);
+}
+
 Test(top, shows_a_small_prefix_that_grew_although_the_total_shrank)
 {
-	_cleanup_buf_ struct buf older = BUF_TEXT, newer = BUF_TEXT;
-	_cleanup_file_ struct file old_file = { "" }, new_file = { "" };
-	_cleanup_json_ cJSON *json = NULL;
-	const cJSON *first;
+	_cleanup_file_ struct file old_file = write_growing_keys(900, 1), new_file = write_growing_keys(0, 101);
+	_cleanup_json_ cJSON *json = json_of(RUN_ARGV("top", old_file.path, new_file.path, "-o", "json"));
+	const cJSON *first = json_first(json_at(json, "data.prefixes"));
 
-	buf_adds(&older, START);
-	add_keys(&older, "gone/", 900);
-	add_keys(&older, "grown/", 1);
-	add_keys(&older, "same/", 300000);
-	buf_adds(&newer, START);
-	add_keys(&newer, "grown/", 101);
-	add_keys(&newer, "same/", 300000);
-	old_file = write_archive(&older, 0);
-	new_file = write_archive(&newer, 0);
-	json = json_of(RUN_ARGV("top", old_file.path, new_file.path, "-o", "json"));
-	first = json_first(json_at(json, "data.prefixes"));
 	cr_expect_str_eq(json_string_at(first, "prefix"), "grown/");
 	cr_expect(json_int_at(first, "count", -1) == 101 && json_int_at(first, "oldCount", -1) == 1);
 	cr_expect_eq(json_int_at(json, "data.kinds.keys.oldCount", -1), 300901);

@@ -1,6 +1,8 @@
 /* A cluster with a leader that is broken all the same: what health says, and what the planner refuses. */
 #include <criterion/criterion.h>
 
+#include <inttypes.h>
+
 #include "consul/model/tls/encryption.h"
 #include "consul/model/logs/log_groups.h"
 #include "consul/model/logs/log_patterns.h"
@@ -156,7 +158,7 @@ Test(conditions, room_warns_from_80_percent_with_the_command_for_more)
 
 static void sample_memory(struct cluster_state *snapshot, const char *request, uint64_t used_mib, const char *limit)
 {
-	_cleanup_free_ char *text = xasprintf("limit %s\nanon %llu\n", limit, (unsigned long long)(used_mib * MIB));
+	_cleanup_free_ char *text = xasprintf("limit %s\nanon %" PRIu64 "\n", limit, used_mib * MIB);
 
 	sample_init(snapshot, 3);
 	snapshot->servers[1].pod.containers[0].memory_request = xstrdup_null(request);
