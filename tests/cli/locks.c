@@ -17,26 +17,32 @@ struct store {
 	const char *sessions;
 	size_t big_count;
 	const char *headers;
+	const char *big_listing; /* set by plan_restart */
 	size_t keys_read;
 };
+
+static char *list_big_folder(size_t count)
+{
+	struct buf listing = BUF_TEXT;
+
+	buf_adds(&listing, "[\"big/\"");
+	for (size_t i = 0; i < count; i++)
+		buf_addf(&listing, ",\"big/%zu\"", i);
+	buf_adds(&listing, "]");
+	return buf_detach(&listing);
+}
 
 static void answer_listing(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	const struct store *store = context;
 
 	answer->headers = store->headers;
-	if (str_equal(request->path, "/v1/kv/")) {
+	if (str_equal(request->path, "/v1/kv/"))
 		answer->body = "[\"big/\",\"service/\"]";
-	} else if (strstr(request->path, "service")) {
+	else if (strstr(request->path, "service"))
 		answer->body = "[\"service/deleted\",\"service/leader\",\"service/other\"]";
-	} else {
-		answer->scratch.max = BUF_TEXT_MAX;
-		buf_adds(&answer->scratch, "[\"big/\"");
-		for (size_t i = 0; i < store->big_count; i++)
-			buf_addf(&answer->scratch, ",\"big/%zu\"", i);
-		buf_adds(&answer->scratch, "]");
-		answer->body = buf_text(&answer->scratch);
-	}
+	else
+		answer->body = store->big_listing;
 }
 
 static void answer_transaction(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -73,13 +79,18 @@ static size_t plan_restart(struct store *store, struct run_result *ret_result)
 		{ .pod = "*", .path = "/v1/txn", .make = answer_transaction, .context = store },
 		{ 0 },
 	};
-	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
+	/* The listing is built in advance, because building it could take longer than the search's time limit. */
+	_cleanup_free_ char *big_listing = list_big_folder(store->big_count);
+	struct cluster *cluster;
 	size_t listings;
 
+	store->big_listing = big_listing;
+	cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes });
 	cli_run_on(cluster, RUN_ARGV("restart", "--dry-run"), ret_result);
 	cr_assert_eq(ret_result->exit_code, 0, "%s", ret_result->error_output);
 	listings = apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*");
 	cluster_stop(cluster);
+	store->big_listing = NULL;
 	return listings;
 }
 
