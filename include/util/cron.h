@@ -19,7 +19,7 @@
 /* Each field is a bit set with one bit for each value that matches. */
 struct cron {
 	uint64_t minutes, hours, days, months, weekdays;
-	bool any_day, any_weekday; /* True if the field begins with "*" or "?". */
+	bool any_day, any_weekday; /* True if the field is unrestricted: it has "*" or "?" without a step. */
 };
 
 /* Parses a schedule. Fails with ERR_INVALID and a message that identifies the invalid field. */

@@ -85,9 +85,20 @@ static int read_field(const struct field *field, const char *text, uint64_t *ret
 	return 0;
 }
 
+/* Returns whether a valid field has an element "*" or "?" that has no step other than 1. */
 static bool is_any(const char *text)
 {
-	return *text == '*' || *text == '?';
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+
+	strv_split(&parts, text, ',');
+	for (size_t i = 0; i < parts.count; i++) {
+		const char *part = parts.items[i];
+		int64_t step = 1;
+
+		if ((*part == '*' || *part == '?') && (!part[1] || str_to_int64(part + 2, &step) == 0) && step == 1)
+			return true;
+	}
+	return false;
 }
 
 int cron_parse(const char *text, struct cron *ret_cron, struct err *err)
