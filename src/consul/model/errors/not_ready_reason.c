@@ -305,8 +305,9 @@ void not_ready_add_event(const cJSON *events, const struct cluster_state *state,
                          struct not_ready *not_ready)
 {
 	bool running = server_is_running(server) && !server->pod.deleting;
-	const cJSON *event = newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : state->set.uid,
-	                                  choose_events(server, not_ready), state->taken_at);
+	const char *uid = server->has_pod ? server->pod.uid : cluster_state_set_of(state, server)->uid;
+	const cJSON *event =
+	    newest_event(json_get(events, "items"), uid, choose_events(server, not_ready), state->taken_at);
 	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 	_cleanup_free_ char *shown = NULL;
 

@@ -288,6 +288,23 @@ Test(deploy_explain, a_pod_that_cannot_be_created_says_why)
 	    true, "2/3 servers are ready; consul-2: its pod does not exist yet: FailedCreate: violates PodSecurity");
 }
 
+Test(deploy_explain, a_missing_pod_of_a_sibling_is_explained_by_the_siblings_events)
+{
+	_cleanup_(cluster_state_release) struct cluster_state snapshot;
+	_cleanup_json_ cJSON *events =
+	    cJSON_Parse("{\"items\":[" EVENT("sibling-uid", "FailedCreate", "22:13:00", "exceeded quota") "," EVENT(
+	        "set-uid", "FailedCreate", "22:13:10", "violates PodSecurity") "]}");
+	struct not_ready why = { .reason = xstrdup("its pod does not exist yet"), .needs_events = true };
+
+	rolled_out(&snapshot);
+	sample_spread(&snapshot);
+	snapshot.others[1].uid = xstrdup("sibling-uid");
+	sample_lose_pod(&snapshot, 2);
+	not_ready_add_event(events, &snapshot, &snapshot.servers[2], &why);
+	cr_expect_str_eq(why.reason, "its pod does not exist yet: FailedCreate: exceeded quota");
+	free(why.reason);
+}
+
 Test(deploy_explain, a_pod_that_does_not_start_says_why)
 {
 	struct cluster_state snapshot;
