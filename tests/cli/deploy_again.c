@@ -50,7 +50,7 @@ Test(deploy_again, the_lease_is_renewed_while_a_slow_api_server_takes_the_object
 	struct run_result result;
 
 	begin(&kept);
-	kept.is_slow = true;
+	kept.slow_path = "/serviceaccounts/";
 	run_deploy(&kept, &result);
 	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
 	/* That it may be renewed is tried at once; renewed, on a slow machine more than once; given back. */
@@ -67,12 +67,32 @@ Test(deploy_again, after_losing_the_lease_nothing_is_sent)
 
 	begin(&kept);
 	before = kept_patches(&kept);
-	kept.is_slow = kept.is_lost = true;
+	kept.slow_path = "/serviceaccounts/";
+	kept.is_lost = true;
 	run_deploy(&kept, &result);
 	cr_assert_eq(result.exit_code, 1, "%d: %s%s", result.exit_code, result.output, result.error_output);
 	cli_assert_says(&result, "bob@desk (pid 7, scale 5)");
 	cr_assert_eq(kept_patches(&kept), before + 1, "%zu more", kept_patches(&kept) - before);
 	cr_assert_str_eq(holder(&kept), "bob@desk (pid 7, scale 5)");
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
+Test(deploy_again, after_losing_the_lease_the_record_is_not_written)
+{
+	static const char record[] = "/api/v1/namespaces/consul/configmaps/consul-record";
+	struct kept kept = { 0 };
+	struct run_result result;
+
+	begin(&kept);
+	cr_assert_not_null(json_get(kept.objects, record));
+	cJSON_DeleteItemFromObjectCaseSensitive(kept.objects, record);
+	kept.slow_path = "/statefulsets/";
+	kept.is_lost = true;
+	run_deploy(&kept, &result);
+	cli_assert_says(&result, "could not save a backup copy of statefulset.apps/consul");
+	cli_assert_says(&result, "bob@desk (pid 7, scale 5)");
+	cr_expect_null(json_get(kept.objects, record));
 	run_result_release(&result);
 	kept_end(&kept);
 }

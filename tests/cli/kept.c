@@ -137,10 +137,10 @@ void kept_answer(void *context, const struct apiserver_request *request, struct 
 		return;
 	}
 	answer_write(kept, request, answer);
-	if (!kept->is_slow || !strstr(request->path, "/serviceaccounts/") || strstr(request->query, "dryRun=All"))
+	if (!kept->slow_path || !strstr(request->path, kept->slow_path) || strstr(request->query, "dryRun=All"))
 		return;
 	answer->delay_ms = SLOW_MS;
-	kept->is_slow = false;
+	kept->slow_path = NULL;
 	if (kept->is_lost)
 		take_lease_over(kept);
 }

@@ -19,8 +19,9 @@ struct kept {
 	int version;    /* grows with each write that is kept */
 	bool lists;     /* set before kept_start: it answers with kept_answer_list, and objects get a uid */
 	bool merges;    /* a merge patch changes its object, and does not replace it */
-	bool is_slow;   /* the next PATCH of a ServiceAccount takes longer than a Lease waits to be renewed, */
-	bool is_lost;   /* and somebody else takes the Lease over meanwhile */
+	/* The next write to a path that contains this text takes longer than the Lease's renewal interval. */
+	const char *slow_path;
+	bool is_lost; /* Another user takes the Lease over during that slow write. */
 	/* Set before kept_start: answers in the place of kept_answer; NULL: none. */
 	void (*answer)(void *context, const struct apiserver_request *request, struct http_answer *answer);
 	struct apiserver_route routes[2]; /* for another server that has these objects, too */

@@ -55,8 +55,8 @@ struct deploy_ops {
 	void (*notify)(void *context, const char *line);
 
 	/*
-	 * The following operations change the cluster. Most of them check the Lease before each write, but `record` and
-	 * STAGE_TOKEN_FILE do not, and the final `wait` releases the Lease.
+	 * The following operations change the cluster. Most of them check the Lease before each write. The final `wait`
+	 * releases the Lease.
 	 */
 	int (*apply)(void *context, struct deploy_objects *objects, bool begins_rollout, struct err *err);
 	int (*apply_set)(void *context, struct deploy_objects *objects, struct err *err);

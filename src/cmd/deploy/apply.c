@@ -95,7 +95,8 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 		_cleanup_free_ char *resource = xasprintf("configmap/%s" RECORD_SUFFIX, name);
 		enum apply_change change = APPLY_NOT_DONE;
 
-		if (record_save(run->cluster->client, run->cluster->namespace_name, name, deploy_deadline_ms(run),
+		if (cluster_check_lease(deploy_cluster(run, name), err) == 0 &&
+		    record_save(run->cluster->client, run->cluster->namespace_name, name, deploy_deadline_ms(run),
 		                &change, err) == 0) {
 			if (change != APPLY_NOT_DONE && deploy_is_news(run, resource))
 				print_change(run, resource, change);

@@ -175,6 +175,14 @@ static int delete_set(struct deploy_run *run, const struct deploy_existing *exis
 	return 0;
 }
 
+static int add_token_file(const struct deploy_run *run, struct err *err)
+{
+	if (cluster_check_lease(run->cluster, err) < 0)
+		return -1;
+	return acl_add_agent_file(run->cluster->client, run->request.namespace_name, run->request.name,
+	                          deploy_deadline_ms(run), err);
+}
+
 static int apply_schedule(const struct deploy_run *run, struct err *err)
 {
 	struct schedule_options schedule = run->options->schedule;
@@ -202,8 +210,7 @@ static int perform(void *context, struct deploy_round *round, const struct deplo
 	case STAGE_CERTIFICATE:
 		return deploy_renew_certificate(run, round, err);
 	case STAGE_TOKEN_FILE:
-		return acl_add_agent_file(run->cluster->client, run->request.namespace_name, run->request.name,
-		                          deploy_deadline_ms(run), err);
+		return add_token_file(run, err);
 	case STAGE_TOKENS:
 		return deploy_create_tokens(run, err);
 	case STAGE_SCHEDULE:
