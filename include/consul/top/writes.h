@@ -45,6 +45,7 @@ struct writes {
 	struct strv changing_checks; /* further checks whose output changed; the agent writes it after a delay */
 	struct write_sender *senders;
 	size_t sender_count;
+	bool has_more_senders, has_more_checks; /* a list reached its size limit, so entries were dropped */
 };
 
 /* This struct identifies the agent that a log line or a list of checks came from. */
@@ -70,6 +71,9 @@ void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64
  * Leaves each check in only one list. Call this function once, at the end.
  */
 void writes_rank(struct writes *writes);
+
+/* Adds a line to `gaps` for each list that reached its size limit. */
+void writes_add_gaps(const struct writes *writes, struct strv *gaps);
 
 /* Combines the senders that belong to the same workload, and sorts the senders again. */
 void writes_merge_senders(struct writes *writes);

@@ -353,6 +353,7 @@ int sample_writes(struct consul_cluster *cluster, struct cluster_state *state, c
 	    read_catalog_checks(&sampler, err) < 0)
 		return -1;
 	report_unwatched(&sampler);
+	writes_add_gaps(ret_writes, gaps);
 	writes_rank(ret_writes);
 	if (senders_identify(cluster, ret_writes, gaps, err) < 0)
 		return -1;

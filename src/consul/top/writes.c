@@ -64,6 +64,8 @@ static void add_sender(struct writes *writes, struct writes_agent agent, const c
 			                   .agent = xstrdup(agent.name),
 			                   .is_direct = agent.is_server,
 			                   .requests = 1 };
+	else
+		writes->has_more_senders = true;
 }
 
 /*
@@ -159,10 +161,14 @@ void writes_take_metrics(struct writes *writes, const cJSON *metrics)
 	}
 }
 
-static void add_check(struct strv *checks, const char *node, const char *id)
+static void add_check(struct writes *writes, struct strv *checks, const char *node, const char *id)
 {
-	if (node && id && checks->count < CHECKS_MAX)
+	if (!node || !id)
+		return;
+	if (checks->count < CHECKS_MAX)
 		strv_addf(checks, "%s/%s", node, id);
+	else
+		writes->has_more_checks = true;
 }
 
 void writes_take_agent_checks(struct writes *writes, struct writes_agent agent, const cJSON *before, const cJSON *after)
@@ -171,7 +177,7 @@ void writes_take_agent_checks(struct writes *writes, struct writes_agent agent, 
 		const cJSON *earlier = json_get(before, check->string);
 
 		if (earlier && !str_equal(json_string_at(earlier, "Output"), json_string_at(check, "Output")))
-			add_check(&writes->changing_checks, agent.name, check->string);
+			add_check(writes, &writes->changing_checks, agent.name, check->string);
 	}
 }
 
@@ -180,7 +186,8 @@ void writes_take_catalog_check(struct writes *writes, const cJSON *check, uint64
 	const int64_t index = json_int_at(check, "ModifyIndex", 0);
 
 	if (index > 0 && (uint64_t)index > start_index)
-		add_check(&writes->modified_checks, json_string_at(check, "Node"), json_string_at(check, "CheckID"));
+		add_check(writes, &writes->modified_checks, json_string_at(check, "Node"),
+		          json_string_at(check, "CheckID"));
 }
 
 /* --------------------------------------------------------------------------------------------- results */
@@ -219,6 +226,14 @@ void writes_rank(struct writes *writes)
 		strv_add(&listed, check->name);
 	keep_unlisted(&writes->modified_checks, &listed);
 	keep_unlisted(&writes->changing_checks, &listed);
+}
+
+void writes_add_gaps(const struct writes *writes, struct strv *gaps)
+{
+	if (writes->has_more_senders)
+		strv_addf(gaps, "further senders: only the first %d of the sample are counted", SENDERS_MAX);
+	if (writes->has_more_checks)
+		strv_addf(gaps, "further changed checks: only the first %d of the sample are listed", CHECKS_MAX);
 }
 
 static void release_sender(struct write_sender *sender)

@@ -101,3 +101,27 @@ Test(top_writes, ranks_a_workload_by_the_sum_of_its_pods)
 	cr_expect_str_eq(writes.senders[0].workload, "deployment/many");
 	cr_expect(writes.senders[0].requests == 3 && writes.senders[0].merged == 2);
 }
+
+Test(top_writes, reports_the_senders_and_checks_that_it_dropped)
+{
+	_cleanup_(writes_release) struct writes writes = { 0 };
+	_cleanup_json_ cJSON *check = parse("{\"Node\":\"n\",\"CheckID\":\"c\",\"ModifyIndex\":9}");
+	_cleanup_strv_ struct strv gaps = STRV_INIT;
+
+	for (int i = 0; i < 2000; i++) {
+		_cleanup_free_ char *from = xasprintf("10.0.%d.%d:1", i / 256, i % 256);
+
+		request(&writes, "PUT", "/v1/kv/a", from);
+	}
+	for (int i = 0; i < 1000; i++)
+		writes_take_catalog_check(&writes, check, 1);
+	writes_add_gaps(&writes, &gaps);
+	cr_assert_eq(gaps.count, 0);
+
+	request(&writes, "PUT", "/v1/kv/a", "10.1.0.0:1");
+	writes_take_catalog_check(&writes, check, 1);
+	writes_add_gaps(&writes, &gaps);
+	cr_assert_eq(gaps.count, 2);
+	cr_expect_str_eq(gaps.items[0], "further senders: only the first 2000 of the sample are counted");
+	cr_expect_str_eq(gaps.items[1], "further changed checks: only the first 1000 of the sample are listed");
+}
