@@ -1,0 +1,109 @@
+/* Formats the table of `top` that shows who is writing. */
+#include "screen.h"
+
+static char *rate_text(double rate)
+{
+	return xasprintf("%.*f/s", rate < 9.95, rate);
+}
+
+/* Adds a row to the table of writes, and takes ownership of `name`. A negative `rate` is shown as unknown. */
+static void add_write_row(const struct top_screen *screen, struct table *table, double rate, const char *what,
+                          char *name)
+{
+	top_add_cell(table, TERM_PLAIN, rate < 0 ? xstrdup("?") : rate_text(rate));
+	table_add(table, what);
+	top_add_cell(table, TERM_PLAIN, top_fit_name(screen, name, sizeof("1000/s   sender   ") - 1));
+	free(name);
+}
+
+static void add_written_keys(const struct top_screen *screen, struct table *table)
+{
+	const struct writes *writes = &screen->report->writes;
+	_cleanup_(prefix_rows_release) struct prefix_rows rows = { 0 };
+
+	writes_prefix_rows(writes, screen->report->prefix, screen->detail_rows, &rows);
+	for (size_t i = 0; i < rows.count && i < screen->detail_rows; i++)
+		add_write_row(screen, table, writes_per_second(writes, rows.items[i].measure.now.count),
+		              rows.items[i].is_key ? "key" : "keys", top_prefix_label(&rows.items[i]));
+	if (writes->transactions > 0)
+		add_write_row(screen, table, writes_per_second(writes, writes->transactions), "txn",
+		              xstrdup("(Consul does not log the keys of transactions)"));
+}
+
+static void add_written_checks(const struct top_screen *screen, struct table *table)
+{
+	const struct writes *writes = &screen->report->writes;
+	const size_t last_row = table_row_count(table) + screen->detail_rows;
+
+	for (size_t i = 0; i < writes->checks.count && table_row_count(table) < last_row; i++)
+		add_write_row(screen, table, writes_per_second(writes, writes->checks.entries[i].measure.now.count),
+		              "check", xstrdup(writes->checks.entries[i].name));
+	for (size_t i = 0; i < writes->modified_checks.count && table_row_count(table) < last_row; i++)
+		add_write_row(screen, table, -1, "check",
+		              xasprintf("%s (written at least once)", writes->modified_checks.items[i]));
+	for (size_t i = 0; i < writes->changing_checks.count && table_row_count(table) < last_row; i++)
+		add_write_row(screen, table, 0, "check",
+		              xasprintf("%s (output changed, write delayed)", writes->changing_checks.items[i]));
+}
+
+static char *sender_label(const struct write_sender *sender, const char *home)
+{
+	struct buf label = BUF_TEXT;
+
+	if (!sender->address)
+		return xasprintf("agent %s (its own services and checks)", sender->agent);
+	buf_adds(&label, sender->workload ? sender->workload : sender->address);
+	if (sender->namespace_name && !str_equal(sender->namespace_name, home))
+		buf_addf(&label, " -n %s", sender->namespace_name);
+	if (sender->merged > 0)
+		buf_addf(&label, " (%zu senders)", sender->merged + 1);
+	else
+		buf_addf(&label, " via %s %s", sender->is_direct ? "server" : "agent", sender->agent);
+	return buf_detach(&label);
+}
+
+static void add_writes_heading(const struct top_screen *screen)
+{
+	const struct writes *writes = &screen->report->writes;
+	_cleanup_free_ char *total = writes->has_total ? rate_text(writes->entries_per_s) : xstrdup("?");
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	buf_addf(&line, "Writes: %s", total);
+	for (size_t i = 0; i < writes->kinds.count && i < screen->detail_rows; i++) {
+		const struct tally_entry *kind = &writes->kinds.entries[i];
+		_cleanup_free_ char *rate = rate_text((double)kind->measure.now.count / WRITES_METRICS_INTERVAL_S);
+
+		if (!screen->wide && 10 * kind->measure.now.count < writes->kinds.entries[0].measure.now.count)
+			break;
+		if (i == 0)
+			buf_addf(&line, "; by kind, over %ds:", WRITES_METRICS_INTERVAL_S);
+		buf_addf(&line, "%s %s %s", i > 0 ? "," : "", kind->name, rate);
+	}
+	cmd_add_line(screen->out, screen->term, buf_text(&line), "  ");
+}
+
+void top_add_writes(const struct top_screen *screen)
+{
+	static const struct table_column columns[] = {
+		{ .title = "RATE" },
+		{ .title = "TYPE" },
+		{ .title = "NAME", .shortest = TOP_NAME_WIDTH_MIN },
+	};
+	const struct writes *writes = &screen->report->writes;
+	_cleanup_table_ struct table *table = top_new_table(screen, columns, ARRAY_SIZE(columns));
+
+	add_written_keys(screen, table);
+	add_written_checks(screen, table);
+	for (size_t i = 0; i < writes->sender_count && i < screen->detail_rows; i++)
+		add_write_row(screen, table, writes_per_second(writes, writes->senders[i].requests), "sender",
+		              sender_label(&writes->senders[i], screen->report->state.namespace_name));
+	buf_addc(screen->out, '\n');
+	add_writes_heading(screen);
+	if (table_row_count(table) > 0)
+		table_render(table, screen->term, screen->wide, screen->out);
+	if (writes_are_mostly_untraced(writes))
+		cmd_add_line(
+		    screen->out, screen->term,
+		    "Most writes were not traced to a sender: only HTTP requests to the sampled agents are visible.",
+		    "");
+}
