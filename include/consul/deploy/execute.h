@@ -66,7 +66,8 @@ struct deploy_ops {
 	int (*replace_pods)(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err);
 	int (*pursue)(void *context, const struct goal *goal, struct err *err);
 	/*
-	 * Waits until all servers are voters, and sets up ACLs. If the stage is not final, fails if there is no quorum.
+	 * Waits until all servers are voters, and sets up ACLs. Unless the stage is final, a cluster that then has no
+	 * quorum is an error, so that the next stage does not start.
 	 */
 	int (*wait)(void *context, const struct deploy_round *round, const struct deploy_stage *stage, struct err *err);
 	/* Performs a stage that is a single operation. */

@@ -1,12 +1,11 @@
 /*
  * consul/deploy/machine_files.h - generates the files that `client machine` writes for a cluster created by `deploy`.
  *
- * Consul cannot read a certificate from its configuration, and resolves relative paths against its working directory.
- * The paths are relative, so the directory works wherever it is copied, as long as the agent is started in that
- * directory.
+ * Consul's configuration cannot contain a certificate, only the path of a certificate file. The generated paths are
+ * relative, and Consul resolves them against its working directory. The directory therefore works wherever it is
+ * copied, as long as the agent is started in that directory.
  *
- * The module needs the RBAC permission get on statefulsets, configmaps and secrets. The permission list on nodes is
- * optional.
+ * The module needs RBAC permission to get statefulsets, configmaps and secrets. Permission to list nodes is optional.
  */
 #ifndef CONSUL_DEPLOY_MACHINE_FILES_H
 #define CONSUL_DEPLOY_MACHINE_FILES_H

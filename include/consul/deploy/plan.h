@@ -89,7 +89,7 @@ struct deploy_stage {
 	bool replaces_pods;
 };
 
-/* This enum describes the cause of a refusal. */
+/* This enum describes the cause of a refusal. The most permanent cause comes first. */
 enum deploy_obstacle {
 	OBSTACLE_REQUEST,   /* The request cannot be fulfilled as it is. */
 	OBSTACLE_SERVERS,   /* A safety rule forbids the stage in the servers' current state. */
@@ -107,7 +107,7 @@ struct deploy_plan {
 	struct strv doubts;     /* Possible reasons why new pods might not start, and skipped checks. */
 	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */
 	struct upgrade upgrade; /* Empty if the image is unchanged. A refused upgrade also refuses the plan. */
-	struct err refusal;     /* An unmet precondition of a stage: the first one with the lowest obstacle. */
+	struct err refusal;     /* Why a stage cannot run. Of several reasons, the most permanent one is kept. */
 	enum deploy_obstacle obstacle;
 	enum deploy_stage_kind refused;
 };

@@ -100,7 +100,8 @@ struct certificates {
 	/* Another tool renews the RPC certificate, which is its own CA (tls_secret_is_own_ca). */
 	bool is_own_ca;
 	/*
-	 * This is set for the RPC certificate if another tool is known to renew it, and the CA is in the same object.
+	 * The CA of the RPC certificate, if it expires before that certificate. This is checked only if another tool is
+	 * known to renew the certificate, and if the certificate and the CA are stored in one Kubernetes object.
 	 */
 	struct early_expiry early_expiry;
 	struct err mesh_err;

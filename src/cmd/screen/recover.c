@@ -165,7 +165,7 @@ static void add_tidying(const struct recovery *recovery, const struct term *term
 		if (recovery_gets_peers(recovery, row))
 			add_step(out, term, &number,
 			         xasprintf("write the leader's peers as raft/peers.json on %s, and kill its process; "
-			                   "Kubernetes restarts the container: %s",
+			                   "Kubernetes restarts the container. The file will contain: %s",
 			                   row->name, recovery->peers_json));
 	}
 }

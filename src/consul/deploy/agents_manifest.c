@@ -52,7 +52,7 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	struct kube_pod_test test;
 
 	if (!clients_keep_registrations(settings, daemon_set)) {
-		*ret_reason = xstrdup("the pods have no runAsUser that could own a hostPath volume");
+		*ret_reason = xstrdup("the pods do not set runAsUser, so the owner for a hostPath volume is unknown");
 		return 0;
 	}
 	if (try_pod(batch, daemon_set, &test, err) < 0)

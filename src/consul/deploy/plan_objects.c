@@ -347,7 +347,8 @@ static void plan_token_file(struct stage_planner *planner)
 
 	if (!existing->gets_token_file || !existing->acl.there || !planner->wanted->settings.acls)
 		return;
-	stage = stage_add(planner, STAGE_TOKEN_FILE, "add the token file for Consul 1.11 and newer");
+	stage = stage_add(planner, STAGE_TOKEN_FILE,
+	                  "store the servers' ACL tokens in the format of Consul 1.11 and newer");
 	stage->is_routine = existing->has_token_file;
 	if (!existing->has_token_file)
 		stage_writes(planner, stage, "secret", "-acl");

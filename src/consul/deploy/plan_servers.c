@@ -135,8 +135,9 @@ static void warn_of_tags(const char *former_image, const char *image, struct str
 
 	upgrade_judge_data(former_image, image, &by_tags);
 	if (by_tags.refusal)
-		strv_addf(warnings, "no server reports its version. If the servers have run %s: %s", former_image,
-		          by_tags.refusal);
+		strv_addf(warnings,
+		          "no server reports its version. If the servers ever ran %s, this change is not supported: %s",
+		          former_image, by_tags.refusal);
 }
 
 int deploy_judge_image(const struct deploy_request *request, const struct cluster_state *state,

@@ -228,11 +228,11 @@ static void note_proxies(const struct running *running, const struct upgrade_ver
 		return;
 	names = list_names(&running->proxies->names);
 	if (has_proxies(running))
-		strv_addf(
-		    &upgrade->before,
-		    "the mesh's proxies (%s) must first run the Envoy or dataplane version for Consul %s, because %s "
-		    "may reject older proxies and cannot be downgraded (their versions were not checked)",
-		    names, from, to);
+		strv_addf(&upgrade->before,
+		          "the mesh's proxies (%s) must first run the Envoy or dataplane version for Consul %s; the "
+		          "proxies' versions were not checked, and Consul %s "
+		          "may reject older proxies and cannot be downgraded",
+		          names, from, to);
 	else if (err_is_set(&running->proxies->err))
 		strv_addf(&upgrade->notes,
 		          "could not check whether the service mesh has proxies, which limit upgrades to one minor "

@@ -223,7 +223,8 @@ int agents_restart_plan(struct agents_restart *restart, const struct strv *names
 
 		if (services)
 			strv_addf(&restart->notes,
-			          "the restart will wait for %s, because an earlier run stopped the agent there",
+			          "the restart will wait for %s to be healthy, because an earlier run stopped that "
+			          "node's agent",
 			          services);
 	}
 	agents_next(&restart->state, &restart->plan, &is_broken);

@@ -165,10 +165,11 @@ static void add_note(struct strv *notes, const char *text, const cJSON *objects)
 
 void auth_methods_describe(const struct auth_methods *methods, struct strv *notes)
 {
-	add_note(notes,
-	         "These auth methods keep their current Kubernetes address, CA and reviewer JWT, unless only the "
-	         "settings in the snapshot work",
-	         methods->configs);
+	add_note(
+	    notes,
+	    "These auth methods keep their current Kubernetes address, CA and reviewer JWT (the snapshot's settings "
+	    "are used instead if they work and the current ones do not)",
+	    methods->configs);
 	add_note(notes,
 	         "Pods use these auth methods, which are not in the snapshot. They are kept with their binding rules",
 	         methods->missing.methods);

@@ -84,8 +84,8 @@ static bool is_taken(const struct start_input *input, const struct cluster_state
 }
 
 /*
- * Returns whether the server's volumes can be mounted only on this node. To stand in for any other node, the test uses
- * a copy of this node without its hostname label, which no other node shares.
+ * Returns whether the server's volumes can be mounted only on this node. The function checks whether they could be
+ * mounted on an imaginary node that has all of this node's labels except the unique hostname label.
  */
 static bool is_local(const struct start_input *input, struct cluster_state *state, const struct server *server,
                      const cJSON *node)

@@ -258,8 +258,8 @@ static bool is_undecided(const struct catalog_entry *entry)
 }
 
 /*
- * Returns true if name, which was passed to --dead, selects the instance. A node name or service name does not select
- * an instance whose pod may be hidden from the user.
+ * Returns true if name, which was passed to --dead, selects the instance. If the instance's pod is not listed but was
+ * not confirmed to be gone, it may still run, so only the exact NODE/ID selects the instance.
  */
 static bool names_instance(const struct catalog_entry *entry, const char *name)
 {
