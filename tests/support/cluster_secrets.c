@@ -323,7 +323,7 @@ static cJSON *pool_json(const struct cluster_secrets *secrets, bool is_wan)
 		primary = NULL;
 	}
 	return json_object("WAN", json_bool(is_wan), "Datacenter", json_string("dc1"), "Keys", keys, "PrimaryKeys",
-	                   primary, "NumNodes", json_int(nodes_of(secrets)), NULL);
+	                   primary, "NumNodes", json_int(nodes_of(secrets) - (is_wan && secrets->wan_lag > 0)), NULL);
 }
 
 static void install(struct cluster_secrets *secrets, const char *text)
@@ -368,6 +368,7 @@ static void answer_keyring(void *context, const struct apiserver_request *reques
 
 	if (str_equal(request->method, "GET")) {
 		say_json(answer, json_array(pool_json(secrets, true), pool_json(secrets, false)));
+		secrets->wan_lag -= secrets->wan_lag > 0;
 		return;
 	}
 	if (fails_before(secrets)) {

@@ -42,6 +42,7 @@ struct cluster_secrets {
 
 	/* its keyring */
 	int nodes;           /* 0: 3 */
+	int wan_lag;         /* This many listings show one server fewer in the WAN pool. */
 	bool hides_users;    /* before 1.8: no PrimaryKeys */
 	int slow_install;    /* so many do not take it the first time */
 	struct cluster_key keys[CLUSTER_KEYS_MAX];

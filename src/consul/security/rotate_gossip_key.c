@@ -233,6 +233,11 @@ enum { LOOK_MS = 1000 };
  * pool (Serf's query timeout). This timeout is longer than that, but shorter than the Lease duration.
  */
 enum { REQUEST_MS = 15000 };
+/*
+ * A server that returns after it has left can be a voter while the WAN pool still lists it as left. The servers
+ * exchange their WAN member lists once a minute, so this time covers two exchanges.
+ */
+enum { WAN_JOIN_MS = 130000 };
 /* A step is attempted at most this many times while the keyring does not show its effect. */
 enum { SAME_MAX = 5 };
 /*
@@ -356,23 +361,62 @@ static int observe_once(struct rotation *rotation, struct err *err)
 	return 0;
 }
 
+static int64_t agents_expected(const struct rotation *rotation, const struct keyring_pool *pool)
+{
+	return pool->is_wan ? rotation->state->set.replicas : rotation->alive;
+}
+
+/* Returns a pool that lacks an agent, or NULL. A WAN pool is returned only if all LAN pools are complete. */
+static const struct keyring_pool *incomplete_pool(const struct rotation *rotation)
+{
+	const struct keyring_pool *found = NULL;
+
+	ARRAY_FOR_EACH (pool, rotation->ring.pools, rotation->ring.pool_count)
+		if (pool->nodes < agents_expected(rotation, pool) && (!found || !pool->is_wan))
+			found = pool;
+	return found;
+}
+
+/* Reads the keyring. If only the WAN pool lacks a server, waits up to WAN_JOIN_MS for that server to join. */
+static int observe_ring(struct rotation *rotation, struct err *err)
+{
+	struct poller poller =
+	    poller_on_client(rotation->client, LOOK_MS, clock_sooner(rotation->deadline_ms, WAN_JOIN_MS));
+
+	for (bool is_first = true; poller_next(&poller, err); is_first = false) {
+		const struct keyring_pool *pool;
+
+		if (observe_once(rotation, err) < 0)
+			return -1;
+		pool = incomplete_pool(rotation);
+		if (!pool || !pool->is_wan || poller_is_last(&poller))
+			return 0;
+		if (is_first)
+			progress_notify(rotation->progress, "waiting for all servers to join the WAN gossip pool");
+	}
+	return -1;
+}
+
 /* Refuses unless all agents responded. An agent that does not respond now would keep only the old key. */
 static int check_complete(const struct rotation *rotation, struct err *err)
 {
-	ARRAY_FOR_EACH (pool, rotation->ring.pools, rotation->ring.pool_count) {
-		int64_t wanted = pool->is_wan ? rotation->state->set.replicas : rotation->alive;
+	const struct keyring_pool *pool = incomplete_pool(rotation);
+	const struct command_target target = cluster_state_target(rotation->state);
 
-		if (pool->nodes >= wanted)
-			continue;
-		err_set(err, ERR_REFUSED,
-		        "only %" PRId64 " of %" PRId64 " agents in the %s gossip pool respond to %s: the rotation "
-		        "cannot continue until all agents respond",
-		        pool->nodes, wanted, pool->is_wan ? "WAN" : "LAN", rotation->server->name);
-		return printed_hint(err, cluster_state_target(rotation->state),
-		                    "wait until `kubectl consul health {set}` reports HEALTHY, then run this command "
-		                    "again to continue");
-	}
-	return 0;
+	if (!pool)
+		return 0;
+	err_set(err, ERR_REFUSED,
+	        "only %" PRId64 " of %" PRId64 " agents in the %s gossip pool respond to %s: the rotation "
+	        "cannot continue until all agents respond",
+	        pool->nodes, agents_expected(rotation, pool), pool->is_wan ? "WAN" : "LAN", rotation->server->name);
+	/* `health` does not check whether the cluster's own servers are in the WAN pool. */
+	if (pool->is_wan)
+		return printed_hint(err, target,
+		                    "check that the servers can reach each other's WAN gossip port, then run this "
+		                    "command again; to list the pool: kubectl consul exec {set} -- members -wan");
+	return printed_hint(err, target,
+	                    "wait until `kubectl consul health {set}` reports HEALTHY, then run this command again to "
+	                    "continue");
 }
 
 /* ------------------------------------------------------------------------------------------- steps */
@@ -508,7 +552,7 @@ static int rotate(struct rotation *rotation, struct err *err)
 	struct keyring_step step;
 
 	for (int same = 0;;) {
-		if (observe_once(rotation, err) < 0)
+		if (observe_ring(rotation, err) < 0)
 			return -1;
 		if (rotation->next)
 			rotation->begun = true;

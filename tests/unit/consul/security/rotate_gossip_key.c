@@ -1,7 +1,10 @@
 /* consul/keyring: from every state in which a run can have been killed to a ring with one key; and who hinders it. */
 #include <criterion/criterion.h>
 
+#include <limits.h>
+
 #include "support/cluster_secrets.h"
+#include "support/patience.h"
 #include "consul/agent/gossip_keys.h"
 #include "consul/security/rotate_gossip_key.h"
 #include "unit/consul/sample.h"
@@ -18,13 +21,14 @@ struct fixture {
 	struct cluster_secrets secrets;
 	struct access access;
 	struct buf told;
+	int64_t timeout_ms;
 	int keeps, lost_at; /* another user has the Lease at that time; 0: never */
 	int writes_then;    /* how many had been done */
 };
 
 static void start(struct fixture *fixture, const struct cluster_secrets *how, const struct cluster_options *options)
 {
-	*fixture = (struct fixture){ .secrets = *how, .told = BUF_TEXT };
+	*fixture = (struct fixture){ .secrets = *how, .told = BUF_TEXT, .timeout_ms = TELL_LONG_MS };
 	scene_start_with(&fixture->scene, options ? options : &(struct cluster_options){ .count = 3 });
 	fixture->secrets.cluster = fixture->scene.cluster;
 	cluster_secrets_begin(&fixture->secrets);
@@ -63,7 +67,7 @@ static int run(struct fixture *fixture)
 	buf_clear(&fixture->told);
 	err_release(&fixture->scene.err);
 	return rotate_gossip_key(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, &progress,
-	                         clock_monotonic_ms() + TELL_LONG_MS, &fixture->scene.err);
+	                         clock_monotonic_ms() + fixture->timeout_ms, &fixture->scene.err);
 }
 
 /* The Secret has one key, another than the old one, and the ring that one alone. */
@@ -243,7 +247,36 @@ Test(keyring, a_member_that_does_not_answer_stops_it)
 
 	start(&fixture, &(struct cluster_secrets){ .nodes = 2 }, NULL);
 	cluster_secrets_add_key(&fixture.secrets, OLD, 2, 2);
-	expect_failure(&fixture, ERR_REFUSED, "only 2 of 3 agents in the WAN gossip pool respond to consul-0");
+	expect_failure(&fixture, ERR_REFUSED, "only 2 of 3 agents in the LAN gossip pool respond to consul-0");
+	cr_expect_eq(fixture.secrets.writes, 0);
+	stop(&fixture);
+}
+
+Test(keyring, waits_for_a_server_that_is_not_yet_in_the_wan_pool)
+{
+	struct fixture fixture;
+
+	start(&fixture, &(struct cluster_secrets){ .wan_lag = 2 }, NULL);
+	cluster_secrets_add_key(&fixture.secrets, OLD, 3, 3);
+	expect_success(&fixture, NULL);
+	cr_expect_str_eq(buf_text(&fixture.told),
+	                 "waiting for all servers to join the WAN gossip pool\n" TOLD_NEXT TOLD_INST TOLD_USED TOLD_KEPT
+	                     TOLD_REMOVE);
+	stop(&fixture);
+}
+
+Test(keyring, a_server_that_never_joins_the_wan_pool_stops_it)
+{
+	struct fixture fixture;
+
+	start(&fixture, &(struct cluster_secrets){ .wan_lag = INT_MAX }, NULL);
+	cluster_secrets_add_key(&fixture.secrets, OLD, 3, 3);
+	fixture.timeout_ms = 500;
+	while (run(&fixture) < 0 && fixture.scene.err.kind == ERR_TIMEOUT)
+		fixture.timeout_ms = patience_more(fixture.timeout_ms);
+	cr_assert_eq(fixture.scene.err.kind, ERR_REFUSED, "%s", fixture.scene.err.message);
+	cr_expect(strstr(fixture.scene.err.message, "only 2 of 3 agents in the WAN gossip pool"));
+	cr_expect(strstr(fixture.scene.err.hint, "-- members -wan"), "%s", fixture.scene.err.hint);
 	cr_expect_eq(fixture.secrets.writes, 0);
 	stop(&fixture);
 }
