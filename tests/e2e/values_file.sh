@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # One file for a cluster. For each key: diff names it, deploy changes the objects that diff has shown, and then nothing differs.
-#   values_file.sh [values|cluster]
+#   values_file.sh [values|addresses|cluster]
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -117,6 +117,19 @@ values() {
 	expect 'an edit that deploy keeps is listed, and is no difference' 0 'and deploy keeps them' 'example.com/by'
 }
 
+addresses() {
+	local port
+	start file-addresses '{"replicas": 1, "acls": true}'
+	# Kubernetes chooses a free node port.
+	port=$(kube create service nodeport free --tcp 80 -o 'jsonpath={.spec.ports[0].nodePort}')
+	kube delete service free >/dev/null
+	change ui ".ui = {nodePort: $port}"
+	change hostPorts '.hostPorts = {rpc: 19300, gossip: 19301, wanGossip: 19302}'
+	change nodeAddresses '.nodeAddresses = true'
+	change hostPorts '.hostPorts.wanGossip = 19303'
+	kube delete statefulset consul --wait=false >/dev/null
+}
+
 cluster() {
 	local first
 	start file-cluster '{"replicas": 1, "tls": false}'
@@ -188,4 +201,4 @@ untried() { for key in $("$KUBECTL_CONSUL" deploy --values-schema | jq -r '.prop
 tried=''
 the_rest_is_long 'every key of the values file'
 for part in "${@:-values}"; do "$part"; done
-[ $# -gt 0 ] || { cluster && check 'every key of the schema was tried' diff /dev/null <(untried); }
+[ $# -gt 0 ] || { addresses && cluster && check 'every key of the schema was tried' diff /dev/null <(untried); }
