@@ -2,8 +2,8 @@
  * consul/plan/agents.h - plans a restart of the client agents that run in DaemonSets, one node at a time. Pure.
  *
  * The cluster state must include the inventory. Broken agents restart first, because they serve no application and show
- * whether a new pod works. Agents that hold locks restart last, so that a lock usually moves only once, to an agent
- * that has already restarted.
+ * whether a new pod works. The agents with the most locks restart last, so that a lock usually moves only once, to
+ * an agent that has already restarted.
  */
 #ifndef CONSUL_PLAN_AGENTS_H
 #define CONSUL_PLAN_AGENTS_H

@@ -253,13 +253,17 @@ enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set)
 	return volume->life == KUBE_VOLUME_LASTS ? STORAGE_KEPT : STORAGE_ERASED;
 }
 
-static int rank_of(const struct agent_step *step)
+/*
+ * Agents restart in ascending order of their rank. The number of locks matters because every member of an application
+ * may hold a lock, as in Patroni. Its leader then holds one more.
+ */
+static size_t rank_of(const struct agent_step *step)
 {
 	if (step->fault)
 		return 0;
 	if (step->registrations.sessions.count == 0)
 		return 1;
-	return step->registrations.locked_keys.count == 0 ? 2 : 3;
+	return 2 + step->registrations.locked_keys.count;
 }
 
 static int compare_steps(const void *a, const void *b)
@@ -268,7 +272,7 @@ static int compare_steps(const void *a, const void *b)
 	const int order = str_compare_natural(left->member, right->member);
 
 	if (rank_of(left) != rank_of(right))
-		return rank_of(left) - rank_of(right);
+		return rank_of(left) < rank_of(right) ? -1 : 1;
 	return order ? order : strcmp(left->pod, right->pod);
 }
 

@@ -81,6 +81,19 @@ Test(agents_plan, broken_agents_restart_first_and_lock_holders_last)
 	cr_expect_str_eq(notes.items[0], "worker-0 has 1 session (\"pg\"): lost, with the lock on service/pg/leader");
 }
 
+Test(agents_plan, the_leader_restarts_last_if_every_member_holds_a_lock)
+{
+	cr_assert_eq(make(), 0);
+	ARRAY_FOR_EACH (step, plan.steps, plan.count) {
+		strv_add(&step->registrations.sessions, "pg");
+		strv_addf(&step->registrations.locked_keys, "service/pg/members/%s", step->node);
+	}
+	strv_add(&plan.steps[0].registrations.locked_keys, "service/pg/leader");
+	agents_plan_finish(&plan, &notes);
+	cr_expect_str_eq(plan.steps[0].node, "worker-1");
+	cr_expect_str_eq(plan.steps[2].node, "worker-0");
+}
+
 Test(agents_plan, a_resumed_run_skips_the_new_pod_but_waits_for_it)
 {
 	bool is_broken;
