@@ -73,6 +73,7 @@ check 'a client with only the old one still works' verifies "$scratch/early.crt"
 ours rotate certs
 expect 'a renewal does not end the pause' 4 'is paused' 'rotate ca -n'
 ours health
+out=$(tr -s ' \n' ' ' <<<"$out") # The cause is wrapped.
 expect 'health tells of the pause' 0 CON531 'only when all clients have both CAs' 'rotate ca -n'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --dry-run
 expect 'a dry run with other names refuses' 4 'a CA change is in progress'
