@@ -33,8 +33,6 @@ shows_it() {
 	for pattern in "${says[@]:1}"; do grep -qE -- "$pattern" <<<"$screen" || return 1; done
 }
 
-first_advice() { sed -n 's/^    next   //p' <<<"$out" | head -n 1; }
-
 # Succeeds unless the state expects a command, and health printed a different command first.
 expected_advice_is_first() {
 	local pattern
@@ -44,11 +42,11 @@ expected_advice_is_first() {
 }
 shows_expected_advice_first() { shows_it && expected_advice_is_first; }
 
-# Runs the first command that health has printed. While a pod is starting, a finding about that pod can come first for a
-# moment, so this function waits until the expected command comes first.
-follow_advice() {
+# Runs the command that the state expects. While a pod is starting, a finding about that pod can come first for a moment,
+# so this function waits until the expected command comes first.
+follow_expected_advice() {
 	expected_advice_is_first || until_true 120 shows_expected_advice_first || { show_last && return 1; }
-	PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$(first_advice)"
+	follow_advice
 }
 
 # Of what the state has caused, a recent restart stays for a while.

@@ -11,4 +11,4 @@ make_state() {
 			"$(consul_in consul-0 acl token list | awk '/^AccessorID/ { id = $2 } / - kubectl-consul-agent$/ { print id }')"
 }
 
-cure() { follow_advice; }
+cure() { follow_expected_advice; }

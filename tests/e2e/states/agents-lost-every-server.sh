@@ -15,4 +15,4 @@ make_state() {
 		kube rollout status daemonset/agents --timeout 5m && delete_pods consul-0
 }
 
-cure() { follow_advice && kube rollout status daemonset/agents --timeout 5m; }
+cure() { follow_expected_advice && kube rollout status daemonset/agents --timeout 5m; }

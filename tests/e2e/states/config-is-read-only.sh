@@ -23,4 +23,4 @@ make_state() {
 		until_true 300 has_backed_off_earlier && apply_with_config -log-level=debug && replace_pods
 }
 
-cure() { follow_advice; }
+cure() { follow_expected_advice; }

@@ -10,4 +10,4 @@ make_state() {
 		kube patch statefulset consul -p '{"spec": {"template": {"spec": {"securityContext": {"runAsUser": 100}}}}}'
 }
 
-cure() { follow_advice; }
+cure() { follow_expected_advice; }

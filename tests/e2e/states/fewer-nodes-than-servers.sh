@@ -30,4 +30,4 @@ make_state() {
 
 has_new_revision() { kube get statefulset consul -o json | jq -e '.status.updateRevision != .status.currentRevision'; }
 
-cure() { follow_advice; }
+cure() { follow_expected_advice; }

@@ -21,7 +21,7 @@ make_state() {
 }
 
 cure() {
-	grep 'unknown PEM' <<<"$(follow_advice)" &&
+	grep 'unknown PEM' <<<"$(follow_expected_advice)" &&
 		openssl ec -in "$scratch/locked.key" -passin pass:example -out "$scratch/open.key" &&
 		put_authority "$scratch/open.key" && replace_pods
 }

@@ -160,3 +160,8 @@ put_certificate() { # PEM
 		kube annotate pod consul-{0,1,2} --overwrite "test/renewed=$EPOCHSECONDS" &&
 		until_true 240 on_all has_certificate "$1"
 }
+
+first_advice() { sed -n 's/^    next   //p' <<<"$out" | head -n 1; }
+
+# Runs the first command that health has printed.
+follow_advice() { PATH=$(dirname "$KUBECTL_CONSUL"):$PATH sh -c "$(first_advice)"; }

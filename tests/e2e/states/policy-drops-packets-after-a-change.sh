@@ -13,4 +13,4 @@ make_state() {
 }
 
 undo() { remove_rules; }
-cure() { follow_advice && kube delete networkpolicy closed && remove_rules; }
+cure() { follow_expected_advice && kube delete networkpolicy closed && remove_rules; }
