@@ -181,9 +181,9 @@ static bool has_own_row(const struct data_table *data, int kind)
 {
 	const struct space *space = &data->screen->report->space;
 
-	if (kind == SNAPSHOT_KEYS || kind == SNAPSHOT_SESSIONS || kind == SPACE_UNKNOWN || details_of(space, kind))
+	if (is_noticeable(data, &space->kinds[kind]))
 		return true;
-	return is_noticeable(data, &space->kinds[kind]);
+	return kind == SNAPSHOT_KEYS || kind == SNAPSHOT_SESSIONS || kind == SPACE_UNKNOWN || details_of(space, kind);
 }
 
 /* Fills order with all kinds, by descending growth. */
