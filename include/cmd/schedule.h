@@ -24,7 +24,7 @@ struct schedule_options {
 
 extern const struct option schedule_option_table[];
 
-/* Defines the options that fill a struct snapshot_remote, except for its path. */
+/* Defines the options that set the members of a struct snapshot_remote. The option for the path is not included. */
 #define SCHEDULE_REMOTE_OPTIONS(type_, member_)                                                                        \
 	OPTION(type_, member_.secret, OPTION_STRING, "remote-secret", .key = "remoteSecret", .value_name = "NAME",     \
 	       .help = "Secret with the rclone configuration, either in the key rclone.conf or as environment "        \
@@ -36,8 +36,8 @@ extern const struct option schedule_option_table[];
 	       .help = "Container image that provides rclone and sh. Defaults to " RCLONE_IMAGE ".")
 
 /*
- * Records in `request` which options the user passed. This is needed for options for which zero or false is a valid
- * value, because the value alone does not show whether they were passed.
+ * Records in `request` which options the user passed. The values alone do not show this, because zero or false can be
+ * either an explicit value or the value of an omitted option.
  */
 void schedule_note_given(struct schedule_request *request, const struct option_words *words);
 
@@ -45,9 +45,9 @@ void schedule_note_given(struct schedule_request *request, const struct option_w
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Uses temporary pods created from `template` to test whether a snapshot job can access the remote and the servers. If
- * the user lacks permission to test access to the servers, only prints a warning. Any failure to access the remote is
- * an error.
+ * Uses temporary pods created from `template` to test whether a snapshot job can access the remote storage and the
+ * Consul servers. A failed test is an error, with one exception: if the user lacks permission to run the test of the
+ * servers, the function only prints a warning.
  */
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));

@@ -224,8 +224,9 @@ static void add_variables(const struct forward *forward, const char *token, stru
 }
 
 /*
- * Serves the tunnel until the local program exits. forward_serve also returns if the user presses Ctrl-C while logging
- * in to Kubernetes. It is then called again, because the program may still need the tunnel to save its work.
+ * Serves the tunnel until the local program exits. The loop is needed because forward_serve returns early if the user
+ * presses Ctrl-C during a login to Kubernetes. The local program may still need the tunnel after that, to save its
+ * work.
  */
 static void serve_until_end(struct forward *forward, const struct local *local)
 {

@@ -23,8 +23,8 @@
 /* This is the default of --timeout for a single check. */
 #define CHECK_TIMEOUT_MS ((int64_t)15 * 1000)
 /*
- * Unless the user passes --timeout, the diagnostics get this much extra time, so that an unresponsive server cannot use
- * up the time for the other checks.
+ * The diagnostics get this much time in addition to the default timeout, so that an unresponsive server cannot use up
+ * the time for the other checks. An explicit --timeout is not extended.
  */
 #define DIAGNOSTICS_MS ((int64_t)15 * 1000)
 /* This is the default of --timeout for --wait. */
@@ -163,7 +163,10 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	return 0;
 }
 
-/* Returns the verdict that determines the exit code. With --fail-on=clients, a client fault is treated as DEGRADED. */
+/*
+ * Returns the verdict that determines the exit code. With --fail-on=clients, a HEALTHY cluster counts as DEGRADED if a
+ * finding reports that its clients are failing.
+ */
 static enum verdict effective_verdict(const struct health *health, const struct check *check)
 {
 	if (check->verdict == VERDICT_HEALTHY && check->has_client_fault && health->options->fail_on == FAIL_ON_CLIENTS)
@@ -172,8 +175,8 @@ static enum verdict effective_verdict(const struct health *health, const struct 
 }
 
 /*
- * Returns true if --wait can stop waiting. Client pods that are still starting are not a fault, but --wait
- * --fail-on=clients waits for them.
+ * Returns true if --wait can stop waiting. With --fail-on=clients, the client pods must also be ready. That needs a
+ * separate check, because a pod that is still starting does not affect the verdict.
  */
 static bool has_arrived(const struct health *health, const struct check *check)
 {

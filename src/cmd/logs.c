@@ -196,8 +196,8 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 }
 
 /*
- * Returns true if no server's log can be read, and retrying cannot help: either --follow is not set, or permission was
- * denied.
+ * Returns true if the command should give up because no server's log has been readable. With --follow, the next poll
+ * may succeed, so the function returns true only if permission was denied for every log.
  */
 static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
 {

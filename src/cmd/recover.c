@@ -62,7 +62,7 @@ struct recover_run {
 	struct change_output output;
 	struct recovery_observation observation;
 	bool saved;        /* Whether the Raft directory has been saved. */
-	bool has_snapshot; /* Whether --snapshot has been handled. */
+	bool has_snapshot; /* Whether the backup for --snapshot has been saved. */
 	int64_t shown_ms;  /* The time at which the progress of a copy was last shown. */
 	bool begun;        /* Whether anything was, or may have been, changed. */
 };
@@ -339,8 +339,8 @@ static int carry_out(struct recover_run *run, struct err *err)
 /* --------------------------------------------------------------------------------------------- the plan */
 
 /*
- * Adds notes about what applications will lose. Services that were registered with a server that has lost its data
- * cannot be recovered, even though the catalog still lists them.
+ * Adds notes about what applications will lose. If a server has lost its data, the services that applications
+ * registered with that server cannot be recovered, even though the catalog still lists them.
  */
 static int note_applications(struct recover_run *run, struct err *err)
 {

@@ -70,7 +70,9 @@ static bool runs_other_image(const struct cluster_state *state, const char *imag
 	return false;
 }
 
-/* Applies the version check of `upgrade` to an update that a partition holds back. */
+/*
+ * Applies the version check of `upgrade` to a pending update that the StatefulSet's rollingUpdate.partition holds back.
+ */
 static int check_version(const struct cmd_context *context, struct consul_cluster *cluster, struct cluster_state *state,
                          struct err *err)
 {
@@ -156,8 +158,9 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 		return change_run(context, &change, err);
 	}
 	/*
-	 * When rolling out an update that a partition holds back, select servers only by their revision, not by their
-	 * age. A second run then skips the servers that are already updated.
+	 * The StatefulSet has a pending update, for example one that rollingUpdate.partition holds back. Select the
+	 * servers only by their revision, not by their age, so that a second run skips the servers that are already
+	 * updated.
 	 */
 	change.goal.created_before = 0;
 	change.goal.held_revision = state.set.update_revision;

@@ -116,9 +116,9 @@ static bool changes_ca(const struct rotate_run *run)
 typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, struct err *err);
 
 /*
- * Calls the function `rotate` while the StatefulSet has the annotation that marks a rotation as in progress. The
- * annotation is removed only if the rotation finishes, or is refused before it changes anything. If a CA rotation
- * pauses, the annotation records the pause.
+ * Calls the function `rotate`, and marks the rotation as in progress with an annotation on the StatefulSet. The
+ * annotation is removed when the rotation finishes, or when it is refused before its first change. After any other
+ * failure, the annotation stays. If a CA rotation pauses, the annotation records the pause.
  */
 static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
 {

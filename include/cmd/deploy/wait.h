@@ -17,7 +17,7 @@ struct deploy_wait_options {
 	int64_t deadline_ms; /* Whenever the servers make progress, it is extended to now + cluster->idle_ms. */
 	bool acls;           /* Set up ACLs once there is a leader (consul/security/acl.h). */
 	bool reset_acls;     /* Reset the ACL bootstrap if the bootstrap token was lost. */
-	bool exists;         /* The cluster already existed, so a failed ACL setup can be just a warning. */
+	bool exists;         /* The cluster existed before this run, so a failed ACL setup may be only a warning. */
 	enum finding_id omitted; /* The finding to omit, as in struct health_screen_options. */
 };
 

@@ -77,8 +77,9 @@ struct change_now {
 void change_screen_now(const struct change_now *now, const struct term *term, struct buf *out);
 
 /*
- * Appends a summary after a failure: the steps that were finished or started, and the last wait. `continues` is true if
- * the command may have changed something earlier (see struct change).
+ * Appends a summary after a failure: the steps that were finished or started, and the last wait. Pass `continues` if an
+ * earlier part of the command may have made changes. The summary then says "nothing more was changed" instead of
+ * "nothing was changed".
  */
 void change_screen_left(const struct reconcile_result *result, bool continues, const struct term *term, struct buf *out);
 

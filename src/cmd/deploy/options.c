@@ -387,13 +387,13 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 
 	*ret_options = *(const struct deploy_options *)context->options;
 	/*
-	 * --wait defaults to true. The default is set here because the option tables of `upgrade` and `diff` do not
-	 * have this option.
+	 * --wait defaults to true. `upgrade` and `diff` also wait, but their option tables have no --wait that could
+	 * supply the default, so it is set here.
 	 */
 	ret_options->wait |= !option_was_given(context->words, "wait");
 	/*
-	 * If the other options do not allow --values, the file is not read, so that the error reports the conflicting
-	 * options.
+	 * --values conflicts with -f and with the options in `alone`. In those cases, skip reading the file, so that
+	 * the user gets the error about the conflict.
 	 */
 	if (ret_options->values_path && ret_options->files.count == 0 &&
 	    !first_given(context, alone, ARRAY_SIZE(alone))) {

@@ -124,8 +124,9 @@ static bool has_later_change(const struct deploy_plan *plan, const struct deploy
 }
 
 /*
- * Returns the objects of the first stage that applies objects. Running servers must pass through every stage in order,
- * so the tool that applies the printed output must not get the objects of later stages yet.
+ * Returns the objects to print, which are those of the first stage that applies any objects. Running servers must pass
+ * through the stages in order, so printing the objects of a later stage would make the tool that applies them skip a
+ * stage.
  */
 static struct deploy_objects *first_objects(struct deploy_round *round)
 {

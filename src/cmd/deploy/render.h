@@ -7,7 +7,10 @@
 /* Prints the objects in the format of -o. With --dry-run=server, the API server tests them first. */
 int deploy_print_objects(struct deploy_run *run, struct deploy_objects *objects, struct err *err) __attribute__((warn_unused_result));
 
-/* Keeps only the objects that belong to the given value of --secrets ("none" or "only"). */
+/*
+ * Keeps the objects that --secrets selects. "only" selects the objects that must stay out of Git: Secrets, PVCs and
+ * objects that hold the CA certificate. "none" selects all other objects.
+ */
 void deploy_keep_part(struct deploy_objects *objects, enum deploy_secrets_part part);
 
 #endif

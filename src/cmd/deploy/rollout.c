@@ -89,8 +89,9 @@ static bool can_go_back(const struct deploy_run *run, const cJSON *former)
 	if (!image || cluster_observe(run->cluster, OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, &failure) < 0)
 		return !image;
 	/*
-	 * If this run resumes an interrupted upgrade, `former` already has the new image, so a rollback to it would not
-	 * undo the upgrade. `back.mixed` detects this case, because the servers then run two different minor versions.
+	 * If this run resumes an interrupted upgrade, `former` already has the new image, so a rollback to `former`
+	 * would not undo the upgrade. In that case, the servers run two different minor versions, and `back.mixed` is
+	 * true.
 	 */
 	upgrade_judge(&state, image, &back);
 	return !back.refusal && !back.mixed;

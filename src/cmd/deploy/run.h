@@ -24,18 +24,18 @@ struct deploy_run {
 	struct strv said;      /* The keys of the messages already printed; see deploy_is_news. */
 	struct strv agreed;    /* The questions that the user has confirmed. */
 	struct strv validated; /* Images and settings that Consul has accepted, or could not check. */
-	struct strv unchecked; /* Warnings about skipped checks, except those that the plan reports. */
-	struct strv written;   /* The objects that any stage writes, which are never reported as unchanged. */
+	struct strv unchecked; /* Warnings about skipped checks that are not among the plan's warnings. */
+	struct strv written;   /* The objects that some stage writes. They are never reported as unchanged. */
 	size_t stage_count;    /* The number of stages shown to the user, or 0 if no list was shown. */
-	size_t created, unchanged; /* The numbers of objects that print_numbers has yet to report on a terminal. */
-	bool is_predicted;        /* In a diff, a dry run was forbidden, so the API server has not tested all changes. */
-	bool has_applied;         /* Objects were applied, so unchanged objects are not printed again. */
+	size_t created, unchanged; /* The counts of objects for the next summary line on a terminal. */
+	bool is_predicted;        /* Whether a diff was computed locally, because the user may not send a dry run. */
+	bool has_applied;         /* Whether objects were applied. Later applies do not list unchanged objects. */
 	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
 	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */
 	bool has_renewed;         /* The run has renewed the server certificate, or made the servers load it. */
-	bool has_new_ca;          /* The CA that the clients trusted had expired or had a different key. */
+	bool has_new_ca;          /* Whether the run replaced a CA that had expired or had a different key. */
 	bool overwrites_schedule; /* Whether to overwrite others' edits when applying the snapshot schedule. */
-	char *asked_secret;       /* The name of the Secret for a Certificate that this run created. */
+	char *asked_secret;       /* The Secret that a cert-manager Certificate created by this run writes to. */
 
 	/* The following members record the changes that the run has made to an existing StatefulSet. */
 	cJSON *sent_set;       /* The API server's response to the last apply of the StatefulSet, or NULL. */

@@ -6,8 +6,8 @@
 #include "consul/manifest/merge.h"
 
 /*
- * Returns whether this key of the values file has a value, such as an empty string, for which the result of
- * schedule_read has no key at all.
+ * Returns whether this key of the values file has a value that means "not set", such as an empty string. schedule_read
+ * omits keys with such values from its result.
  */
 static bool is_absent(const cJSON *key)
 {
@@ -84,8 +84,8 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 {
 	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
 	/*
-	 * `usual` holds the default values, which are not listed. Kubernetes fills in the StorageClass of a PVC, so the
-	 * current class is treated as the default.
+	 * `usual` holds the default values. A setting that has its default value is left out of wanted->unsaid. The
+	 * current StorageClass counts as the default, because Kubernetes fills it in when a PVC specifies none.
 	 */
 	_cleanup_json_ cJSON *usual = json_object(
 	    "schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "maxHolds",

@@ -35,8 +35,8 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 struct deploy_wait_options deploy_wait_options_for(const struct deploy_round *round, enum manifest_acls acls)
 {
 	/*
-	 * The health report omits the finding for each ACL mode, because deploy_warn_access prints the same
-	 * information.
+	 * If ACLs are off or allow requests by default, deploy_warn_access prints a warning. Omit the matching finding
+	 * from the health report, so that the user is not told twice.
 	 */
 	static const enum finding_id omitted[] = { [MANIFEST_ACLS_OFF] = FINDING_ACLS_OFF,
 		                                   [MANIFEST_ACLS_ALLOW] = FINDING_ACLS_ALLOW,

@@ -7,8 +7,8 @@
 
 /*
  * Waits until the servers of run->sets are voters, prints their health, and sets run->exit_code. If options.acls is
- * true, also sets up the ACLs. If has_next is true, another step follows, and the function fails if a cluster has no
- * quorum.
+ * true, also sets up the ACLs. Pass has_next if another step follows. The function then fails if a cluster has no
+ * quorum, so that the next step does not start.
  */
 int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options options, bool has_next, struct err *err)
 	__attribute__((warn_unused_result));

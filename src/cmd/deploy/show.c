@@ -78,9 +78,10 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 }
 
 /*
- * Decides whether a refusal in the plan is an error or only a warning. `diff` fails if deploy would refuse the request
- * itself, but only warns if the refusal is caused by the servers' current health. The older `deploy --diff` only warns
- * in both cases. A refused change of the volumes is always an error.
+ * Decides whether a refusal in the plan is an error or only a warning:
+ * - A refused change of the volumes is always an error.
+ * - Any other refusal of the request itself is an error for `diff`, and a warning for the older `deploy --diff`.
+ * - Any other refusal that is caused by the servers' current health is a warning.
  */
 static int check_difference(struct deploy_run *run, const struct deploy_round *round, struct err *err)
 {

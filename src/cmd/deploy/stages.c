@@ -40,8 +40,9 @@ static size_t count_shown(const struct deploy_plan *plan, const struct deploy_st
 }
 
 /*
- * Returns whether the list of stages must be printed. A single rollout or scaling stage prints its own steps, so it
- * needs no list unless it requires confirmation or affects applications.
+ * Returns whether the list of stages must be printed. A plan with a single rollout or scaling stage normally needs no
+ * list, because that stage prints its own steps. The list is still printed if the stage requires confirmation or
+ * affects applications.
  */
 static bool needs_list(const struct deploy_run *run, const struct deploy_round *round)
 {
@@ -64,7 +65,9 @@ static int confirm_plan(void *context, const struct deploy_round *round, bool *r
 	_cleanup_strv_ struct strv questions = STRV_INIT;
 
 	strv_add_all(&questions, &round->plan.questions);
-	/* A non-interactive run only prints the warning, and does not require this confirmation. */
+	/*
+	 * Ask for this confirmation only in an interactive run. A non-interactive run prints a warning and continues.
+	 */
 	if (confirm_is_possible(run->context) &&
 	    exposure_opens_access(&round->wanted.settings, &round->observed.existing))
 		strv_add(&questions, "expose the servers without ACLs");

@@ -169,8 +169,8 @@ static void run_release(struct deploy_run *run)
 }
 
 /*
- * Connects to the cluster, and sets run->cluster. Leaves run->cluster unchanged with --secrets=none, or if the objects
- * can be printed without a cluster and there is no kubeconfig.
+ * Connects to Kubernetes, and sets run->cluster. In two cases, the run works offline and run->cluster stays unchanged:
+ * with --secrets=none, and when there is no kubeconfig but the run only prints objects that need no API server.
  */
 static int connect_run(struct deploy_run *run, const char *set_name, struct err *err)
 {

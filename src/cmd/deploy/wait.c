@@ -231,8 +231,8 @@ static void notify_acl_failure(struct set_wait *wait, const struct err *failure)
 }
 
 /*
- * Tries to set up ACLs, which succeeds once there is a leader. This cannot wait until the servers are ready, because
- * the readiness probe needs a token.
+ * Tries to set up ACLs, which succeeds once there is a leader. The setup must run before the servers are ready, because
+ * their readiness probe needs a token that the setup creates.
  */
 static int set_up_acls(struct set_wait *wait, const struct observation *observation, struct err *err)
 {
@@ -314,7 +314,10 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 
 	note_progress(wait, observation);
 	wait->stuck_since_ms = since(wait->stuck_since_ms, progress->stuck);
-	/* Once a server has reported a leader, an observation in which no server responds does not count as done. */
+	/*
+	 * After a leader has been seen, the verdict UNKNOWN (no server responds) restarts the SETTLE_MS period, even if
+	 * the rollout looks done.
+	 */
 	wait->answered |= observation->assessment.leader_name != NULL;
 	wait->done_since_ms = since(wait->done_since_ms, progress->done && !(is_unknown && wait->answered));
 	wait->acls_changed = false;

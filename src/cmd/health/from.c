@@ -34,9 +34,9 @@ static int check_options(const struct cmd_context *context, const struct health_
 }
 
 /*
- * Chooses the Consul cluster that the application most likely uses, and returns its index in `found`. If `found` has
- * several clusters, the choice is the only cluster in the namespace that the application's Consul address refers to. If
- * the address refers to no namespace, the application's own namespace is used. Returns -1 if there is no unique match.
+ * Chooses the Consul cluster that the application most likely uses, and returns its index in `found`. If there are
+ * several clusters, looks for one in the namespace that appears in the application's Consul address. If the address
+ * contains no namespace, looks in the application's own namespace. Returns -1 unless exactly one cluster matches.
  */
 static ptrdiff_t choose_cluster(const struct found_clusters *found, const struct app *app)
 {
@@ -85,9 +85,9 @@ static int suggest_clusters(const struct consul_cluster *cluster, const struct f
 }
 
 /*
- * Finds and observes the servers. Users often pass the application's namespace to -n, or omit -n. Therefore, if the
- * selected namespace has no servers, the function searches all namespaces. If the user has supplied an ACL token, a
- * cluster found this way is only suggested, so that the token is never sent to a cluster that the user did not select.
+ * Finds and observes the servers. If the selected namespace has no servers, searches all namespaces, because users
+ * often omit -n or pass the application's namespace. If the user has supplied an ACL token, the function fails and
+ * suggests the cluster that it found. This keeps the token from being sent to a cluster that the user did not select.
  */
 static int observe_servers(const struct cmd_context *context, struct consul_cluster *cluster, const struct app *app,
                            struct found_clusters *found, struct consul_cluster *other, struct cluster_state *state,

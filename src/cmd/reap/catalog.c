@@ -282,8 +282,8 @@ static int remove_round(struct reap_run *run, struct err *err)
 
 	change_renew_clock(&run->base, 0);
 	/*
-	 * The pod list is always read again, but a pod for which the API server recently returned NotFound is not
-	 * requested again.
+	 * To save requests, reuse the plan's list of pods that are confirmed as deleted, if that list is recent. The
+	 * list of existing pods is always read again.
 	 */
 	if (clock_monotonic_ms() - run->plan.read_ms < FRESH_MS)
 		strv_add_all(&now.gone_pods, &run->plan.gone_pods);

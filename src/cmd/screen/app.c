@@ -104,8 +104,8 @@ void app_screen(const struct app_report *report, const struct app *app, bool has
 	for (enum app_step_id id = APP_SERVERS; id < APP_STEPS; id++)
 		add_advice(id, &report->steps[id], term, out);
 	/*
-	 * A pod that keeps crashing is often the effect of another failure. In that case, the advice about the pod
-	 * comes last.
+	 * A pod that keeps crashing is often only a symptom of another failed step. If that is possible here, the
+	 * advice about the pod comes after the advice about the other steps.
 	 */
 	if (!report->steps[APP_POD].is_independent)
 		add_advice(APP_POD, &report->steps[APP_POD], term, out);

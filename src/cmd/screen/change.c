@@ -355,8 +355,8 @@ static const char *goes_on(const struct reconcile_result *result)
 }
 
 /*
- * Returns whether the pending step has taken effect. Scaling and restart steps never count as complete here, because
- * the replica count and the pod change before the server is running.
+ * Returns whether the step that was started last has taken effect. Always returns false for scaling and restart steps,
+ * because a changed replica count or a new pod does not prove that the server is running.
  */
 static bool last_is_done(const struct reconcile_result *result)
 {
