@@ -19,9 +19,9 @@ static const char *const output_choices[] = { "table", "wide", "json", NULL };
 
 static const struct option reap_option_table[] = {
 	CHANGE_OPTION_YES(struct reap_options, yes),
-	REAP_OPTION(
-	    prune, OPTION_FLAG, "prune",
-	    .help = "Also remove members with the status \"left\". Consul removes them automatically after 72 hours."),
+	REAP_OPTION(prune, OPTION_FLAG, "prune",
+	            .help =
+	                "Also remove members with the status \"left\". Otherwise, Consul removes them after 72 hours."),
 	REAP_OPTION(services, OPTION_FLAG, "services",
 	            .help = "Remove the service instances and proxies of dead pods, and the empty virtual nodes of "
 	                    "deleted Kubernetes nodes. No servers are removed."),

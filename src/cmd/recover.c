@@ -49,9 +49,9 @@ static const struct option recover_option_table[] = {
 	               "secrets stored in Consul. If the server cannot create a snapshot, for example after a restart, "
 	               "its Raft directory is saved as FILE.raft/POD.tar instead."),
 	OPTION(struct recover_options, force, OPTION_FLAG, "force",
-	       .help = "Recover without the servers that may return or may have newer data. Data that exists only on "
-	               "those servers is lost. The command still refuses if there is a leader, or if the servers form "
-	               "two clusters."),
+	       .help = "Recover even if this leaves out servers that may return or may have newer data. Data that "
+	               "exists only on those servers is lost. The command still refuses if there is a leader, or if "
+	               "the servers form two clusters."),
 	{ 0 },
 };
 

@@ -36,7 +36,7 @@ static const struct option cluster_options[] = {
 	              .help = "Unencrypted private key (PEM) of your own CA. The key is not stored."),
 	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Consul Enterprise license file to store in the Secret NAME-license. To renew the "
-	                      "license, pass the new file. No server restarts for a renewal."),
+	                      "license, pass the new file. A renewal does not restart the servers."),
 	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
 	              .help = "Replace a lost management token by resetting Consul's ACL bootstrap. Requires the "
 	                      "pods/exec permission. Other tokens remain valid."),

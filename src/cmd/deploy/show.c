@@ -117,8 +117,7 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	differs |= add_stages(run, round, differs, &out);
 	add_list(run, "The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
 	         &out);
-	add_list(run,
-	         "These settings come from neither the values nor the defaults, and deploy keeps them:", &wanted->kept,
+	add_list(run, "These settings differ from the values or the defaults, and deploy keeps them:", &wanted->kept,
 	         &out);
 	deploy_print_differences(run, &out, differs,
 	                         volumes_plan_is_empty(&round->observed.volumes)

@@ -215,8 +215,8 @@ int deploy_validate(struct deploy_run *run, const struct apply_list *objects, co
 		          image_of(set));
 	else if (waits_for)
 		cmd_notify(run->context,
-		           "Warning: the image was not checked in advance, because %s, which the nodes need to pull "
-		           "the image, does not exist yet",
+		           "Warning: the image was not checked in advance, because %s does not exist yet, and the "
+		           "nodes need it to pull the image",
 		           waits_for);
 	else
 		return ask_pod(run, objects, set, err);

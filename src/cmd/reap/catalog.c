@@ -154,8 +154,8 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 	agent_names = list_names(&agents);
 	if (agents.count > 0)
 		strv_addf(notes,
-		          "dead service instances on the agents of %s are not removed: only those agents can "
-		          "deregister them, and their pods were not found in the servers' namespace; deregister the "
+		          "dead service instances on %s will not be removed. Only each node's agent can deregister "
+		          "them, and the agents' pods were not found in the servers' namespace. Deregister the "
 		          "instances on those agents yourself",
 		          agent_names);
 	if (with_agents > 0)
