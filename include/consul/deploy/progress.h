@@ -12,7 +12,7 @@ struct deploy_waiting {
 	bool broken;         /* Its pod cannot be created or cannot become ready without a change. */
 	bool old;            /* Its pod has an older revision. */
 	bool stuck;          /* It is broken, and waiting will not help; see deploy_progress. */
-	bool needs_events; /* Kubernetes' events may explain more (deploy_explain) */
+	bool needs_events; /* Kubernetes events may give a more precise reason; see deploy_explain. */
 };
 
 struct deploy_progress {
@@ -29,7 +29,7 @@ struct deploy_progress {
 	bool moving;     /* Pods are being replaced, so some are new, missing, or being deleted. */
 	struct deploy_waiting *waiting;
 	size_t waiting_count;
-	char *summary; /* "2/3 servers are ready, 0/3 are updated; consul-2: starting" */
+	char *summary; /* A line such as "2/3 servers are ready, 0/3 are updated; consul-2: starting". */
 };
 
 #define DEPLOY_PROGRESS_INIT { 0 }

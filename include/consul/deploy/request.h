@@ -33,7 +33,11 @@ struct deploy_request {
 
 	/* The following members control how the change is made. */
 	bool must_exist;     /* The request does not create a cluster. */
-	bool awaits_keys;    /* No server has started yet, so missing Secrets have not been created yet, rather than lost. */
+	/*
+	 * True if no server has started yet. A missing Secret is then not considered lost, because it has yet to be
+	 * created.
+	 */
+	bool awaits_keys;
 	bool overwrites;     /* --force-conflicts */
 	bool forces_image;   /* --force */
 	bool via_versions;   /* --via-versions */

@@ -32,9 +32,17 @@ struct upgrade {
 	 */
 	struct strv images;
 	struct strv versions; /* The Consul version of each step. */
-	char *from;           /* The servers' oldest version (with of_data, from the former image's tag), or NULL. */
+	/*
+	 * The oldest version that the servers run, or NULL. If of_data is true, it comes from the tag of their former
+	 * image.
+	 */
+	char *from;
 	bool mixed;           /* The servers run several minor versions, after an interrupted upgrade. */
-	bool of_data;         /* The StatefulSet was deleted, so the image was checked against its data. */
+	/*
+	 * True if the StatefulSet was deleted, so the image was checked against the version that wrote the remaining
+	 * data.
+	 */
+	bool of_data;
 };
 
 #define UPGRADE_INIT { .images = STRV_INIT, .versions = STRV_INIT }

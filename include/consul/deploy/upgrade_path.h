@@ -110,10 +110,9 @@ bool upgrade_image_version(const char *image, struct upgrade_version *ret_versio
 char *upgrade_image_at(const char *image, const struct upgrade_version *version) __attribute__((warn_unused_result));
 
 /*
- * Returns the image that the user's argument refers to, as a new string, or NULL if given is NULL. If given is only a
- * version ("1.21", "v1.21.7-ent"), the result is that version from the repository of the image in like. For an
- * Enterprise version, "-enterprise" is appended to a repository that does not have it. Any other value is used as the
- * image name.
+ * Returns the image that the user's argument `given` refers to, as a new string, or NULL if `given` is NULL. A bare
+ * version ("1.21", "v1.21.7-ent") is combined with the repository of the image `like`. For an Enterprise version,
+ * "-enterprise" is appended to a repository that does not have it. Any other value is used as the image name.
  */
 char *upgrade_image_for(const char *given, const char *like) __attribute__((warn_unused_result));
 

@@ -20,19 +20,21 @@
  */
 struct deploy_renewal {
 	struct strv added, dropped;
-	bool is_due; /* The names change while servers use the certificate, so it is reissued before the apply. */
+	/* True if the names in the certificate change while servers use it, so it must be reissued before the apply. */
+	bool is_due;
 	/*
-	 * The servers' or the agents' certificate must be reissued: it expires soon, or (agents only) is from a former
-	 * CA.
+	 * is_old is true if the servers' certificate expires soon. agents_are_old is true if the client agents'
+	 * certificate expires soon or was signed by a former CA.
 	 */
 	bool is_old, agents_are_old;
 	bool authority_ends;         /* The CA expires soon. */
 	bool has_failed;             /* The renewal failed. src/cmd/deploy/certificate.c sets this member after the attempt. */
 	int64_t ends_s;              /* The earliest expiry of a certificate that deploy renews, or 0. */
-	int64_t window_s;            /* How long before ends_s deploy renews it. */
+	int64_t window_s;            /* How many seconds before ends_s that certificate becomes due for renewal. */
 	int64_t stored_ends_s;       /* The expiry of the certificate in the servers' Secret, whichever tool renews it. */
 	const char *renewer;         /* The name of that tool (static), or NULL if deploy renews the certificate. */
-	struct early_expiry early_expiry; /* Empty if renewer is NULL. */
+	/* Describes a CA that expires before the servers' certificate. Empty if renewer is NULL. */
+	struct early_expiry early_expiry;
 };
 
 /*
@@ -40,7 +42,7 @@ struct deploy_renewal {
  */
 struct deploy_secrets {
 	char *gossip_key;
-	struct key_pair authority; /* Without its key if the CA is the user's own. */
+	struct key_pair authority; /* The CA. If the user supplied it, its private key is omitted. */
 	struct key_pair server;
 	struct manifest_tokens tokens;
 	char *license_secret; /* The name of the license Secret. */
@@ -50,7 +52,7 @@ struct deploy_secrets {
 /* This struct holds objects that are applied together. */
 struct deploy_objects {
 	struct apply_list applied; /* In order, with their live versions. */
-	struct apply_list removed; /* Objects that only earlier values files needed. They are deleted before the apply. */
+	struct apply_list removed; /* Existing objects that the new values no longer need. They are deleted before the apply. */
 	bool takes_over;           /* The apply changes fields of other field managers, so it is forced. */
 };
 

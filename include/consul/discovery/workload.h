@@ -40,14 +40,17 @@ struct workload_input {
 void workload_missing(const struct workload_input *input, struct strv *ret_names);
 
 /*
- * Stores the workload that runs the servers in `ret`, which must be empty. If the user specified no name, StatefulSets
- * take precedence over other workloads. If several StatefulSets then run servers and all share a headless Service,
- * through which servers find each other, the first of them is stored. In any other case, `ret` never receives a
- * StatefulSet.
+ * Stores the workload that runs the servers in `ret`, which must be empty.
  *
- * A Deployment or DaemonSet is stored if it has the requested name, or if it is the only one and the user specified no
- * name. Otherwise `ret` remains empty. If no StatefulSet runs servers either, but some pod does, the function then
- * fails with an error that mentions the workloads or the pod.
+ * If the user specified no name and StatefulSets run servers, other workloads are ignored. Several StatefulSets with
+ * the same headless Service are assumed to be one cluster, and the first of them is stored. This is the only case in
+ * which `ret` receives a StatefulSet.
+ *
+ * Otherwise, a Deployment or DaemonSet is stored if it has the requested name, or if it is the only one and the user
+ * specified no name.
+ *
+ * If nothing is selected, `ret` remains empty. That is an error if server pods exist although no StatefulSet runs
+ * servers. The error mentions their workloads or one of the pods.
  */
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
     __attribute__((warn_unused_result));

@@ -30,8 +30,8 @@ enum drill_mark_kind {
 	DRILL_DOWN,        /* The server does not respond, or its container has exited. */
 	DRILL_LEADER_LOST, /* Only if the leader was crashed: no other server still reports it as the leader. */
 	/*
-	 * Only if the leader was crashed: all other servers report a leader in a later term, and that server confirms
-	 * it.
+	 * Only if the leader was crashed: all other servers report a leader in a later term, and the reported server
+	 * confirms that it is the leader.
 	 */
 	DRILL_NEW_LEADER,
 	DRILL_RESTARTED,   /* The server's container or new pod is running, or the server responds again. */
@@ -130,7 +130,11 @@ struct drill_options {
 };
 
 #define DRILL_INTERVAL_MS ((int64_t)100)        /* The time between two observations after the crash. */
-#define DRILL_DOUBT_MS    ((int64_t)30 * 1000)  /* The time to wait for evidence of a crash. An exec finishes much sooner. */
+/*
+ * How long to wait for signs of the crash if the crash request got no response. That request, an exec, takes far less
+ * time.
+ */
+#define DRILL_DOUBT_MS    ((int64_t)30 * 1000)
 
 /*
  * Observes the cluster until drill_check allows the crash. Temporary refusals and failed observations are tolerated for

@@ -93,7 +93,8 @@ int kv_probe_start(struct kube_client *client, const struct cluster_state *state
 
 /*
  * Stops the probe. Waits up to KV_PROBE_TIMEOUT_MS for the requests in progress, checks the acknowledged writes, and
- * removes the keys. A write that Consul executes later leaves its key behind. Blocks until deadline_ms at the latest.
+ * removes the keys. If Consul executes a delayed write after that removal, its key remains. Blocks until deadline_ms at
+ * the latest.
  *
  * Without a leader, the keys can be neither checked nor removed. That is reported in ret_result and is not a failure.
  * The function fails only with ERR_INTERRUPTED.

@@ -83,8 +83,8 @@ void stage_refuse(struct stage_planner *planner, const struct deploy_stage *stag
 	struct deploy_plan *plan = planner->plan;
 
 	/*
-	 * A more permanent refusal replaces an earlier one, because it is more useful to report. Lower values of
-	 * `obstacle` are more permanent.
+	 * Only one refusal is reported, and the most permanent one is the most useful. For example, a request that is
+	 * never allowed matters more than a temporary problem. Lower values of `obstacle` are more permanent.
 	 */
 	if (!err_is_set(&plan->refusal) || obstacle < plan->obstacle) {
 		err_release(&plan->refusal);

@@ -151,9 +151,9 @@ static enum manifest_acls next_acls(enum manifest_acls live, enum manifest_acls 
 }
 
 /*
- * Returns whether the servers may be running different pod templates. After this deploy has applied the StatefulSet,
- * its status may be outdated, so the function then checks only for the update strategy OnDelete, which marks an
- * unfinished rollout.
+ * Returns whether the servers may be running different pod templates. The StatefulSet's status normally shows this, but
+ * may be outdated after this deploy has applied the StatefulSet. In that case, only the update strategy is checked:
+ * OnDelete marks an unfinished rollout.
  */
 static bool is_unsettled(const struct stage_planner *planner)
 {

@@ -29,7 +29,10 @@ static bool refuses_in_advance(const struct stage_planner *planner, const struct
 {
 	if (last->rule == RULE_DATA || last->rule == RULE_COMES_BACK)
 		return true;
-	/* With --skip-preflight, the objects are applied even if the servers cannot be replaced yet. */
+	/*
+	 * --skip-preflight lets the objects be applied even if the servers cannot be restarted yet. It has no such
+	 * effect on a stage that replaces PVCs.
+	 */
 	if (is_lenient || (planner->request->unchecked && !goal->old_claims))
 		return false;
 	return !last->is_transient || !planner->has_restarted;

@@ -107,8 +107,8 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 
 	volumes_plan_uids(&observed->volumes, &observed->servers, uids);
 	/*
-	 * The UIDs are part of the confirmation, so that a later plan cannot erase a PVC that the user has not
-	 * confirmed.
+	 * The user confirms the UIDs of these PVCs along with the plan. A later plan that would erase a different PVC
+	 * therefore needs a new confirmation.
 	 */
 	strv_add_all(&planner->plan->questions, uids);
 	write_claims(stage, claims);

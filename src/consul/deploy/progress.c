@@ -10,8 +10,9 @@
 #include "util/mem.h"
 
 /*
- * Returns whether the server is a voter, or is a non-voter by design in Consul Enterprise. If the servers do not
- * respond, a ready pod that deploy created is treated as a voter, because its readiness probe checks that.
+ * Returns whether the server is a voter. A server that Consul Enterprise deliberately keeps as a non-voter also counts.
+ * If the servers do not respond, a ready pod that deploy created counts too, because its readiness probe checks that
+ * the server is a voter.
  */
 static bool votes(const struct cluster_state *state, const struct assessment *assessment,
                   const struct server_status *status)

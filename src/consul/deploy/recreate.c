@@ -163,8 +163,8 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 }
 
 /*
- * Copies the image and Consul's configuration from a pod. The rest of a pod cannot be told apart from the fields that
- * Kubernetes and injectors add.
+ * Copies the image and Consul's configuration from a pod. The whole pod cannot serve as a template, because its
+ * original fields cannot be told apart from those that Kubernetes and injectors have added.
  */
 static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 {
@@ -178,7 +178,7 @@ static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 		         cJSON_Duplicate(json_get(json_at(pod, "metadata.annotations"), keys[i]), true));
 	if (image)
 		manifest_set_image(set, image);
-	/* The volumes are copied because they contain the name of the license Secret. */
+	/* Without a record, the pod's volumes are copied too, because they contain the name of the license Secret. */
 	if (!is_recorded)
 		json_set(json_member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
 }
@@ -197,8 +197,8 @@ static int64_t former_replicas(const cJSON *set, const struct left *left, const 
 	if (pods <= 0)
 		return claims > 0 ? claims : MANIFEST_REPLICAS;
 	/*
-	 * With an even number of pods, the last pod may just have been deleted to get a new volume. That pod is counted
-	 * if the PVCs or bootstrap_expect indicate more servers.
+	 * A cluster normally has an odd number of servers. If the number of pods is even, the last pod may just have
+	 * been deleted to get a new volume. That pod is counted if the PVCs or bootstrap_expect indicate more servers.
 	 */
 	return pods + (pods % 2 == 0 && (claims > pods || json_int_at(existing->shared, "bootstrap_expect", 0) > pods));
 }

@@ -47,7 +47,10 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 {
 	struct manifest_settings *settings = &wanted->settings;
 	_cleanup_json_ cJSON *values_then = NULL;
-	/* The list of overwritten settings is discarded, because the user wants exactly the earlier template. */
+	/*
+	 * deploy_render lists the settings that it overwrites in `losses`. They are not reported, because the user has
+	 * asked for exactly the earlier template.
+	 */
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 	struct apply_object *set;
 
@@ -57,7 +60,10 @@ int deploy_want_rollback(const struct deploy_existing *existing, struct deploy_w
 	settings->values = wanted->values = values_going_back(values_then, existing->values);
 	settings->extra = wanted->extra;
 	settings->server_config = wanted->config;
-	/* Templates of earlier releases have no annotations, and their servers read the ConfigMap. */
+	/*
+	 * Templates from earlier releases of the plugin have no configuration in their annotations. Their servers read
+	 * the configuration from the ConfigMap.
+	 */
 	if (!wanted->config)
 		settings->server_config = settings->shared_config = existing->config;
 	settings->tls = settings->tls_wanted = manifest_tls_of(settings->server_config);
@@ -121,9 +127,9 @@ static int replace_template(void *context, const cJSON *live, cJSON **ret_body, 
 
 /*
  * An apply removes only the fields that deploy had set. Fields that other tools have added since (kubectl rollout
- * restart, kubectl set env) would remain, and would result in a third template. Therefore, this function replaces the
- * template, as `kubectl rollout undo` does. The patch only removes fields, because the apply has already taken over all
- * other fields.
+ * restart, kubectl set env) would remain, so the template would match neither the current revision nor the earlier one.
+ * Therefore, this function replaces the template, as `kubectl rollout undo` does. The patch only removes fields,
+ * because the apply has already taken over all other fields.
  */
 int deploy_restore_template(struct kube_client *client, struct apply_object *set, int64_t deadline_ms, struct err *err)
 {

@@ -86,8 +86,9 @@ static int issue(const struct deploy_request *request, const struct manifest_set
 }
 
 /*
- * Fails if the TLS Secret that the values specify does not exist. A Secret that an issuer writes later is exempt. The
- * check is also skipped if the cluster is only assumed to be new.
+ * Handles a missing TLS Secret. Fails if the values specify the Secret by name, because the user must then create it. A
+ * Secret that an issuer writes later is exempt. The check is skipped if existing->is_blind is set, because the Secret
+ * may then exist without having been read.
  */
 static int check_absent(const struct deploy_existing *existing, const struct manifest_settings *settings,
                         struct err *err)

@@ -12,14 +12,15 @@
 struct running {
 	struct upgrade_version oldest;
 	struct upgrade_version newest;
-	size_t count;          /* The number of servers that report a version. */
-	bool any;              /* At least one server is running, even if it reports no version. */
-	const char *other_tag; /* An image whose tag differs from its server's version (borrowed), or NULL. */
-	char *other_version;   /* The version that this server reports. */
-	bool edition_untold;   /* A server runs Enterprise, but its image name does not show that. */
+	size_t count; /* The number of servers that report a version. */
+	bool any;     /* At least one server is running, even if it reports no version. */
+	/* A server's image whose tag names a different release line than the server reports (borrowed), or NULL. */
+	const char *other_tag;
+	char *other_version; /* The version that the server with the image other_tag reports. */
+	bool edition_untold; /* A server runs Enterprise, but its image name does not show that. */
 	bool has_mesh;
 	const struct proxies *proxies;    /* NULL if the proxies were not read. */
-	const struct agent_view *members; /* A server's view with a member list, or NULL. */
+	const struct agent_view *members; /* A server's responses, including its member list, or NULL. */
 };
 
 void upgrade_release(struct upgrade *upgrade)
@@ -102,8 +103,9 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 }
 
 /*
- * Adds the version of each stopped server that is older than the running servers, if its pod still has the image of
- * that version. A newer version is ignored, because a rollback is the fix for a server that fails with the new version.
+ * Lowers running->oldest to the version of a stopped server, provided that its pod still has the image of that version.
+ * A stopped server with a newer version is ignored: it may be failing because of that version, and counting it would
+ * prevent the rollback that repairs it.
  */
 static void add_stopped_versions(const struct assessment *assessment, struct running *running)
 {
@@ -241,8 +243,8 @@ static void note_proxies(const struct running *running, const struct upgrade_ver
 }
 
 /*
- * Adds a note if client agents run an older version. Client agents are upgraded after the servers in each step, so they
- * may be one step behind.
+ * Adds a note if client agents run an older release line than target. It is normal for them to be one upgrade step
+ * behind, because they are upgraded after the servers. The note also says if they are further behind.
  */
 static void note_agents(const struct running *running, const struct upgrade_version *target, struct upgrade *upgrade)
 {

@@ -92,7 +92,10 @@ void deploy_take_values(const struct deploy_existing *existing, struct deploy_wa
 
 /* ----------------------------------------------------------------------------- the cluster as it is */
 
-/* Returns whether the pods mount the token file that uses the setting names of Consul 1.11 and later. */
+/*
+ * Returns whether the pods mount MANIFEST_AGENT_FILE_1_11. That file holds the servers' ACL tokens under the setting
+ * names of Consul 1.11 and later.
+ */
 static bool names_recovery(const cJSON *set)
 {
 	JSON_FOR_EACH (volume, json_at(set, "spec.template.spec.volumes"))

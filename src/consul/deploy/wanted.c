@@ -104,8 +104,8 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 		struct apply_object *object;
 
 		/*
-		 * If the user cannot read the Secrets of an existing cluster, they are skipped so that they are not
-		 * replaced.
+		 * The existing Secrets of a cluster are left out of the list if the user cannot read them, so that the
+		 * apply cannot replace them.
 		 */
 		if (!json || (existing->set && !existing->gossip.known && apply_is_kind(like, "Secret") && !has_keys))
 			continue;
@@ -129,8 +129,8 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 }
 
 /*
- * Adds the optional objects that must be deleted. An object is deleted by the first step that no longer renders it,
- * unless the last step renders it again.
+ * Adds the optional objects that must be deleted to objects->removed. These are the existing objects that neither this
+ * step (`objects`) nor the final cluster (`wanted`) contains.
  */
 static void add_removed(const struct deploy_wanted *wanted, const struct deploy_existing *existing,
                         struct deploy_objects *objects)
@@ -286,7 +286,10 @@ static int want_objects(const struct deploy_existing *existing, struct deploy_wa
 	    prepare_secrets(existing, wanted, err) < 0)
 		return -1;
 	wanted->publishes = !existing->unpublished && (existing->tls.known || !existing->set);
-	/* If the user has deleted the management token, the ACL setup runs only for new tokens or for --reset-acls. */
+	/*
+	 * The ACL setup needs the management token. If the user has deleted that token's Secret, the setup runs only
+	 * when this deploy generates new tokens, or with --reset-acls.
+	 */
 	wanted->sets_up_acls = settings->secrets.tokens ||
 	                       (settings->acls && (!existing->set || existing->bootstrap.there || request->reset_acls));
 	deploy_render(request, existing, *settings, &wanted->objects, &wanted->losses, &wanted->kept);

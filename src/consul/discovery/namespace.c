@@ -16,8 +16,9 @@ static struct command_target target_of(const struct search *search)
 }
 
 /*
- * Fails if `call`, the request for the namespace, shows that the namespace does not exist. It does exist if `list`
- * contains a StatefulSet. For users who may not read namespaces, the check always passes.
+ * Fails if the namespace does not exist, according to `call`, the request for the Namespace object. The check always
+ * passes if `list` contains a StatefulSet, which proves that the namespace exists, or if the user may not read
+ * namespaces.
  */
 static int check_namespace(struct command_target target, const cJSON *list, struct kube_call *call, struct err *err)
 {

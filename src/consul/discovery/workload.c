@@ -65,9 +65,14 @@ static int list_sets(const struct workload_input *input, struct sets *ret, struc
 struct found {
 	struct workload *items;
 	size_t count;
-	bool has_sets;     /* StatefulSets run servers as well */
-	char *unsupported; /* A server pod that has no supported workload and is not from deploy, or NULL. */
-	char *orphaned;    /* The cluster name of a server pod from deploy that has no workload, or NULL. */
+	bool has_sets; /* StatefulSets run servers as well */
+	/*
+	 * The name of a server pod that deploy did not create and that belongs to no StatefulSet, Deployment or
+	 * DaemonSet, or NULL.
+	 */
+	char *unsupported;
+	/* The name of a cluster that deploy created and whose server pods have lost their StatefulSet, or NULL. */
+	char *orphaned;
 };
 
 static void found_release(struct found *found)

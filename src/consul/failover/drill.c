@@ -193,8 +193,8 @@ void drill_check(const struct cluster_state *state, const char *pod, const char 
                  struct decision *ret_decision)
 {
 	/*
-	 * The drill uses the planner only for its safety checks. With this goal, the planner selects no server for an
-	 * action, and waits for terminating pods.
+	 * The drill uses the planner only for its safety checks, but the planner requires a goal. This goal makes it
+	 * wait for terminating pods without selecting any server for an action.
 	 */
 	static const struct goal goal = { .kind = GOAL_REAP, .cannot_join = true };
 	struct planner planner = { .state = state, .goal = &goal, .decision = ret_decision };

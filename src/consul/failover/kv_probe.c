@@ -461,8 +461,8 @@ static int count_lost(const struct kv_probe *probe, const char *text, size_t len
 }
 
 /*
- * `check` and `clean_up` fail only if they are interrupted. `check` records other errors in result->check_err, and
- * `clean_up` clears result->left only if it succeeds.
+ * Looks up the acknowledged writes, and counts the missing ones in result->lost. Fails only if it is interrupted. Other
+ * errors are stored in result->check_err.
  */
 static int check(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
@@ -479,6 +479,7 @@ static int check(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_re
 	return 0;
 }
 
+/* Deletes the keys, and clears result->left if that succeeds. Fails only if it is interrupted. */
 static int clean_up(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
 	_cleanup_err_ struct err why = ERR_INIT;

@@ -26,7 +26,11 @@ struct app_step {
 	char *detail;     /* A summary of a few words. */
 	char *cause;      /* An explanation in complete sentences, or NULL. */
 	struct strv next; /* The suggested commands, in the order in which to run them. */
-	bool is_independent; /* For the "pod" step: its failure cannot be a consequence of another step's failure. */
+	/*
+	 * Used only for the "pod" step. True if the pod fails for a reason of its own, such as a lack of memory, and
+	 * not because another step failed.
+	 */
+	bool is_independent;
 };
 
 enum app_verdict {

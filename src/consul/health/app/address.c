@@ -86,8 +86,8 @@ static enum listening listening_of(const struct app *app)
 }
 
 /*
- * Returns whether the agent listens on the pod's IP address. The caller has found the port closed on the pod's loopback
- * address, where a tunnel connects, so a tunnel cannot reach such an agent.
+ * Returns whether the agent listens on the pod's IP address. The caller has already found the port closed through a
+ * tunnel. A tunnel connects to the pod's loopback address, so such an agent may still be reachable for the application.
  */
 static bool listens_only_on_pod_address(const struct app *app)
 {

@@ -11,7 +11,7 @@ struct denial {
 	const char *logger; /* The name of the pod that logged the denial. */
 	/*
 	 * Whether the last line of `group` is about a request from the application's workload. A log group keeps only
-	 * the text of its last line, so that text may otherwise describe another client's request.
+	 * the text of its last line. If this member is false, that text may describe another client's request.
 	 */
 	bool is_own;
 	bool goes_on;
@@ -158,7 +158,10 @@ void judge_denials(const struct judge *judge)
 		search_log(judge, agent->pod.name, &agent->log, &denial);
 	if (!denial.group)
 		return;
-	/* The step has already advised a restart, which gives the container the current token. */
+	/*
+	 * If the token changed after the container started, the step's warning already advises a restart. That warning
+	 * is kept, because the outdated token explains "ACL not found".
+	 */
 	if (judge->step->result == APP_WARNING && strstr(denial.group->request.error, "ACL not found") &&
 	    value_is_newer_than_container(judge, &app->settings.token, &manager))
 		return;

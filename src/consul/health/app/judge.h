@@ -42,9 +42,10 @@ void step_unread(const struct judge *judge, const char *subject, const struct er
 void step_unknown_value(const struct judge *judge, const struct app_value *value);
 
 /*
- * next_restart adds the command that restarts the application. next_edit adds the command that edits the object that
- * contains the value, or the workload if value is NULL or comes from no other object. After editing a Secret or
- * ConfigMap, the commands also restart the application.
+ * next_restart adds the command that restarts the application.
+ *
+ * next_edit adds the command that edits the source of `value`. If the source is a Secret or ConfigMap, a command that
+ * restarts the application follows. If value is NULL or has no separate source, the command edits the workload.
  */
 void next_restart(const struct judge *judge);
 void next_edit(const struct judge *judge, const struct app_value *value);

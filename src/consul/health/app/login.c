@@ -48,8 +48,8 @@ static enum binding_match best_match(const struct app *app, const char *account)
 }
 
 /*
- * Returns whether a binding rule matches, and the login can grant only the identity of the service that has the same
- * name as the ServiceAccount.
+ * Returns whether a login grants exactly one identity: that of the service named after the ServiceAccount. At least one
+ * binding rule must certainly match, and every rule that may match must bind that service.
  */
 static bool binds_only_account_name(const struct app *app)
 {
