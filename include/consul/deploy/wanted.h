@@ -13,7 +13,7 @@
 #include "consul/model/tls/early_expiry.h"
 
 /* This hint is shown when the agents' certificate expires together with the CA of an external issuer. */
-#define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA, and run deploy with its files in --tls-ca-cert and --tls-ca-key"
+#define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA, and then pass the CA's files to deploy with --tls-ca-cert and --tls-ca-key"
 
 /*
  * This struct describes the certificates that must be reissued, because their names change or because they expire soon.

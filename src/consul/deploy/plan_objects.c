@@ -227,7 +227,8 @@ static void add_address_losses(const struct stage_planner *planner, struct deplo
 	if (!host_ports_of(planner->wanted->settings.values).enabled)
 		strv_add(&stage->losses, "machines that cannot route to pod IPs lose their connection to the servers");
 	else if (host_ports_of(planner->existing->values).enabled)
-		strv_add(&stage->losses, "machines need the new ports in their configuration before they restart");
+		strv_add(&stage->losses, "machines outside Kubernetes need the new ports in their Consul configuration "
+		                         "before their agents restart");
 	if (planner->wanted->changeover.agents_must_follow)
 		strv_add(&stage->losses, "the client agents keep their own current gossip ports until you apply the "
 		                         "output of `client agent` again");
@@ -336,7 +337,7 @@ static void plan_step(struct stage_planner *planner, struct deploy_step next, bo
 		         "plain HTTP is refused: clients need HTTPS on port 8501 and the CA certificate");
 	if (next.acls == MANIFEST_ACLS_DENY && from.acls != next.acls)
 		strv_add(&stage->losses,
-		         "requests without a token are refused; --acl-default-policy allow reverts that");
+		         "requests without a token are refused; to allow them again, use --acl-default-policy allow");
 	list_restarts(planner, stage, is_first);
 }
 

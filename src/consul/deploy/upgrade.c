@@ -139,7 +139,7 @@ static void refuse(enum upgrade_verdict verdict, const struct running *running, 
 		break;
 	case UPGRADE_TOO_OLD:
 		upgrade->refusal = xasprintf("no supported upgrade from Consul %s to %s is known", oldest, to);
-		upgrade->advice = "Consul's documentation describes upgrades from versions before 1.8";
+		upgrade->advice = "to upgrade from a version before 1.8, follow Consul's documentation";
 		break;
 	case UPGRADE_BACK:
 		upgrade->refusal = xasprintf("Consul %s cannot be downgraded to %s", newest, to);

@@ -55,7 +55,7 @@ static void take_file(const struct deploy_existing *existing, struct deploy_want
 	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
 	    !json_get(before, VALUES_NETWORK_POLICY))
 		strv_add(&wanted->losses, VALUES_NETWORK_POLICY
-		         ": only connections that it or another NetworkPolicy allows will continue to work");
+		         ": only connections that this policy or another NetworkPolicy allows will continue to work");
 	network_policies_warn(request->values, &wanted->warnings);
 	if (!request->extra)
 		settings->extra = wanted->extra = values_config(before, request->values, existing->extra);

@@ -178,8 +178,8 @@ static int choose_found(const struct workload_input *input, const struct found *
 		        found->orphaned, input->namespace_name);
 		return printed_hint(
 		    err, (struct command_target){ input->connection, input->namespace_name, found->orphaned },
-		    "run the interrupted command again; to create the StatefulSet only, without a restart: "
-		    "kubectl consul deploy {set}");
+		    "run the interrupted command again; or, to recreate only the StatefulSet without restarting its "
+		    "pods: kubectl consul deploy {set}");
 	}
 	if (!found->unsupported)
 		return 0;

@@ -31,7 +31,7 @@ static void judge_no_address(const struct judge *judge)
 	}
 	step_set(judge, APP_NOT_CHECKED, "the pod's spec contains no address for Consul's API");
 	step_cause(judge, "The application may have an address in its image. Otherwise, Consul's libraries connect to "
-	                  "127.0.0.1:8500, and the pod has no agent.");
+	                  "127.0.0.1:8500, but the pod has no agent to accept that connection.");
 	next_client_app(judge, address);
 }
 

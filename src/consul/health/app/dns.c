@@ -71,8 +71,8 @@ static void judge_failed_name(const struct judge *judge)
 	} else if (dns->consul_code == RCODE_NXDOMAIN && denies) {
 		step_set(judge, APP_FAILED, "ACLs hide Consul's names from DNS");
 		step_cause(judge,
-		           "Even the service consul does not resolve. DNS queries have no token, so the anonymous "
-		           "token or the agent's DNS token must be allowed to read services and nodes.");
+		           "Even the built-in service \"consul\" does not resolve. DNS queries have no token, so the "
+		           "anonymous token or the agent's DNS token must be allowed to read services and nodes.");
 		step_next(judge, judge->servers, "kubectl consul client dns {set}");
 	} else {
 		step_set(judge, log_has_failed_lookup(judge) ? APP_FAILED : APP_WARNING,

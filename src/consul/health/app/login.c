@@ -143,9 +143,10 @@ static void judge_rejected_login(const struct judge *judge)
 	}
 	if (cJSON_IsArray(app->binding_rules.json)) {
 		quote_selectors(judge);
-		step_cause(judge,
-		           "The plugin cannot evaluate all of them. Check that one matches the ServiceAccount %s.",
-		           account);
+		step_cause(
+		    judge,
+		    "The plugin cannot evaluate all of these rules. Check that one matches the ServiceAccount %s.",
+		    account);
 	} else {
 		step_cause(judge, "The binding rules could not be read. Check that one matches the ServiceAccount %s.",
 		           account);
