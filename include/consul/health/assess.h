@@ -81,9 +81,12 @@ struct assessment {
 	struct findings findings;
 	/* Whether all member lists that were read have the same servers, addresses and statuses. */
 	bool views_agree;
-	/* For example, "3/3 voters · leader consul-0 · tolerates 1 failure". The separator is " · ". */
+	/* A status line, for example "3/3 voters · leader consul-0 · tolerates 1 failure". The separator is " · ". */
 	char *summary;
-	/* For example, "agents 0/3 ready · injector 1/1". NULL if the installation has only servers. */
+	/*
+	 * A summary of the clients, such as "agents 0/3 ready · injector 1/1". NULL if the installation has only
+	 * servers.
+	 */
 	char *clients;
 };
 

@@ -5,8 +5,8 @@
 #include "util/mem.h"
 
 /*
- * Returns whether no voters are known. Only then can a missing server be the cause of the finding no-leader. If the
- * voters are known, no-leader is reported only when enough of them are alive.
+ * Returns whether the cluster has no known voters. Only in that case can a missing server cause the finding no-leader.
+ * When the voters are known, too few live voters are reported as quorum-lost instead.
  */
 static bool lacks_servers(const struct diagnosis *diagnosis)
 {

@@ -15,7 +15,10 @@ void next_address(const struct judge *judge, bool uses_tls, const char *host, in
 	const char *plain = address->text && strstr(address->text, "://") ? "http://" : "";
 	_cleanup_free_ char *text = xasprintf("%s%s:%" PRId64, uses_tls ? "https://" : plain, host, port);
 
-	/* The node's address differs from pod to pod, so the advice must not replace it with a literal IP address. */
+	/*
+	 * The host is the IP address of this pod's node. Pods on other nodes need a different address, so the advice
+	 * names only the scheme and the port.
+	 */
 	if (str_equal(host, judge->app->status.host_ip)) {
 		step_cause(judge, "Use %s on port %" PRId64 ".", uses_tls ? "https" : "http", port);
 		next_edit(judge, address);

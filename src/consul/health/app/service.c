@@ -46,8 +46,9 @@ static bool has_earlier_failure(const struct judge *judge)
 }
 
 /*
- * Returns whether a critical check is only a consequence of an earlier failed step. consul-k8s copies the pod's
- * readiness into a check. Any other check also fails if the pod cannot start.
+ * Returns whether a critical health check is only a consequence of an earlier step that failed and left the pod
+ * unready. This applies to the check in which consul-k8s mirrors the pod's readiness. If the pod cannot start at all,
+ * it applies to every check.
  */
 static bool follows_from_earlier_failure(const struct judge *judge, const char *check)
 {

@@ -36,8 +36,8 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	const struct inventory_workload *agents =
 	    inventory_at(&judge->state->inventory, json_string_at(app->route.pod, "status.podIP"));
 	/*
-	 * A request without a token certainly uses the anonymous token only at a server, or at a client agent that the
-	 * plugin created. Any other agent may have a default token, which it uses for such requests.
+	 * Servers, and client agents that the plugin created, use the anonymous token for a request without a token.
+	 * Any other agent may be configured to use a default token instead.
 	 */
 	const bool is_anonymous = route_server(&app->route, judge->state) || (agents && agents->is_ours);
 
@@ -73,9 +73,9 @@ static bool judge_replaced(const struct judge *judge, const char *origin)
 	         created_at > app_container_status(app)->started_at;
 	is_rejected = log_has(judge, WORDS("ACL not found"));
 	/*
-	 * When the plugin changes the token in a Secret, it always writes a newly created token. So if the plugin
-	 * modified the Secret, but the token is older than the container, the plugin changed another key and the
-	 * container's token is current.
+	 * When the plugin changes the token in a Secret, it always writes a newly created token. If the plugin modified
+	 * the Secret but the token is older than the container, the change must have affected another key. The
+	 * container therefore still has the current token.
 	 */
 	if (!is_new && !is_rejected && str_equal(manager, MANIFEST_MANAGED_BY))
 		return false;

@@ -46,7 +46,10 @@ static enum failure failure_of(const struct err *err)
 		return FAILURE_PROXY;
 	if (err->kind == ERR_FORBIDDEN && strstr(message, "pods/portforward"))
 		return FAILURE_FORWARD_DENIED;
-	/* The tunnel's ACL error matters more than the error of the later exec attempt. */
+	/*
+	 * One error can combine an ACL denial through the tunnel with a failure of the exec fallback. The ACL denial
+	 * takes precedence.
+	 */
 	if (permission_error_is_acl(err))
 		return FAILURE_ACL;
 	if (err->kind == ERR_FORBIDDEN)
@@ -336,8 +339,8 @@ static const char *silent_guess(const struct err *err)
 }
 
 /*
- * Replaces the guess if the container has run for at least STARTING_S. An agent that is still not listening by then is
- * no longer just starting.
+ * Replaces the finding's probable cause, "the agent is still starting", if the container has run for at least
+ * STARTING_S. By then, an agent that starts normally would be listening.
  */
 static void explain_long_start(const struct diagnosis *diagnosis, const struct kube_container *container,
                                struct finding *finding)
@@ -378,8 +381,8 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 
 /*
  * Returns whether ACLs limit what the server reports. A server temporarily rejects even a valid token while it has no
- * leader, or just after it has found one. If the denied data could be read in another way, the denial therefore counts
- * only if the leader also denied the query.
+ * leader, or just after it has found one. A denial that the plugin worked around, by reading the data in another way,
+ * therefore counts only if the same happened on the leader.
  */
 static bool is_limited(const struct diagnosis *diagnosis, const struct agent_view *view)
 {
@@ -410,9 +413,9 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 }
 
 /*
- * Reports the data that a responding server failed to return. Missing Raft peers are reported here only if another
- * server returned its peers and there is a leader. If no server returned them, the finding raft-unknown applies.
- * Without a leader, the peers cannot be queried.
+ * Reports the data that a responding server failed to return. A failed query for the Raft peers is skipped in two
+ * cases. Without a leader, that query is expected to fail. If it failed on every server, the finding raft-unknown
+ * reports it.
  */
 static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *info)
 {
@@ -482,8 +485,8 @@ static void add_unchecked(struct strv *list, const char *what, bool known, const
 }
 
 /*
- * Adds the item `what` to the list of unread items, if err is set. The reason is the text in `right` if Kubernetes
- * denied the request and `right` is not NULL. Otherwise the reason is the error's message.
+ * If err is set, adds "WHAT (REASON)" to the list of items that could not be read. REASON is normally the error's
+ * message. If Kubernetes denied the request, REASON is `right`, an optional text that names the missing permission.
  */
 static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
 {

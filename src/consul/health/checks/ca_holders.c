@@ -31,9 +31,9 @@ static void set_commands(struct finding *finding, const struct strv *commands)
 }
 
 /*
- * Sets the finding's command to a sequence that restarts the workloads for which `needs_restart` returns true. If there
- * is no command for restarting the connect injector, the sequence stops there, because the later restarts depend on the
- * injector's.
+ * Sets the finding's command to a sequence that restarts the workloads for which `needs_restart` returns true. The
+ * connect injector must restart before the workloads that follow it. If no command is available to restart the
+ * injector, the sequence therefore omits those workloads.
  */
 static void set_restarts(struct finding *finding, const struct ca_holders *holders, restart_test *needs_restart)
 {

@@ -185,7 +185,10 @@ static void check_memory(struct diagnosis *diagnosis)
 	remedy_memory(diagnosis, group.infos[0], finding);
 }
 
-/* A server near its memory limit is reported by check_memory instead. */
+/*
+ * Returns whether the server uses far more memory than it requests. Excludes a server that is near its memory limit,
+ * because check_memory reports that server.
+ */
 static bool is_over_request(const struct cluster_state *state, const struct server *server)
 {
 	const struct usage *memory = &server->diagnostics.memory;

@@ -100,8 +100,9 @@ static bool is_listed(const struct certificates *certs, const struct certificate
 }
 
 /*
- * Reports a CA that expires before the certificate is due for renewal. In the last weeks before the CA expires,
- * check_trust reports it instead, with the same fix, provided that a server has reported which files it uses.
+ * Reports a CA that expires before the servers' certificate is due for renewal. The finding is omitted if check_trust
+ * already reports this CA with the same fix. That happens in the last weeks before the CA expires, if a server has
+ * reported which files it uses.
  */
 static void check_early_expiry(struct diagnosis *diagnosis)
 {

@@ -18,7 +18,7 @@ enum sighting {
 	SEEN_POD,     /* A pod has the agent's address. */
 	SEEN_NAME,    /* The agent in a pod with another address has the same name. */
 	SEEN_JOINING, /* The agent failed soon after it joined. */
-	SEEN_GONE,    /* No pod on a working node has the agent's address, unless it runs another member. */
+	SEEN_GONE,    /* No pod on a working node has the address, or that pod now runs another member. */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };
@@ -277,7 +277,10 @@ static bool logs_faults(const struct diagnosis *diagnosis, const struct client_p
 	return false;
 }
 
-/* The client agents of one workload. A workload that was found only through a pod's address is not in the inventory. */
+/*
+ * The client agents of one workload. The workload may be missing from the inventory, if it was discovered only by
+ * looking up which pod has a client's address.
+ */
 struct agents {
 	const char *namespace_name, *name;
 	const struct inventory_workload *workload; /* The workload, or NULL if it is not in the inventory. */
@@ -285,9 +288,9 @@ struct agents {
 	struct log_quotes quotes;
 	size_t logging; /* The number of pods that log faults. */
 	/*
-	 * The pods whose agent is running, but is not an alive member. For a workload in the inventory, this omits
-	 * failed members, and pods that have just started, are being deleted or are on a lost node. For other
-	 * workloads, it includes only pods that log faults.
+	 * The names of the pods whose agent is running, but is not an alive member.
+	 * For a workload in the inventory, the list omits pods whose agent is a failed member, and pods that have just
+	 * started, are being deleted or are on a lost node. For other workloads, it contains only pods that log faults.
 	 */
 	struct strv outside;
 	int64_t newest_start; /* The latest start time among the pods in `outside`. */

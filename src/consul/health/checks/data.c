@@ -13,8 +13,8 @@
 #define NEW_CLAIMS_S ((int64_t)7 * 24 * 3600)
 
 /*
- * Adds the servers that keep their data in this kind of storage to group. A server with a persistent volume is added
- * only while its PVC is being deleted.
+ * Adds to group the servers that keep their data in this kind of storage. For DATA_VOLUME_VOLUME (a persistent volume),
+ * adds only the servers whose PVC is being deleted.
  */
 static void add_servers(struct diagnosis *diagnosis, enum data_volume_kind kind, struct group *group)
 {
@@ -107,7 +107,10 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *age = NULL, *words = NULL;
 	int64_t oldest_at = state->taken_at;
-	/* Whether the unused PVCs include one with ordinal 0. If not, they are only left over from a scale-down. */
+	/*
+	 * Whether the older, unused PVCs include one with ordinal 0. A scale-down removes the highest ordinals, so
+	 * without ordinal 0 these PVCs are treated as leftovers of a scale-down.
+	 */
 	bool has_first = false;
 	struct finding *finding;
 

@@ -12,17 +12,18 @@
 #include "util/json.h"
 
 /*
- * A pod counts as stuck only if it has been unready for at least this long, unless it is crashing and no container is
- * running. Pods are briefly unready during a leader election, or while the scheduler waits for a pod to terminate.
+ * An unready pod counts as stuck only after this time, because pods are briefly unready during a leader election, or
+ * while the scheduler waits for a pod to terminate. A crashing pod with no running container counts as stuck
+ * immediately.
  */
 #define UNREADY_S ((int64_t)30)
 /* A container that has restarted this many times is treated as crashing, even if its pod is new. */
 #define CRASHES 2
 
 /*
- * If a workload already has ready pods, a pod that has not started counts as stuck only after this time, because it may
- * be waiting for a new node or for its image. This does not apply if the pod is initializing, has restarted, or is
- * scheduled and reports a problem.
+ * The time after which a pod that has not started counts as stuck, if its workload already has ready pods. Such a pod
+ * may be waiting for a new node or for its image. The shorter limits apply instead if the pod is initializing, has
+ * restarted, or is scheduled and reports a problem.
  */
 #define SCALE_UP_S ((int64_t)5 * 60)
 

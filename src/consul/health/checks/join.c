@@ -21,8 +21,8 @@ static bool has_joined(const struct server_info *info)
 }
 
 /*
- * Returns another server with the same node ID, provided that it has joined the cluster or precedes `info` in
- * diagnosis->infos. Returns NULL if there is none.
+ * Returns another server with the same node ID as `info`, or NULL. If that server has not joined the cluster either, it
+ * is returned only if it precedes `info` in diagnosis->infos, so that the pair is reported once.
  */
 static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const struct server_info *info)
 {

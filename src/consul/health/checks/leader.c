@@ -20,8 +20,8 @@ struct loss {
 	struct strv dead;    /* All dead voters. */
 	struct strv back;    /* Voters that may return on their own, with their data. */
 	struct strv scaled;  /* Voters that were removed by a scale-down, and whose PVCs still exist. */
-	struct strv renewed; /* Voters that have a new volume, and are not yet running with it. */
-	struct strv empty;   /* Servers that run without data, whether or not a voter has their name. */
+	struct strv renewed; /* Voters that do not respond, and whose PVC was replaced by a new one. */
+	struct strv empty;   /* Servers that run without data, including those that are not listed as voters. */
 	int64_t heard_at;    /* The time of the last contact with a leader (see consul/model/claim_age.h). */
 };
 
@@ -178,8 +178,8 @@ static bool needs_newer_image(const struct server_info *info)
 }
 
 /*
- * Returns a server that is down for this cause, provided that the cluster would have a quorum if all such servers
- * returned. Otherwise returns NULL.
+ * Returns the first server that is down and for which has_cause returns true. Returns NULL if there is none, or if the
+ * return of all such servers would still not restore the quorum.
  */
 static const struct server_info *find_decisive(const struct diagnosis *diagnosis,
                                                bool (*has_cause)(const struct server_info *info))
@@ -227,7 +227,10 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
 		finding_set_cause(finding, "these servers crash at every start");
 		remedy_plugin(diagnosis, "recover", finding);
-		/* Not a certain fix: `recover` reports whether the data causes the crashes. */
+		/*
+		 * Mark the command as an investigation, not a fix: `recover` reports whether the data causes the
+		 * crashes.
+		 */
 		finding->is_lookup = true;
 	} else if (loss->back.count == loss->dead.count) {
 		finding_set_cause(finding, "their pods are not running or not responding; the cluster recovers by "

@@ -97,8 +97,8 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 }
 
 /*
- * Explains a server that has not left, but that other servers list as left. `scale` makes such a server join again.
- * Returns false if that is not the cause.
+ * Explains why other servers list this server as "left" although it did not leave, and suggests waiting or running
+ * `scale`, which makes the server join again. Returns false if no server lists it that way.
  */
 static bool explain_left(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
@@ -338,8 +338,9 @@ static const char *seen_as(const struct member *member)
 }
 
 /*
- * Returns whether a difference between two member lists should be reported. It is not reported if another finding
- * explains the server, or if the server no longer exists and neither list shows it as alive.
+ * Returns whether to report that two member lists differ about the server `name`. A server that still exists is
+ * reported unless another finding explains its state. Any other server is reported only if one of the lists shows it as
+ * alive.
  */
 static bool is_worth_telling(const struct diagnosis *diagnosis, const char *name, const struct member *here,
                              const struct member *there)

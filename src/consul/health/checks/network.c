@@ -22,8 +22,8 @@
 /* ---------------------------------------------------------------------------------------- connections */
 
 /*
- * A summary of the connection tests that count_tests selects. If that function's parameter `from` or `to` is NULL, it
- * matches any server.
+ * A summary of the connection tests from one server to another, filled in by count_tests. Passing NULL as that
+ * function's `from` or `to` includes the tests from or to every server.
  */
 struct tally {
 	size_t tried, failed;

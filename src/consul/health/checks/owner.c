@@ -60,7 +60,8 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	/*
-	 * HashiCorp's chart sets min_quorum to the quorum. Other sources may set any value up to the number of servers.
+	 * HashiCorp's chart sets min_quorum to the quorum, so any other value is a mismatch. With other managing tools,
+	 * any value up to the number of servers is accepted.
 	 */
 	if (state->owner.kind == OWNER_NONE || !state->autopilot.known || min_quorum == 0 ||
 	    (state->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))

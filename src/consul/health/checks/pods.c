@@ -210,8 +210,8 @@ static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnos
 
 /*
  * Returns whether the node of the PVC's volume is cordoned. If the node could not be read, the function looks for
- * "unschedulable" in the scheduler's message. That message lists the nodes that lack the volume under a separate
- * reason, so a node that it calls unschedulable must be the one with the volume.
+ * "unschedulable" in the scheduler's message. The scheduler gives a different reason for the nodes that lack the
+ * volume, so the word can only refer to the node that has the volume.
  */
 static bool is_cordoned(const struct kube_claim *claim, const struct server_info *info)
 {
@@ -221,9 +221,10 @@ static bool is_cordoned(const struct kube_claim *claim, const struct server_info
 }
 
 /*
- * Returns whether the pod cannot be scheduled because its volume ties it to a node. The scheduler's message is not
- * enough, because Kubernetes 1.30 tries only the node of a local volume, and then does not mention the volume. A volume
- * on a cordoned or deleted node therefore also counts.
+ * Returns whether the pod cannot be scheduled because its volume ties it to a node. The scheduler's message does not
+ * always say so: for a local volume, Kubernetes 1.30 tries only the volume's node, and reports that node's problem
+ * without mentioning the volume. The function therefore also returns true if the volume is on a cordoned or deleted
+ * node.
  */
 static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct server_info *info)
 {

@@ -40,8 +40,8 @@ static void compare_pair(const struct peer *here, const struct peer *there, cons
 }
 
 /*
- * Lists the differences between the peers of the server in `info` and the reference peer set, which the parameter
- * `counting` holds, sorted by address.
+ * Lists the differences between the peers of the server in `info` and the reference peer set. `counting` is the
+ * reference peer set, sorted by address.
  */
 static void list_differences(const struct diagnosis *diagnosis, const struct server_info *info,
                              const struct peer *const *counting, struct strv *ret_differences)

@@ -49,8 +49,8 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 static void check_rotations(struct diagnosis *diagnosis)
 {
 	/*
-	 * The second case needs no separate command for the CA: `rotate certs` also finishes an interrupted rotation of
-	 * the CA, and never starts a new one.
+	 * Only a paused rotation of the CA needs `rotate ca`. An interrupted one is finished by `rotate certs`, which
+	 * never starts a new rotation of the CA.
 	 */
 	if (diagnosis->state->pauses_authority)
 		add_rotation(diagnosis, "the CA",

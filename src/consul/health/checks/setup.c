@@ -296,8 +296,8 @@ static bool is_leftover(const struct cluster_state *state, const struct kube_cla
 }
 
 /*
- * Returns whether a server might refuse to rejoin with old data. Returns false only if at least one version is known,
- * and all known versions are older than 1.15.
+ * Returns whether a server might refuse to rejoin with old data, as Consul can since version 1.15. If no server's
+ * version is known, assumes that it might.
  */
 static bool may_refuse_rejoin(const struct diagnosis *diagnosis)
 {

@@ -66,8 +66,9 @@ static void check_held_back(struct diagnosis *diagnosis)
 	                  ", so Kubernetes does not update pods with a lower ordinal",
 	                  diagnosis->state->set.partition);
 	/*
-	 * If a pending update were released by removing the partition, Kubernetes would stop the next server as soon as
-	 * the previous server is ready, which can be before that server is a voter.
+	 * If an update is pending, suggest `restart` instead of removing the partition. Without the partition,
+	 * Kubernetes would stop each server as soon as the previous one is ready, possibly before the previous one is a
+	 * voter.
 	 */
 	if (cluster_state_has_held_update(diagnosis->state))
 		remedy_plugin(diagnosis, "restart", finding);
