@@ -150,8 +150,8 @@ static void judge_no_host_port(const struct judge *judge, const struct app_route
 	_cleanup_free_ char *host = xasprintf("%s-agent.%s.svc", judge->state->set.name, judge->state->namespace_name);
 
 	if (node_is_member(judge)) {
-		step_set(judge, APP_NOT_CHECKED, "a member has the node's address, but no pod has host port %" PRId64,
-		         route->port);
+		step_set(judge, APP_NOT_CHECKED,
+		         "a Consul agent has the node's address, but no pod has host port %" PRId64, route->port);
 		return;
 	}
 	step_set(judge, APP_FAILED, "no pod has host port %" PRId64 " on node %s", route->port,

@@ -15,8 +15,8 @@ static bool judge_missing_file(const struct judge *judge)
 
 	if (ca->state == VALUE_MISSING && (is_needed || is_logged)) {
 		step_set(judge, APP_FAILED, "the CA file %s does not exist", ca->name);
-		step_cause(judge, "The file's volume needs the key %s of %s/%s, which does not exist.", ca->source.key,
-		           ca->source.kind, ca->source.name);
+		step_cause(judge, "The file is mounted from the key %s of %s/%s, but that key does not exist.",
+		           ca->source.key, ca->source.kind, ca->source.name);
 		next_client_app(judge, ca);
 		return true;
 	}
@@ -143,7 +143,7 @@ static void judge_wrong_ca(const struct judge *judge, const struct certificate *
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 		return;
 	}
-	step_set(judge, APP_FAILED, "the CA in %s does not verify the agent", origin);
+	step_set(judge, APP_FAILED, "the CA in %s does not verify the agent's certificate", origin);
 	if (is_from_mesh_ca(judge) && !app_is_in_mesh(app)) {
 		explain_mesh_ca(judge);
 		return;
@@ -202,8 +202,8 @@ static void judge_certificate(const struct judge *judge, const struct certificat
 	           (settings->ca.source.is_fixed || log_has(judge, WORDS("x509", "certificate")))) {
 		step_set(judge, log_has(judge, WORDS("x509", "certificate")) ? APP_FAILED : APP_WARNING,
 		         "%s changed after the container started", origin);
-		step_cause(judge,
-		           "The current CA verifies the agent, but the application may still use the previous CA.");
+		step_cause(judge, "The current CA verifies the agent's certificate, but the application may still use "
+		                  "the previous CA.");
 		next_restart(judge);
 	} else {
 		step_set(judge, APP_OK, "verifies with the CA in %s", origin);

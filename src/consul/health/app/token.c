@@ -116,7 +116,8 @@ static void judge_given(const struct judge *judge, const struct self *self)
 	_cleanup_free_ char *origin = value_origin(token);
 
 	if (token->state == VALUE_MISSING) {
-		step_set(judge, APP_FAILED, "%s has no key %s for the token file", origin, token->source.key);
+		step_set(judge, APP_FAILED, "%s has no key %s, so the application's token file does not exist", origin,
+		         token->source.key);
 		next_client_app(judge, token);
 	} else if (!token->text) {
 		step_unknown_value(judge, token);

@@ -122,7 +122,8 @@ static void check_budget_size(struct diagnosis *diagnosis)
 		                        "PodDisruptionBudget %s (%s %s) allows the eviction of %" PRId64 " of %" PRId64
 		                        " servers at once",
 		                        budget->name, field, value, allows, replicas);
-		finding_set_cause(finding, "the cluster tolerates the loss of only %" PRId64, (replicas - 1) / 2);
+		finding_set_cause(finding, "the cluster tolerates the loss of only %" PRId64 " of its servers",
+		                  (replicas - 1) / 2);
 	} else {
 		return;
 	}

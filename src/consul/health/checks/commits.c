@@ -96,7 +96,7 @@ static void explain_elections(const struct diagnosis *diagnosis, struct finding 
 	condition_group(diagnosis, has_met_newer_term, &deposed);
 	remedy_errors(finding);
 	if (full.count > 0) {
-		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
+		finding_set_cause(finding, "a leader steps down when it cannot write because its volume is full");
 	} else if (deposed.count > 0) {
 		finding_guess(finding,
 		              "a server rejoined with a newer Raft term, which made %s step down; the elections stop "

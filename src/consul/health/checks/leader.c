@@ -327,7 +327,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	if (full.count > 0) {
 		finding_set_cause(
 		    finding,
-		    "a leader that cannot write steps down, and there is no free space on the data volume of %s",
+		    "there is no free space on the data volume of %s, and a leader steps down when it cannot write",
 		    group_names(&full));
 		remedy_volumes(diagnosis, &full, finding);
 		return;

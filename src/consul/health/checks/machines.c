@@ -145,7 +145,7 @@ static void report_udp(struct diagnosis *diagnosis, const struct affected *affec
 	                                        "gossip with %s works over TCP, but not over UDP", affected->subject);
 
 	quote_symptom(diagnosis, affected->first, MACHINE_UDP_FAILS, finding);
-	finding_guess(finding, "a firewall blocks UDP to %s, or the replies", port);
+	finding_guess(finding, "a firewall blocks UDP to %s, or the machine's replies", port);
 	remedy_explain(finding);
 }
 

@@ -270,9 +270,8 @@ static void check_names(struct diagnosis *diagnosis)
 		    "the cluster DNS is down, or port 53 is blocked; joining by IP address is only a temporary fix");
 		finding_set_lookup(finding, "kubectl get pods -A -l k8s-app=kube-dns -o wide {context}");
 	} else {
-		finding_guess(
-		    finding,
-		    "the name has a wrong Service, namespace or cluster domain, or the pod's dnsPolicy is wrong");
+		finding_guess(finding, "the DNS name contains the wrong Service, namespace or cluster domain, or the "
+		                       "pod's dnsPolicy is wrong");
 		finding_set_lookup(finding, "kubectl get services,endpoints {namespace}");
 	}
 }

@@ -70,7 +70,7 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	    diagnosis_add(diagnosis, FINDING_MIN_QUORUM, NULL,
 	                  "autopilot's min_quorum is %" PRId64 ", but the quorum of %" PRId64 " server%s is %" PRId64,
 	                  min_quorum, size, PLURAL(size), size / 2 + 1);
-	finding_set_cause(finding, "%s; scale corrects the setting without restarting a server",
+	finding_set_cause(finding, "%s; the plugin's scale command corrects the setting without restarting a server",
 	                  min_quorum > size / 2 + 1 ? "autopilot may keep dead servers as voters"
 	                                            : "autopilot may remove too many voters");
 	remedy_scale(diagnosis, state->set.replicas, finding);

@@ -79,10 +79,9 @@ static void check_injector(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_INJECTOR_BLOCKS_SERVERS, NULL,
 	                        "webhook \"%s\" rejects new server pods whenever HashiCorp's connect injector is down",
 	                        webhook);
-	finding_set_cause(
-	    finding,
-	    "the injector cannot start without the servers, so both can stay down permanently; upgrade the Helm "
-	    "release with the connectInject.namespaceSelector that `client helm` prints, which restarts no server");
+	finding_set_cause(finding, "the injector cannot start without the servers, so both can stay down permanently; "
+	                           "upgrade the Helm release with the connectInject.namespaceSelector that `client "
+	                           "helm` prints. That upgrade restarts no server");
 	remedy_plugin(diagnosis, "client helm", finding);
 }
 

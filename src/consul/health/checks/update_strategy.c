@@ -42,7 +42,7 @@ static void check_at_once(struct diagnosis *diagnosis)
 	    size, recreates ? "updateStrategy Recreate" : "maxUnavailable ", recreates ? "" : set->max_unavailable);
 	finding_set_cause(finding,
 	                  "the cluster tolerates the loss of only %" PRId64
-	                  ", so it has no quorum until the stopped servers return",
+	                  " of its servers, so it has no quorum until the stopped servers return",
 	                  spare);
 	set_strategy_command(diagnosis,
 	                     recreates ? "{\"type\":\"RollingUpdate\"}" : "{\"rollingUpdate\":{\"maxUnavailable\":1}}",
