@@ -36,8 +36,8 @@ struct operation {
 };
 
 /*
- * If less than this time remains before the deadline, an operation is not sent through the tunnel, and the other
- * transport is not tried after a failure. A first attempt through exec has no such limit.
+ * The minimum time that must remain before the deadline to send an operation through the tunnel, or to try the other
+ * transport after a failure. A first attempt through exec has no such minimum.
  */
 #define OPERATION_SEND_MS 200
 

@@ -25,7 +25,10 @@ struct query_question {
 	const char *command[6];    /* The CLI command, NULL-terminated. */
 	query_decode_fn *decode_json;
 	query_decode_fn *decode_text;
-	/* Without a leader, the query blocks for seconds, so it is abandoned if `self` reports no leader. */
+	/*
+	 * Whether the query needs a leader. Such a query blocks for seconds without one, so it is abandoned if the
+	 * `self` query reports no leader.
+	 */
 	bool needs_leader;
 	size_t err_offset;         /* The offset of the query's err in struct agent_view. */
 	size_t known_offset;       /* The offset of the query's "known" flag in struct agent_view. */
@@ -44,8 +47,9 @@ bool query_has_autopilot(const struct agent_view *view);
 
 /*
  * This query can be sent only through a tunnel, not through exec. Its result is used only if the server is the leader
- * and has the service mesh enabled (query_has_mesh). Without the mesh, the query makes Consul log an error, so it is
- * sent before the server has confirmed the mesh only if the target has `expects_mesh` set.
+ * and has the service mesh enabled (query_has_mesh). Consul logs an error for this query if the mesh is disabled, so
+ * the query normally waits until the server has reported that the mesh is enabled. With `expects_mesh` set in the
+ * target, it may be sent earlier.
  */
 extern const struct query_question query_mesh;
 bool query_has_mesh(const struct agent_view *view);

@@ -26,9 +26,9 @@
 void hand_edits_keep(cJSON *wanted, const cJSON *live, bool with_resources);
 
 /*
- * Returns a patch with the user's edits to the container that saves the snapshot, if that container moves between
- * initContainers and containers. Returns NULL if it does not move or has no edits. The caller applies the patch as
- * HAND_EDITS_MANAGER after applying `wanted`, and frees it.
+ * Returns a patch that restores the user's edits to the container that saves the snapshot. The patch is needed when
+ * `wanted` moves that container between initContainers and containers. Returns NULL if the container does not move or
+ * has no edits. The caller applies the patch as HAND_EDITS_MANAGER after applying `wanted`, and frees it.
  */
 cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 

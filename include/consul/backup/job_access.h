@@ -14,7 +14,8 @@
 struct job_access {
 	cJSON *environment;
 	cJSON *files;         /* The files to mount, or NULL. */
-	bool lacks_authority; /* The CA is in no Secret or ConfigMap, so the caller must call job_access_add_authority. */
+	/* Whether the CA is in no Secret or ConfigMap. If so, the caller must call job_access_add_authority. */
+	bool lacks_authority;
 };
 
 /*

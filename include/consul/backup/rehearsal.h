@@ -17,7 +17,10 @@ struct rehearsal {
 	int64_t restore_ms;  /* The duration of the restore, including the transfer. */
 	uint64_t peak_bytes; /* The server's peak resident memory, or 0 if it is unknown. */
 	struct snapshot_info restored;
-	/* Whether the server removed nodes before the count, as a leader does for nodes missing from gossip. */
+	/*
+	 * Whether the server removed nodes before the restored data was counted. A leader removes the nodes that are
+	 * missing from gossip.
+	 */
 	bool has_removed_nodes;
 };
 

@@ -58,8 +58,8 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 	__attribute__((warn_unused_result));
 
 /*
- * Sets the name of a cluster that has no servers, using the name of the schedule or snapshot PVC in the namespace.
- * Fails with ERR_USAGE if there are several candidates.
+ * Sets cluster->name for a cluster that has no servers. The name is taken from the labels of the snapshot CronJobs,
+ * ConfigMaps and PVCs in the namespace. Fails with ERR_USAGE if those objects belong to several clusters.
  */
 int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 

@@ -39,14 +39,18 @@ struct stored_snapshot {
 	int64_t numbers[STORED_NUMBERS]; /* Each is -1 if it is unknown. */
 	char *cluster_id;                /* NULL if it is unknown. */
 	char *held_because;              /* The reason for the hold, such as "keys went from 100 to 0", or NULL. */
-	/* A data loss for which the snapshot is not held, because --max-holds was reached, or NULL. */
+	/*
+	 * The description of a data loss that would justify holding this snapshot, if --max-holds had not been reached.
+	 * Otherwise NULL.
+	 */
 	char *unheld_loss;
 	bool is_verified;
-	bool is_remote; /* True for the remote, and false for the PVC. */
+	bool is_remote; /* True if the file is in the remote, and false if it is in the PVC. */
 };
 
 struct stored_list {
-	struct stored_snapshot *items; /* Oldest first. A snapshot's copy in the PVC follows its copy in the remote. */
+	/* Oldest first. If a snapshot is in both places, the remote's copy is listed before the PVC's. */
+	struct stored_snapshot *items;
 	size_t count;
 };
 
@@ -59,8 +63,8 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 void stored_list_release(struct stored_list *list);
 
 /*
- * Returns true if `later` was saved while the data loss for which `earlier` is held was in progress. In that case, both
- * are held for the same reason, but `later` has over 10% fewer keys, service instances or tokens.
+ * Returns true if a data loss was still in progress when `earlier` was saved. That is assumed if both snapshots are
+ * held for the same reason, and `later` has over 10% fewer keys, service instances or tokens than `earlier`.
  */
 bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct stored_snapshot *later);
 

@@ -31,7 +31,10 @@ struct deploy_ops {
 
 	/* The operations in this group do not change the cluster's objects. */
 	int (*read)(void *context, const struct deploy_request *request, struct deploy_existing *ret, struct err *err);
-	/* Tests the changes to a live cluster's existing objects in a dry run, and adds the snapshot schedule. */
+	/*
+	 * Sends the changes to a live cluster's existing objects as a server-side dry run. Also plans the objects of
+	 * the snapshot schedule.
+	 */
 	int (*test)(void *context, struct deploy_round *round, struct err *err);
 	/*
 	 * Observes the servers. wants is a bit mask of enum observe_wants. The caller releases ret even after a
@@ -40,8 +43,8 @@ struct deploy_ops {
 	int (*observe)(void *context, unsigned wants, struct cluster_state *ret, struct err *err);
 	int (*can_expand)(void *context, const char *claim, const char *size, bool *ret_can, struct err *err);
 	/*
-	 * Adds to the observed servers their registered services and the problems that would keep a new pod from
-	 * starting. Also checks whether new volumes can be provisioned.
+	 * Adds two things to the observed servers: their registered services, and the problems that would keep a new
+	 * pod from starting. Also checks whether new volumes can be provisioned.
 	 */
 	int (*inspect)(void *context, struct deploy_round *round, struct err *err);
 	/* Prints the warnings, and runs the preflight checks for all stages. */
@@ -66,8 +69,8 @@ struct deploy_ops {
 	int (*replace_pods)(void *context, const struct deploy_round *round, struct deploy_stage *stage, struct err *err);
 	int (*pursue)(void *context, const struct goal *goal, struct err *err);
 	/*
-	 * Waits until all servers are voters, and sets up ACLs. Unless the stage is final, a cluster that then has no
-	 * quorum is an error, so that the next stage does not start.
+	 * Waits until all servers are voters, and sets up ACLs. For a stage without is_final, a missing quorum after
+	 * the wait is an error, so that the next stage does not start.
 	 */
 	int (*wait)(void *context, const struct deploy_round *round, const struct deploy_stage *stage, struct err *err);
 	/* Performs a stage that is a single operation. */
@@ -75,8 +78,9 @@ struct deploy_ops {
 };
 
 /*
- * Observes the cluster and computes a plan. If is_patient is true and the plan has a refusal that may be transient,
- * retries for a limited time. The contents of round are replaced, and the caller releases round even after a failure.
+ * Observes the cluster and computes a plan. With is_patient, repeats this for a limited time while the plan is refused
+ * for a reason that may be transient. The contents of round are replaced, and the caller releases round even after a
+ * failure.
  */
 int deploy_prepare(const struct deploy_ops *ops, const struct deploy_request *request, const struct deploy_history *history,
 		   bool is_patient, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));

@@ -59,9 +59,12 @@ struct deploy_existing {
 	struct apply_list objects; /* All objects that a stage may apply or delete, with their paths and live versions. */
 
 	struct deploy_secret gossip, authority, tls, acl, bootstrap;
-	/* The Secret NAME-acl contains the token file for Consul 1.11 and later (MANIFEST_AGENT_FILE_1_11). */
+	/*
+	 * Whether the Secret NAME-acl has the key MANIFEST_AGENT_FILE_1_11, the token configuration for Consul 1.11 and
+	 * later.
+	 */
 	bool has_token_file;
-	bool gets_token_file;     /* If that file is missing, a stage can add it before any server restarts. */
+	bool gets_token_file;     /* Whether STAGE_TOKEN_FILE can add that key, if it is missing, before any server restarts. */
 	bool serves_recovery;     /* NAME-acl contains a recovery token */
 	bool stores_recovery;     /* NAME-acl-bootstrap contains a recovery token */
 	struct key_pair authority_pair;   /* From NAME-ca. */
@@ -79,7 +82,7 @@ struct deploy_existing {
 
 	/* The following members are set only if there is no live StatefulSet. */
 	struct deploy_data data;
-	cJSON *former_claim; /* The PVC template before the request changed it. */
+	cJSON *former_claim; /* The deleted StatefulSet's PVC template, without the changes in the request. */
 	int64_t stopped_s;   /* For DEPLOY_STOPPED, when the servers stopped, in seconds since 1970, or 0 if that is unknown. */
 	bool has_old_pods;   /* The remaining pods may have a different template than set. */
 	bool known_by_pod;   /* `set` was rebuilt from a remaining pod, so only its image and configuration are known. */

@@ -19,11 +19,11 @@ struct machine_record {
 	int64_t deadline_ms;
 };
 
-/* Adds or replaces the machine's key, and creates the ConfigMap if necessary. */
+/* Adds or replaces the machine's entry in the ConfigMap, and creates the ConfigMap if necessary. */
 int machine_record_save(const struct machine_record *record, const struct machine *machine, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Removes the machine's key. Deletes the ConfigMap together with its last key. */
+/* Removes the machine's entry from the ConfigMap. If that was the last entry, deletes the ConfigMap. */
 int machine_record_remove(const struct machine_record *record, const char *name, bool *ret_existed, struct err *err)
 	__attribute__((warn_unused_result));
 

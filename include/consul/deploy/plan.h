@@ -33,17 +33,20 @@ enum deploy_stage_kind {
 	STAGE_EXPAND,
 	/* Kubernetes cannot change a PVC template. The StatefulSet is deleted without its pods, and STAGE_RECREATE follows. */
 	STAGE_DELETE_SET,
-	/* Volumes are replaced while all servers still have the same settings. The new PVC template exists by now. */
+	/*
+	 * Volumes are replaced before the rollouts, while all servers still have the same settings. Earlier stages have
+	 * already put the new PVC template in place.
+	 */
 	STAGE_VOLUMES,
 	/*
-	 * The names in the certificate are changed before the objects are applied. The names to remove are known only
-	 * from the values stored on the StatefulSet, and the apply overwrites those values. If the StatefulSet exists,
-	 * this stage also renews a server certificate that expires soon.
+	 * This stage changes the DNS names and addresses in the server certificate. It precedes STAGE_OBJECTS, which
+	 * overwrites the values stored on the StatefulSet: only those old values show which names to remove. If the
+	 * StatefulSet exists, this stage also renews a server certificate that expires soon.
 	 */
 	STAGE_CERTIFICATE,
 	/*
-	 * This stage precedes the rollouts, because a new pod template may mount a token file that is missing from
-	 * Secrets created by earlier releases.
+	 * This stage adds the key MANIFEST_AGENT_FILE_1_11 to an ACL Secret that an earlier release created. It
+	 * precedes the rollouts, because a new pod template may mount that key.
 	 */
 	STAGE_TOKEN_FILE,
 	/* The servers need their tokens before the rollout that sets the default ACL policy to deny. */
@@ -72,12 +75,18 @@ enum deploy_stage_kind {
 struct deploy_stage {
 	enum deploy_stage_kind kind;
 	char *title;            /* "restart the servers to require TLS (step 3 of 3)" */
-	bool is_routine;        /* The stage is not expected to change anything, so it is not shown. */
-	/* This is the last STAGE_OBJECTS or a later stage, so the rest of the plan runs without replanning. */
+	bool is_routine;        /* Whether the stage is hidden from the user, because it is not expected to change anything. */
+	/*
+	 * Whether this stage is the last STAGE_OBJECTS or comes after it. From such a stage on, the plan runs without
+	 * replanning.
+	 */
 	bool is_final;
 	struct strv writes;     /* The objects that it creates, changes or deletes: "statefulset.apps/consul" */
 	struct strv restarts;   /* The servers that it restarts. */
-	/* `restarts` is in the predicted order, although an earlier restart can still change that order. */
+	/*
+	 * Whether `restarts` is in the predicted order. The actual order may differ, because each restart can affect
+	 * which server is next.
+	 */
 	bool is_order_known;
 	struct strv losses;     /* Sentences that describe the effects on applications. */
 	unsigned needs;         /* Additional permissions, as a bit mask of enum preflight_need. */
@@ -89,7 +98,10 @@ struct deploy_stage {
 	bool replaces_pods;
 };
 
-/* This enum describes the cause of a refusal. The most permanent cause comes first. */
+/*
+ * Describes the cause of a refusal. The causes are ordered from the least likely to the most likely to go away on its
+ * own.
+ */
 enum deploy_obstacle {
 	OBSTACLE_REQUEST,   /* The request cannot be fulfilled as it is. */
 	OBSTACLE_SERVERS,   /* A safety rule forbids the stage in the servers' current state. */
@@ -104,10 +116,11 @@ struct deploy_plan {
 	/* An identifier for each change that needs confirmation. A change keeps its identifier in later plans. */
 	struct strv questions;
 	struct strv warnings;
-	struct strv doubts;     /* Possible reasons why new pods might not start, and skipped checks. */
+	/* Warnings about problems that might keep new pods from starting, and about checks that were skipped. */
+	struct strv doubts;
 	struct strv old_claims; /* The UIDs of the PVCs that STAGE_VOLUMES deletes. */
-	struct upgrade upgrade; /* Empty if the image is unchanged. A refused upgrade also refuses the plan. */
-	struct err refusal;     /* Why a stage cannot run. Of several reasons, the most permanent one is kept. */
+	struct upgrade upgrade; /* The version change, or empty if the image is unchanged. If it is refused, so is the plan. */
+	struct err refusal;     /* Why a stage cannot run. Of several reasons, the one least likely to go away is kept. */
 	enum deploy_obstacle obstacle;
 	enum deploy_stage_kind refused;
 };
@@ -115,8 +128,8 @@ struct deploy_plan {
 /* This struct holds everything that was observed for one plan. It must be zero-initialized. */
 struct deploy_observed {
 	struct deploy_existing existing;
-	bool has_servers;             /* The servers were observed, which happens only if a stage may need them. */
-	/* `servers` also contains the results of the operation `inspect` (consul/deploy/execute.h). */
+	bool has_servers;             /* Whether the servers were observed. They are observed only if a stage may need them. */
+	/* Whether `servers` also contains the results of the operation `inspect` (consul/deploy/execute.h). */
 	bool is_inspected;
 	struct cluster_state servers; /* Contains only the PVCs if there is no live StatefulSet. */
 	struct volume_spec volume;    /* The wanted size and class (borrowed), if the request specifies either. */
@@ -143,8 +156,8 @@ static inline bool deploy_has_started(const struct deploy_history *history, enum
 }
 
 /*
- * Returns whether the run has changed the cluster. Requesting a certificate, saving a snapshot and adding the token
- * file are not considered changes.
+ * Returns whether the run has changed the cluster. Requesting a certificate, saving a snapshot and adding a file to the
+ * ACL Secret (STAGE_TOKEN_FILE) are not considered changes.
  */
 static inline bool deploy_has_changed(const struct deploy_history *history)
 {
@@ -179,9 +192,9 @@ int deploy_judge_image(const struct deploy_request *request, const struct cluste
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Sets *ret_can to true if the servers have or have had a leader, in which case the plugin replaces them one at a time.
- * Otherwise, there is no quorum to protect, and Kubernetes replaces them. In that case, fails with ERR_REFUSED if
- * servers are running but do not respond, or if Kubernetes would erase their data.
+ * Decides who replaces the servers. If they have or have had a leader, sets *ret_can to true, and the plugin replaces
+ * them one at a time. Otherwise, there is no quorum to protect, so Kubernetes may replace them. Fails with ERR_REFUSED
+ * if that would be unsafe: a running server does not respond, or replacing a pod would erase its data.
  */
 int deploy_can_roll(const struct cluster_state *state, bool *ret_can, struct err *err) __attribute__((warn_unused_result));
 

@@ -163,8 +163,8 @@ static const struct operation_row get_autopilot = {
 /* -------------------------------------------------------------------------------------------- errors */
 
 /*
- * Sets attempt->untouched for an attempt that failed before the operation was sent. Error kinds that would be mistaken
- * for an outcome of the operation are changed to ERR_UNREACHABLE.
+ * Sets attempt->untouched for an attempt that failed before the operation was sent. ERR_TIMEOUT, ERR_NOT_FOUND and
+ * ERR_PROTOCOL become ERR_UNREACHABLE, because callers would mistake them for the result of the operation itself.
  */
 static int not_sent(struct attempt *attempt, struct err *err)
 {

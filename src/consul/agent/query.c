@@ -174,8 +174,8 @@ enum {
 	LOST_TICKS = 5,
 	ALL_LOST_TICKS = 30, /* Replaces LOST_TICKS if no server has responded, because Kubernetes may be wrong. */
 	FAILED_TICKS = 15,   /* The wait for a server that most other servers report as failed. */
-	OLD_TICKS = 20,      /* After this time, servers that have responded are queried again. */
-	/* Each of these waits lasts at least this many times as long as the slowest response took. */
+	OLD_TICKS = 20,      /* After this long without a response, finished servers are queried again. */
+	/* Each wait above is extended to at least SLOW_TIMES times the slowest response time. */
 	SLOW_TIMES = 4,
 	ROOM_TICKS = 10,
 	AT_ONCE = 64,
@@ -399,10 +399,7 @@ static size_t count_answers(const struct round *round)
 	return count;
 }
 
-/*
- * Returns whether all servers that have responded report this server as failed or left, and those servers are a
- * majority.
- */
+/* Returns whether a majority of the servers have responded, and all of them report this server as failed or left. */
 static bool is_failed_for_most(const struct query_run *run)
 {
 	const struct round *round = run->round;
@@ -589,9 +586,10 @@ bool query_token_is_unknown(const struct agent_view *view)
 }
 
 /*
- * Replaces `view` with `second`, the result of a retry with another token or with none, if the server responded to the
- * retry. The recovery token is not allowed to read the Raft configuration, so the peers then come from the `self`
- * query. In that case, peers_err receives the error of the first attempt, which explains the retry.
+ * Replaces `view` with `second`, the result of a retry with the recovery token or without a token. Keeps `view` if the
+ * server did not respond to the retry. The recovery token cannot read the Raft configuration, so the peers may come
+ * from the `self` query instead. In that case, peers_err is set to the first attempt's error, so that it reports the
+ * unknown token.
  */
 static void take_second(struct agent_view *view, struct agent_view *second)
 {

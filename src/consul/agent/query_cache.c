@@ -35,8 +35,9 @@ struct json_items {
 };
 
 /*
- * Compares only up to the length of the shorter span. No JSON object is a prefix of another object, so an object
- * compares equal only to a text that starts with the object, or that ends in the middle of it.
+ * Compares two spans up to the length of the shorter one, so that bsearch can find the object with which a longer text
+ * starts. The match is unique, because no JSON object is a prefix of another. A text that ends in the middle of an
+ * object also matches, so the caller must check the length.
  */
 static int compare_spans(const void *a, const void *b)
 {

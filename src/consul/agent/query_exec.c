@@ -49,8 +49,8 @@ static const char script_head[] =
     "}\n";
 
 /*
- * Queries that need a leader come last. They are skipped if the response to the `self` query, which is in $o, shows
- * that there is no leader.
+ * Queries that need a leader come last. The script skips them if the response to the `self` query (in the shell
+ * variable $o) shows that there is no leader.
  */
 static const char script_leader[] = "case $o in *'\"leader_addr\":\"\"'*|*'leader_addr = \n'*) l=no ;; *) l= ;; esac\n"
                                     "held() { printf 'No cluster leader\\n%s %s text 1\\n' \"$b\" \"$1\"; }\n";

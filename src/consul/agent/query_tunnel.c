@@ -142,8 +142,8 @@ static void ask_more(struct query_tunnel *query)
 /* ---------------------------------------------------------------------------------------------- ending */
 
 /*
- * Returns whether exactly one of the two ports works: the plain HTTP port that was queried, or the HTTPS port of the
- * handshake. The queries must then be repeated on the HTTPS port, because clients use that port.
+ * Returns whether only one of the server's two ports worked: either the plain HTTP port (for the queries) or the HTTPS
+ * port (for the handshake). The queries must then be repeated over HTTPS, so that the result reflects what clients see.
  */
 static bool has_shortcut_failed(const struct query_tunnel *query)
 {

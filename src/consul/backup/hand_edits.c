@@ -14,8 +14,8 @@ static const cJSON *container_of(const cJSON *cron_job, const char *name)
 }
 
 /*
- * Preserves the resources that the user has set. A container without edited resources gets the edited resources of the
- * main container, because a quota requires resources on both containers.
+ * Preserves the CPU and memory resources that the user has set. If the user has edited only the main container, the
+ * other container gets the same resources, because a ResourceQuota requires them on both.
  */
 static void keep_resources(cJSON *containers, const cJSON *live, const cJSON *edits)
 {

@@ -23,8 +23,8 @@ static const char *const harmless[] = {
 /* clang-format on */
 
 /*
- * Returns true if the setting cannot contain a secret. The value is also checked, because a URL may contain a password
- * or a signature, and a wrapped remote has its own settings.
+ * Returns true if the setting cannot contain a secret. A harmless key is not enough: its value may be a URL with a
+ * password or a signature, or another remote with its own settings.
  */
 static bool is_harmless(const char *key, const char *value)
 {
@@ -36,8 +36,9 @@ static bool is_harmless(const char *key, const char *value)
 }
 
 /*
- * Returns the setting's value at the start of `text` as a new string. rclone ends an unquoted value at a colon. A URL
- * is nevertheless returned whole, because a secret after its colon would also be visible in the CronJob.
+ * Returns the setting's value at the start of `text` as a new string. An unquoted value ends at a colon, as in rclone.
+ * The exception is a URL, which is returned whole, so that the caller also checks the part after "://" for secrets.
+ * That part would be visible in the CronJob.
  */
 static char *value_at(const char *text)
 {

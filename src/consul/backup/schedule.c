@@ -368,9 +368,9 @@ static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
 }
 
 /*
- * Returns true if keeping one snapshot for each of `count` periods is an adequate substitute for keeping the last
- * `runs` snapshots, which span span_s seconds. The periods must reach back at least as far. They must also be daily, or
- * no longer than the interval between the runs.
+ * Returns true if `count` daily, weekly or monthly snapshots can replace the last `runs` snapshots, which span span_s
+ * seconds. The periodic snapshots must reach back at least as far. Weekly or monthly snapshots must also be at least as
+ * frequent as the runs.
  */
 static bool covers(enum keep_period period, int64_t count, int64_t span_s, int64_t runs)
 {

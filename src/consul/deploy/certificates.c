@@ -34,8 +34,8 @@ static void plan_names(const struct deploy_existing *existing, const struct mani
 		    existing->tls.known && !strv_contains(&existing->certified_names, names.items[i]);
 
 		/*
-		 * A name that is new in the values counts as added even if the certificate in the Secret has it. After
-		 * an interrupted deploy, some servers may not have loaded that certificate yet.
+		 * A name that is new in the values counts as added, even if the certificate in the Secret already has
+		 * it. An interrupted deploy may have written that certificate without making all servers load it.
 		 */
 		if (is_missing || (has_servers && !strv_contains(&before, names.items[i])))
 			strv_add(&renewal->added, names.items[i]);
@@ -95,7 +95,7 @@ void deploy_find_first_expiry(const struct deploy_existing *existing, struct dep
 
 /*
  * Returns the certificate of the CA that would sign a renewal, or NULL if that CA is unknown. With an external issuer,
- * the Secret NAME-ca may be left over from an earlier setup.
+ * the CA in the Secret NAME-ca is checked before it is used, because it may be left over from an earlier setup.
  */
 static const char *signer_of(const struct deploy_request *request, const struct deploy_existing *existing)
 {
@@ -111,9 +111,9 @@ static const char *signer_of(const struct deploy_request *request, const struct 
 }
 
 /*
- * Returns whether the certificate that expires at ends_s should be renewed now, and lists the change in wanted. A
- * certificate cannot outlive its CA, so if the CA expires no later than the certificate, the function adds a warning
- * and returns false.
+ * Returns whether the certificate that expires at ends_s should be renewed now, and if so, adds the renewal to
+ * wanted->changes. A renewal is useless if the CA expires no later than the current certificate, because a certificate
+ * cannot outlive its CA. In that case, the function adds a warning and returns false.
  */
 static bool plan_age(const struct deploy_request *request, const struct deploy_existing *existing, const char *signer,
                      const char *suffix, int64_t ends_s, struct deploy_wanted *wanted)
@@ -194,10 +194,7 @@ static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *
 {
 	const char *kind = json_string_at(issuer, "kind");
 
-	/*
-	 * The suffix is compared because third-party issuers follow the same naming convention, for example
-	 * AWSPCAClusterIssuer.
-	 */
+	/* Only the suffix of the kind is compared, so that third-party kinds such as AWSPCAClusterIssuer also match. */
 	if (kind && str_ends_with(kind, "ClusterIssuer"))
 		strv_add(&wanted->warnings,
 		         "a ClusterIssuer signs for every namespace, and anyone who obtains a certificate with the "
@@ -225,8 +222,8 @@ static void warn_of_new_ca(const struct deploy_existing *existing, struct deploy
 }
 
 /*
- * Plans the settings for an external issuer, and adds the related warnings. An existing cluster gets automatic
- * certificate reloading only if its values name a Secret or an issuer, because enabling it restarts all servers.
+ * Plans the settings for an external issuer, and adds the related warnings. Enabling automatic certificate reloading
+ * restarts all servers, so an existing cluster gets it only if its values name a Secret or an issuer.
  */
 static void plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings,
                         struct deploy_wanted *wanted)

@@ -19,8 +19,9 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 	present.image = json_string_at(manifest_consul_container(set), "image");
 	present.datacenter = json_string_at(config, "datacenter");
 	/*
-	 * An interrupted TLS change continues toward the mode in the annotation MANIFEST_ANNOTATION_TLS. Without that
-	 * annotation, as after a rollback, an intermediate TLS mode is treated as enabled.
+	 * If a change of the TLS mode was interrupted, the annotation MANIFEST_ANNOTATION_TLS holds the target mode,
+	 * and that mode is used. If the annotation is missing, for example after a rollback, any mode other than off
+	 * counts as enabled.
 	 */
 	present.tls = tristate_of(manifest_tls_named(goal, manifest_tls_of(config)) != MANIFEST_TLS_OFF);
 	present.acls = tristate_of(acls != MANIFEST_ACLS_OFF);
@@ -41,9 +42,9 @@ static struct cluster_settings read_present(const struct deploy_existing *existi
 }
 
 /*
- * A stopped cluster must first start unchanged if the request needs running servers, for a snapshot, for
- * --via-versions, or to change the names in the certificate. The former values must be kept until then, because only
- * they show which names to remove.
+ * A stopped cluster must first start with its old settings if the request needs running servers. A snapshot,
+ * --via-versions and a change of the names in the certificate all need them. For the last of these, the old values must
+ * also be kept, because only they show which names to remove.
  */
 bool deploy_starts_unchanged(const struct deploy_request *request, const struct deploy_existing *existing)
 {
@@ -113,8 +114,8 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		                        ? json_int_at(existing->shared, "bootstrap_expect", replicas)
 		                        : replicas,
 		/*
-		 * In a namespace where OpenShift assigns user IDs, the pods use those IDs, unless the servers already
-		 * run as CONSUL_USER.
+		 * In a namespace where OpenShift assigns user IDs, the pods use those IDs. Servers that already run as
+		 * CONSUL_USER keep that user.
 		 */
 		.platform_ids =
 		    existing->assigns_ids && json_int_at(pod, "securityContext.runAsUser", 0) != CONSUL_USER,

@@ -135,8 +135,8 @@ static int finish_volumes(const struct deploy_ops *ops, const struct deploy_roun
 /* ------------------------------------------------------------------------------------------------ objects */
 
 /*
- * Sets *ret_rolls to true if the plugin can replace the servers one at a time. A negative result is retried for a
- * while, so that a brief outage does not leave the replacement of running servers to Kubernetes.
+ * Sets *ret_rolls to true if the plugin can replace the servers one at a time. If it cannot, the check is repeated for
+ * LEADER_GRACE_MS. Otherwise, a brief outage would be enough to let Kubernetes replace running servers.
  */
 static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, struct err *err)
 {
@@ -267,8 +267,8 @@ static int approve(struct executor *executor, bool *ret_is_current, struct err *
 	    (ops->review(ops->context, round, err) < 0 || (!is_postponed && deploy_refuse(plan, err) < 0)))
 		return -1;
 	/*
-	 * The upgrade is checked in every round, because servers that an earlier stage has started or repaired may not
-	 * have reported their version before.
+	 * The version change is checked in every round, because an earlier stage may have started or repaired a server
+	 * whose version was unknown until then.
 	 */
 	if (plan->upgrade.refusal && plan->stages[0].kind != STAGE_RECREATE)
 		return deploy_refuse(plan, err);
@@ -300,8 +300,8 @@ int deploy_execute(const struct deploy_ops *ops, const struct deploy_request *re
 			return -1;
 	}
 	/*
-	 * The first stage is final, so no new plan is computed. The remaining stages run in sequence, and each observes
-	 * the cluster itself.
+	 * The first remaining stage has is_final set, so no new plan is computed. The stages run in sequence, and each
+	 * observes the cluster itself.
 	 */
 	ARRAY_FOR_EACH (stage, plan->stages, request->does_not_wait ? 1 : plan->count)
 		if (run_stage(&executor, stage, err) < 0)

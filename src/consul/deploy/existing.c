@@ -130,8 +130,8 @@ void deploy_reads_release(struct deploy_reads *reads)
 }
 
 /*
- * Returns true if the object exists. Returns false if it does not exist, or if the request failed, in which case err is
- * set.
+ * Returns true if the object exists. Otherwise returns false, and also sets err if the request failed for a reason
+ * other than "not found".
  */
 static bool was_found(struct kube_call *call, struct err *err)
 {
@@ -190,8 +190,8 @@ static char *secret_value(const cJSON *secret, const char *key)
 }
 
 /*
- * Records whether the Secret exists. A missing read permission is not an error here, because deploy can create a Secret
- * without reading it.
+ * Records whether the Secret exists. A user who lacks permission to read the Secret gets no error here, because deploy
+ * can create a Secret without reading it.
  */
 static int take_secret(struct kube_call *call, struct deploy_secret *ret, struct err *err)
 {
@@ -328,8 +328,8 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;
 	/*
-	 * Users of earlier releases may have created this ConfigMap themselves, or may have a Role that does not grant
-	 * access to it.
+	 * Problems with the ConfigMap NAME-ca are not errors, and deploy just does not write it. Users of earlier
+	 * releases may have created that ConfigMap themselves, or may have a Role that does not grant access to it.
 	 */
 	if (calls[READ_PUBLISHED].err.kind == ERR_FORBIDDEN)
 		existing->unpublished = "permission denied (verb \"get\")";
@@ -404,9 +404,8 @@ static void add_unknown(cJSON *rendered, const struct apply_list *known, struct 
 }
 
 /*
- * Fills existing->objects, and determines their API paths. Objects that only the previously stored values needed are
- * located without API discovery. One of them may be a Certificate, and discovery would fail for it if cert-manager has
- * been uninstalled.
+ * Fills existing->objects, and determines their API paths. API discovery is skipped for objects that the new values no
+ * longer need. One of those may be a Certificate, for which discovery would fail if cert-manager has been uninstalled.
  */
 static int locate_objects(const struct deploy_source *source, const struct deploy_request *request,
                           struct deploy_existing *existing, struct err *err)

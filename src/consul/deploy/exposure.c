@@ -55,8 +55,8 @@ static bool can_match(const cJSON *peers, bool is_pod)
 }
 
 /*
- * Returns whether the cluster's own NetworkPolicy has no rule that could allow access to the HTTP API. The source is a
- * pod if is_pod is true, and otherwise a host outside Kubernetes.
+ * Returns whether the cluster's own NetworkPolicy certainly blocks access to the HTTP API, because none of its rules
+ * can match the source. The source is a pod if is_pod is true, and otherwise a host outside Kubernetes.
  */
 static bool is_blocked(const struct manifest_settings *settings, bool is_pod)
 {
@@ -89,8 +89,8 @@ static void warn_of_policies(const struct manifest_settings *settings, struct st
 /* ---------------------------------------------------------------------------------------------------- ACLs */
 
 /*
- * Returns whether the servers accept requests without a token at any time after the apply. The objects are applied
- * before running servers restart with the default policy "deny".
+ * Returns whether the servers accept requests without a token at any time after the apply. This can happen even if the
+ * new default policy is "deny", because running servers keep their old policy until they restart.
  */
 static bool accepts_anonymous(const struct manifest_settings *settings, const struct deploy_existing *existing)
 {

@@ -30,8 +30,8 @@ static char *source_name(const char *path, size_t document, size_t item)
 }
 
 /*
- * Removes the fields that Kubernetes and kubectl have added to an exported object. With these fields, an apply would be
- * rejected or would refer to a different object.
+ * Removes the fields that Kubernetes and kubectl have added to an exported object, such as uid and resourceVersion.
+ * They describe the original object, so the API server could reject an apply that contains them.
  */
 static void drop_added(cJSON *json)
 {
@@ -121,8 +121,8 @@ static int read_one(const char *path, const char *namespace_name, struct apply_l
 	if (file_read_text(str_equal(path, "-") ? "/dev/stdin" : path, &text, err) < 0)
 		return -1;
 	/*
-	 * kubectl terminates every line that it reads, so a block scalar on the last line must end with a newline here
-	 * as well.
+	 * kubectl adds a missing newline to the last line of a file. Do the same, so that a YAML block scalar on that
+	 * line gets the same value as with kubectl.
 	 */
 	if (!str_ends_with(buf_text(&text), "\n") && buf_add(&text, "\n", 1) < 0)
 		return err_set(err, ERR_TOO_LARGE, "read %s: more than %zu bytes", path, text.max);
@@ -288,7 +288,7 @@ void deploy_files_release(struct deploy_files *files)
 
 /*
  * Returns whether the plugin has updated this key since the object was created. A managedFields entry that also owns
- * the labels is from the creation of the object, and does not prove that the key was changed.
+ * the managed-by label is ignored, because it dates from the creation of the object.
  */
 static bool was_replaced(const cJSON *live, const char *key)
 {

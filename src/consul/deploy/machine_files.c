@@ -67,8 +67,8 @@ static void add_address(struct machine_files *files, const char *host, int64_t p
 }
 
 /*
- * Adds the addresses of other nodes, if the user has permission to list nodes, because a server's pod can move to
- * another node.
+ * Adds the addresses of other nodes as join addresses, because a server's pod can move to another node. Adds nothing if
+ * the user lacks permission to list nodes.
  */
 static int add_other_nodes(const struct making *making, int64_t port, struct err *err)
 {

@@ -106,7 +106,10 @@ void deploy_render(const struct deploy_request *request, const struct deploy_exi
 
 /* ----------------------------------------------------------------------------------------- changeover.c */
 
-/* Sets existing->pods if the cluster has host ports, is about to get them, or still has ports from before a change. */
+/*
+ * Reads the cluster's pods into existing->pods. They are needed only if the cluster has host ports, is about to get
+ * them, or still has ports from before a change.
+ */
 int deploy_read_members(const struct deploy_source *source, const struct deploy_request *request,
 			struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
@@ -142,8 +145,9 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 /* ------------------------------------------------------------------------------ secrets.c, certificates.c */
 
 /*
- * Generates the keys that settings requires and that do not exist yet, and points settings->secrets to them. Fails with
- * ERR_FORBIDDEN if a Secret for TLS or ACLs may exist but cannot be read, unless the cluster already uses that Secret.
+ * Generates the missing keys that settings requires, and points settings->secrets to them. Fails with ERR_FORBIDDEN if
+ * the user lacks permission to read a TLS or ACL Secret that the cluster is about to start using, because that Secret
+ * may already exist.
  */
 int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
 			struct manifest_settings *settings, struct deploy_secrets *ret, struct err *err)
