@@ -87,8 +87,8 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 		                   ret_reason, err);
 	else
 		*ret_reason =
-		    xasprintf("%s; if the namespace allows a hostPath volume, --keep-registrations adds one, which "
-		              "erases the registrations one last time",
+		    xasprintf("%s; if the namespace allows a hostPath volume, add --keep-registrations, so that only "
+		              "the next rollout erases the registrations",
 		              err_is_set(&live->err) ? "the DaemonSet cannot be read"
 		                                     : "the running agents store registrations only in their pods");
 	return 0;

@@ -128,7 +128,8 @@ static bool plan_age(const struct deploy_request *request, const struct deploy_e
 		fix = existing->renewer
 		          ? xstrdup(DEPLOY_RENEW_ISSUERS_CA)
 		          : printed_text(deploy_target(request), "to change the CA: kubectl consul rotate ca {set}");
-		strv_addf(&wanted->warnings, "secret/%s%s cannot be renewed beyond %.10s, because its CA expires; %s",
+		strv_addf(&wanted->warnings,
+		          "secret/%s%s cannot be renewed beyond %.10s, because its CA expires by then; %s",
 		          request->name, suffix, end, fix);
 		return false;
 	}

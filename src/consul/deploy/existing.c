@@ -171,8 +171,8 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 		return 0;
 	err_wrap(err, "statefulset.apps/%s", request->name);
 	return printed_hint(err, deploy_target(request),
-	                    "to delete the values: kubectl annotate statefulset %s %s- {namespace}", request->name,
-	                    MANIFEST_ANNOTATION_VALUES);
+	                    "to delete the stored values: kubectl annotate statefulset %s %s- {namespace}",
+	                    request->name, MANIFEST_ANNOTATION_VALUES);
 }
 
 /* ----------------------------------------------------------------------------------------- Secrets */

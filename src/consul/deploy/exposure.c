@@ -104,8 +104,8 @@ static void warn_of_acls(const struct manifest_settings *settings, const char *k
 		[MANIFEST_ACLS_OFF] = "ACLs are disabled. To require a token, enable ACLs with --acls",
 		[MANIFEST_ACLS_ALLOW] =
 		    "the default ACL policy is allow. To require a token, set --acl-default-policy deny",
-		[MANIFEST_ACLS_DENY] = ("the servers require a token only after they have restarted. To prevent this, "
-		                        "deploy the ACL settings before you expose Consul"),
+		[MANIFEST_ACLS_DENY] = ("the servers require a token only after they have restarted. To avoid this "
+		                        "gap, deploy the ACL settings before you expose Consul"),
 	};
 
 	strv_addf(warnings,
