@@ -46,9 +46,9 @@ enum setting_target {
 enum setting_merge {
 	SETTING_REPLACE,
 	/*
-	 * Each entry of an object, such as a label, is set separately, and null removes an entry. Unless the field is
-	 * inherited (see is_inherited), the pods of jobs keep the entries that they already have, and do not get
-	 * entries that request sidecar injection.
+	 * Each entry of an object, such as a label, is set separately, and null removes an entry. In the pod of a job,
+	 * an existing entry is never overwritten, and entries that request sidecar injection are skipped. An inherited
+	 * field (see is_inherited) is instead copied to the job's pod as a whole.
 	 */
 	SETTING_ADD_ENTRIES,
 	SETTING_ADD_ITEMS, /* appends to a list */
@@ -66,9 +66,9 @@ struct setting {
 	enum setting_merge merge;
 	/*
 	 * If true, jobs and agents copy the whole field from the servers' pod template instead of using the stored
-	 * value. They then also get the defaults, and this also works for servers that another tool manages. Labels,
-	 * annotations and lists with SETTING_ADD_ITEMS cannot be inherited, because the servers have entries there that
-	 * other pods must not have.
+	 * value. The copy includes deploy's defaults, and is also possible for servers that another tool manages.
+	 * Labels, annotations and lists with SETTING_ADD_ITEMS cannot be inherited, because these fields contain
+	 * entries that only the servers may have.
 	 */
 	bool is_inherited;
 	const char *shared_entry; /* the only entry of the value that jobs and agents get, or NULL for all entries */

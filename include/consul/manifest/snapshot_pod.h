@@ -55,7 +55,7 @@ struct schedule_settings {
 	int64_t keep;              /* the number of newest snapshots to keep */
 	int64_t periods[KEEP_PERIODS];
 	/*
-	 * The number of suspected data losses for which earlier snapshots are held (protected from deletion). 0
+	 * The maximum number of holds. A hold protects earlier snapshots from deletion after one suspected data loss. 0
 	 * disables holds, and SCHEDULE_HOLDS_UNLIMITED removes the limit.
 	 */
 	int64_t max_holds;

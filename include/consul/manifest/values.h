@@ -96,8 +96,9 @@ void values_certificate_names(const cJSON *values, struct strv *names);
 bool values_name_tls_secret(const cJSON *values);
 
 /*
- * Returns the name of the Secret that contains the server certificate, as a new string. name is the cluster's name. A
- * cert-manager issuer gets a separate Secret, so that it cannot replace the CA that running servers use.
+ * Returns the name of the Secret that contains the server certificate, as a new string. name is the cluster's name.
+ * With a cert-manager issuer, the Secret is NAME-issued-tls instead of NAME-tls, so that cert-manager cannot overwrite
+ * the CA that running servers use.
  */
 char *values_tls_secret(const cJSON *values, const char *name) __attribute__((warn_unused_result));
 

@@ -23,12 +23,16 @@
 
 struct access {
 	enum agent_via via; /* VIA_NONE means: try a tunnel, and fall back to exec. */
-	const char *given;  /* The user's token, or NULL. Secret and borrowed. */
+	const char *given;  /* The token that the user specified, or NULL. It is borrowed, and must be kept secret. */
 
 	/* The following fields are set when the servers' Secret is read or created. The struct owns them. */
 	char *found;       /* The token from the Secret, or NULL. Must be kept secret. */
 	char *recovery;    /* The recovery token from that Secret, or NULL. Must be kept secret. */
-	bool looked; /* The Secret is not read again. This stays false after a failure that may be temporary. */
+	/*
+	 * The attempt to read the Secret had a final result, so it is not repeated. This stays false after a failure
+	 * that may be temporary.
+	 */
+	bool looked;
 	struct err err;    /* Why the Secret provided no token. Empty if it did, or if it was not requested. */
 };
 

@@ -30,7 +30,11 @@ struct registrations {
 
 	bool can_copy;       /* The agent has stored the registrations in files that can be read. */
 	struct err copy_err; /* Why the files cannot be read. Empty if reading was not attempted. */
-	bool copy_waits;     /* A copy of the files from the agent's previous volume is waiting to be registered again. */
+	/*
+	 * The plugin has saved the registration files from the agent's previous volume, and has not yet registered
+	 * their contents again.
+	 */
+	bool copy_waits;
 	int64_t copied_at;
 };
 

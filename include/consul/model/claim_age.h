@@ -2,7 +2,8 @@
  * consul/model/claim_age.h - determines whether a PVC or a pod was created after the servers last had contact with a
  * leader. Such a PVC or pod cannot contain the data of a voter. Pure.
  *
- * If there is any doubt, the object is not considered newer, because a wrong result could cause data to be deleted.
+ * If there is any doubt, the PVC or pod is treated as older than that contact, because wrongly treating it as newer
+ * could cause its data to be deleted.
  */
 #ifndef CONSUL_CLAIM_AGE_H
 #define CONSUL_CLAIM_AGE_H
@@ -15,11 +16,12 @@
 #define CLAIM_AGE_UNKNOWN ((int64_t)-1)
 
 /*
- * Returns the latest time at which a running server with data had contact with a leader, in seconds on the state's
- * clock. For a server that has had no contact since it started, its start time is used.
+ * Returns the latest time at which a running server with data had contact with a leader. The time is in seconds, on the
+ * same clock as state->taken_at. For a server that has had no contact since it started, its start time is used.
  *
  * Returns CLAIM_AGE_UNKNOWN if no running server reports data, or if the time is unknown for any server with data. Also
- * returns CLAIM_AGE_UNKNOWN if an object is newer than the state, which means that the clock is wrong.
+ * returns CLAIM_AGE_UNKNOWN if a pod, container or PVC has a timestamp well after state->taken_at, because that clock
+ * must then be wrong.
  */
 int64_t claim_age_heard_at(const struct cluster_state *state);
 

@@ -59,7 +59,11 @@ struct autopilot_state {
 	bool has_min_quorum;   /* This Consul version has the setting min_quorum, which was added around 1.6.2. */
 	int64_t min_quorum;    /* 0 if not set. */
 	bool cleans_up;        /* cleanup_dead_servers */
-	bool migrates;         /* In Consul Enterprise, servers with a newer version vote only when there are enough of them. */
+	/*
+	 * Consul Enterprise's upgrade migration is enabled: servers with a newer version become voters only once there
+	 * are enough of them.
+	 */
+	bool migrates;
 	struct err err;        /* Why the query failed. Empty if it was not sent. */
 };
 
@@ -85,8 +89,8 @@ struct schedule_state {
 	bool suspended;
 	int64_t created_at;
 	/*
-	 * When the newest snapshot was saved, or 0 if there is none. If no pod reports that time, this is when the job
-	 * succeeded.
+	 * When the newest snapshot was saved, or 0 if there is none. The time is taken from the report of the job's
+	 * pod. If no pod reports it, the time when the job succeeded is used.
 	 */
 	int64_t saved_at;
 	char *remote;       /* The remote storage to which the jobs copy snapshots, or NULL. */
@@ -99,8 +103,9 @@ struct schedule_state {
 	bool was_removed;   /* The CronJob does not exist because `uninstall` removed it. */
 
 	/*
-	 * The following fields describe the snapshots that the newest successful job is holding back from deletion,
-	 * unless a user has released them since.
+	 * The following fields describe the snapshots that the newest successful job has protected from automatic
+	 * deletion ("held") after a suspected data loss. Snapshots that a user has released since that job do not
+	 * count.
 	 */
 	int64_t held_count;
 	char *held_because; /* The reason, safe to print, or NULL if no snapshots are held. */
@@ -155,7 +160,8 @@ struct cluster_state {
 	size_t unused_claim_count;
 	bool claims_known;
 	struct err claims_err;
-	bool mounts_unknown;      /* Not all pods were listed, so an unlisted pod may mount a PVC. */
+	/* The list of pods was incomplete, so a PVC that seems unused may be mounted by a pod that was not listed. */
+	bool mounts_unknown;
 	struct pdb_state budget;
 	struct autopilot_state autopilot; /* Read with OBSERVE_AUTOPILOT, and in some cases with OBSERVE_OWNER. */
 	struct expect_state expect;       /* Read only with OBSERVE_AUTOPILOT. */
@@ -168,7 +174,10 @@ struct cluster_state {
 	bool rotates_certs;               /* An annotation on `set` shows that a certificate rotation is unfinished. */
 	bool pauses_authority;            /* The unfinished rotation was started by `rotate ca --pause`. */
 	bool rotates_gossip_key;
-	/* The cluster's other pods should get the label app=consul too (injector_shares_label). */
+	/*
+	 * The cluster's pods other than the servers should also get the label app=consul, which exempts a pod from the
+	 * mesh injector's webhook (injector_shares_label).
+	 */
 	bool shares_injector_label;
 	struct token_state token;
 	struct diagnostics diagnostics;
@@ -294,8 +303,8 @@ bool cluster_state_has_old_pod(const struct cluster_state *state, const struct s
 bool cluster_state_is_held(const struct cluster_state *state, const struct server *server);
 
 /*
- * Returns true if the partition is holding back a pending update of a server in state->set. Also returns true if an
- * unfinished `restart` has temporarily overridden that partition.
+ * Returns true if the StatefulSet's rolling update partition keeps a server in state->set on an old revision. Also
+ * returns true if an unfinished `restart` has temporarily overridden that partition with the OnDelete strategy.
  */
 bool cluster_state_has_held_update(const struct cluster_state *state);
 

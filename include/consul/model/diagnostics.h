@@ -57,9 +57,15 @@ struct server_diagnostics {
 	int64_t its_connections;
 	struct err usage_err;
 
-	/* The voter is missing committed entries, and its log did not grow. Read only with OBSERVE_STORES. */
+	/*
+	 * This voter lacks committed entries, and its Raft log did not grow while the plugin watched it. Read only with
+	 * OBSERVE_STORES.
+	 */
 	bool stores_nothing;
-	/* The Consul container's output, if it has exited or does not respond and was investigated. */
+	/*
+	 * The last output of the Consul container. It is read when the plugin investigates a server whose container has
+	 * exited or does not respond.
+	 */
 	struct container_quote own;
 	/* The output of the init container or sidecar that blocks the server, if it was investigated. */
 	struct container_quote other;
@@ -92,16 +98,27 @@ struct certificates {
 	struct err err;      /* Why some files could not be read. */
 	bool is_leaf_shared; /* All servers read their HTTPS certificate from the same key of the same object. */
 	struct err unusable; /* Why a server with these RPC files would fail to start, or would not become a voter. */
-	/* The tool that renews the certificate (tls_secret_renewer), for servers created by deploy. Static. */
+	/*
+	 * The name of the tool that renews the certificate (tls_secret_renewer), as a static string. Set only for
+	 * servers created by deploy.
+	 */
 	const char *renewer;
 	/* The CA in the ConfigMap NAME-ca does not verify the certificate that `renewer` issued. */
 	bool publishes_other_authority;
-	int64_t published_expires_s; /* When the CA in NAME-ca expires, if the servers' Secret has a renewed CA. Otherwise 0. */
-	/* Another tool renews the RPC certificate, which is its own CA (tls_secret_is_own_ca). */
+	/*
+	 * If the servers' Secret has a renewed CA but the ConfigMap NAME-ca still has the older one, this is when the
+	 * older CA expires. Otherwise it is 0.
+	 */
+	int64_t published_expires_s;
+	/*
+	 * Another tool renews the RPC certificate, and that certificate is self-signed or is the only one in the CA
+	 * bundle (tls_secret_is_own_ca).
+	 */
 	bool is_own_ca;
 	/*
-	 * The CA of the RPC certificate, if it expires before that certificate. This is checked only if another tool is
-	 * known to renew the certificate, and if the certificate and the CA are stored in one Kubernetes object.
+	 * The CA of the RPC certificate, if the CA expires before that certificate. The expiry is checked only if
+	 * another tool is known to renew the certificate. Both must also be stored in one Kubernetes object,
+	 * because a renewal does not update a CA that is stored elsewhere.
 	 */
 	struct early_expiry early_expiry;
 	struct err mesh_err;
@@ -110,8 +127,8 @@ struct certificates {
 
 struct federation {
 	/*
-	 * These other datacenters have no live server. A datacenter whose servers have all left is listed only if it is
-	 * the primary datacenter.
+	 * The other datacenters that have no live server. A datacenter whose servers have all left is omitted, because
+	 * they may have left on purpose. The primary datacenter is listed even then, because it is required.
 	 */
 	struct strv lost;
 	struct err err;
@@ -155,12 +172,17 @@ struct client_access {
 	bool lacks_governing; /* The Service in the StatefulSet's serviceName does not exist. */
 	struct err services_err;
 
-	char *dns_name;     /* The name in the test DNS query, or NULL without a response. Read only with OBSERVE_DEEP. */
+	/*
+	 * The name that the test DNS query asked for, or NULL if no response arrived. The query is sent only with
+	 * OBSERVE_DEEP.
+	 */
+	char *dns_name;
 	char *dns_server;
 	int dns_code;       /* The RCODE of the response, where 0 means success. */
 	struct err dns_err;
 
-	struct unhealthy_service *unhealthy; /* Read only if a failing check was observed. */
+	/* The services whose instances all have a critical check. Read only if a failing check was observed. */
+	struct unhealthy_service *unhealthy;
 	size_t unhealthy_count;
 	struct err unhealthy_err;
 };
@@ -168,7 +190,7 @@ struct client_access {
 /* This struct holds the NetworkPolicies that consul/model/traffic.h evaluates. */
 struct network_policies {
 	cJSON *items;   /* the policies in the servers' namespace; NULL if they were not read */
-	cJSON *foreign; /* the policies in other namespaces that have client agents; NULL if they were not read */
+	cJSON *foreign; /* The policies of the other namespaces in which client agents run, or NULL if they were not read. */
 	cJSON *servers; /* the servers' pod template */
 	bool has_own;   /* The values that deploy stored enable the plugin's own NetworkPolicies. */
 	struct err err, foreign_err;

@@ -17,7 +17,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Before 1.14, Consul has only one gRPC port, which uses TLS if the HTTP API uses TLS. */
+/*
+ * Returns true if the port "grpc" is open. Before 1.14, Consul has only this gRPC port, which uses TLS if the HTTP API
+ * uses TLS.
+ */
 bool manifest_has_grpc(const struct manifest_settings *settings)
 {
 	return settings->mesh && (settings->tls != MANIFEST_TLS_ON || settings->names < MANIFEST_NAMES_1_14);
@@ -116,8 +119,8 @@ static cJSON *new_config(const struct manifest_settings *settings)
 		NULL);
 
 	/*
-	 * Agents on external machines join the cluster only when they start. If the only server restarts, it must
-	 * therefore contact those agents itself.
+	 * Agents on external machines try to join the cluster only when they start. If the cluster has a single server
+	 * and it restarts, those agents do not join again, so the server must contact them itself.
 	 */
 	if (ports.enabled)
 		json_set(config, "rejoin_after_leave", json_bool(true));

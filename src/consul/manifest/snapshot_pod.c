@@ -197,8 +197,8 @@ static cJSON *secret_volume(const struct schedule_settings *settings, const char
 }
 
 /*
- * The volume for the remote storage's Secret is optional. If the Secret is missing, envFrom then fails instead of the
- * mount, and that error appears in the pod's status.
+ * The volume for the remote storage's Secret is marked as optional, although the Secret is required. A missing Secret
+ * then causes an error from envFrom, which appears in the pod's status, instead of a mount failure, which does not.
  */
 static cJSON *volumes(const struct schedule_settings *settings, const char *remote_secret)
 {
@@ -347,8 +347,8 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 
 	/*
 	 * A temporary pod that lists snapshots must protect the same snapshots from deletion as the schedule's jobs do.
-	 * Jobs from earlier releases do not set SCHEDULE_MAX_HOLDS_VARIABLE, and behave as if it were
-	 * SCHEDULE_HOLDS_UNLIMITED.
+	 * Jobs from earlier releases lack SCHEDULE_MAX_HOLDS_VARIABLE and have no limit on holds. If the variable is
+	 * missing, the temporary pod therefore gets SCHEDULE_HOLDS_UNLIMITED.
 	 */
 	environment = add_missing(environment, json_array(variable_of_holds(SCHEDULE_HOLDS_UNLIMITED)));
 	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));

@@ -40,9 +40,10 @@ static bool is_demanded(const cJSON *quotas, const cJSON *ranges, bool as_limit,
 }
 
 /*
- * Returns the amount of a resource that a job requests. If a LimitRange sets `min` or `maxLimitRequestRatio`, the
- * result is the servers' request, because that amount is known to be admitted and a lower one might be rejected. If the
- * servers have no request, Kubernetes uses their limit as the request.
+ * Returns the amount of a resource that a job requests. Normally this is the servers' request, capped at
+ * resource->request. If a LimitRange sets `min` or `maxLimitRequestRatio`, the cap is not applied, because a lower
+ * amount than the servers' might be rejected. If the servers have no request, their limit is used in its place, as
+ * Kubernetes does.
  */
 static const char *request_for(const struct resource *resource, const char *of_servers, const char *limit,
                                const cJSON *ranges)

@@ -482,8 +482,8 @@ static const char *probe_of(const cJSON *set)
 const char *manifest_earlier_probe(const cJSON *set)
 {
 	/*
-	 * These are the CRC-32 checksums of the earlier scripts, which trusted the server's own list of peers: the
-	 * standard script, and the script for the default policy "allow".
+	 * These are the CRC-32 checksums of two earlier scripts: the standard script, and the script for the default
+	 * ACL policy "allow". Both scripts trusted the server's own list of peers.
 	 */
 	static const unsigned long released[] = { 0x44fb7f60, 0xf3cf704f };
 	const char *script = probe_of(set);

@@ -78,8 +78,9 @@ void ui_service_check(const cJSON *values, struct strv *problems)
 /* ------------------------------------------------------------------------------------------------- objects */
 
 /*
- * While TLS is being enabled or disabled, servers in two adjacent TLS modes run together. The Service switches ports in
- * the middle of that transition, so that it always uses a port that is open in both modes.
+ * While TLS is being enabled or disabled, the servers pass through the modes of enum manifest_tls, and servers in two
+ * adjacent modes run together. The Service uses HTTPS from MANIFEST_TLS_SPOKEN on, so that its port is always open in
+ * both modes.
  */
 static bool uses_https(const struct manifest_settings *settings)
 {

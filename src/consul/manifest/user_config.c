@@ -13,7 +13,10 @@
 
 /* --------------------------------------------------------------------------------------- the two forms */
 
-/* HCL such as `a = "b: c"` also parses as YAML, so the first key must also look like a name. */
+/*
+ * Returns true if the text is YAML. HCL such as `a = "b: c"` also parses as YAML, with the key `a = "b`, so the first
+ * key must also look like a name.
+ */
 static bool is_yaml(const char *text)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;
@@ -303,9 +306,9 @@ static char *backend_of(const cJSON *extra)
 }
 
 /*
- * The default log store depends on the version that first wrote each server's data, so the default is treated as
- * different from both explicit backends. Sources: setupRaft in Consul's agent/consul/server.go; its documentation,
- * "Revert storage backend to BoltDB from WAL".
+ * Consul's default log store may be BoltDB or the WAL, depending on the version that first wrote each server's data. A
+ * change between the default and either explicit backend is therefore refused too. Sources: setupRaft in Consul's
+ * agent/consul/server.go; its documentation, "Revert storage backend to BoltDB from WAL".
  */
 int user_config_check_backend(const cJSON *before, const cJSON *extra, struct err *err)
 {

@@ -51,7 +51,10 @@ struct app_dns {
 	char *name; /* a name in Consul's domain from the pod's address setting, log, spec or ConfigMaps, or NULL */
 	bool uses_cluster_dns;
 	bool knows_cluster_dns; /* True if the configuration of the cluster DNS could be read. */
-	char *cluster_dns_ip;   /* read only for a pod that has its own nameserver; NULL if it is unknown */
+	/*
+	 * The ClusterIP of the Service kube-dns, or NULL if unknown. Read only for a pod that has its own nameserver.
+	 */
+	char *cluster_dns_ip;
 	enum dns_path path;
 	struct app_route route;
 	struct app_namespace destination;
@@ -85,9 +88,17 @@ struct app {
 	cJSON *services;         /* An array of the Services in the relevant namespaces. */
 	struct err services_err; /* Why some Services could not be listed. */
 	struct app_route route;
-	cJSON *server_pod; /* Read only if the address refers to a Service that does not exist. */
+	/*
+	 * The pod of one server, whose labels show which Services select the servers. Read only if the application's
+	 * address refers to a Service that does not exist.
+	 */
+	cJSON *server_pod;
 	struct app_probe probe;
-	struct app_response mesh_roots; /* read only if a client agent has presented a certificate */
+	/*
+	 * The root CAs of the service mesh. Read only if a client agent presents a certificate that the application
+	 * would reject.
+	 */
+	struct app_response mesh_roots;
 	struct app_namespace source, destination;
 
 	struct app_response token; /* the application's token, or the anonymous token if the application has none */
@@ -128,9 +139,12 @@ bool app_uses_other_cluster(const struct app *app, const struct cluster_state *s
 bool app_may_use_other_cluster(const struct app *app, const struct cluster_state *state);
 
 /*
- * Returns whether the application's token may be sent to the servers in state. Returns false if the application
- * may use another cluster. Otherwise, the route, the leader that its agent reports, the token's Secret or the user must
- * confirm that the application uses these servers.
+ * Returns whether the application's token may be sent to the servers in state. Returns false if the application may use
+ * another cluster. Otherwise, one of these facts must confirm that the application uses these servers:
+ * - The route leads to a member of this cluster.
+ * - The application's agent reports one of these servers as the leader.
+ * - The token comes from a client Secret of this cluster.
+ * - The user has selected the servers' namespace with -n.
  */
 bool app_may_send_token(const struct app *app, const struct cluster_state *state);
 

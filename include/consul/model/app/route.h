@@ -63,7 +63,10 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
 /* Counts the pods in route->pods to which the address leads, and chooses one of them. */
 void route_choose(struct app_route *route, const cJSON *from, const struct cluster_state *state);
 
-/* Returns whether a pod on this node would reach a ready pod through a node-local route. */
+/*
+ * Returns whether an application on this node would reach a ready pod through the route. The node matters for a route
+ * that leads only to pods on the application's own node (is_node_local).
+ */
 bool route_serves_node(const struct app_route *route, const char *node);
 
 /* Returns the server that runs in the route's pod, or NULL. */

@@ -6,14 +6,18 @@
 #include "util/str.h"
 
 struct app_settings {
-	/* The container with the address setting, or else preferably the first one that runs no agent. Borrowed. */
+	/*
+	 * The container that has the address setting, borrowed. If there is none, this is the first container, or the
+	 * second one if the first runs a Consul agent.
+	 */
 	const cJSON *container;
 
 	struct app_value address; /* Unset if the pod spec contains no address. */
 	char *host;               /* NULL if unknown. Defaults to 127.0.0.1 if the pod runs an agent. */
 	int64_t port;             /* 0 if the address is unknown or invalid */
 	bool uses_tls;
-	bool uses_grpc;     /* The pod is a mesh pod or a controller of HashiCorp's chart. */
+	/* The client connects to Consul over gRPC, as mesh pods and the controllers of HashiCorp's chart do. */
+	bool uses_grpc;
 	bool is_full_url;   /* The client takes the scheme, host and port from a URL in the address setting. */
 
 	struct app_value ca_path;

@@ -76,8 +76,10 @@ struct app_value app_value_of_file(const struct app_container *scope, const stru
 	__attribute__((warn_unused_result));
 
 /*
- * Expands $NAME, ${NAME} and ${NAME:DEFAULT} in a known value. The value becomes unknown if a variable is unknown, or
- * is unset and has no default, or if the result contains a template or a command substitution.
+ * Expands $NAME, ${NAME} and ${NAME:DEFAULT} in a known value. The value becomes unknown in any of these cases:
+ * - The value of a variable is unknown.
+ * - A variable is unset and has no default.
+ * - The result contains a template or a command substitution.
  */
 void app_value_expand(const struct app_container *scope, struct app_value *value);
 

@@ -114,10 +114,14 @@ struct catalog_entry {
 	bool is_synced;                   /* Catalog sync registered the instance for a Kubernetes Service. */
 	bool is_external;                 /* Its metadata or its node shows that the instance runs outside Kubernetes. */
 	bool is_critical;                 /* A check of the instance or its node is critical, so lookups omit the instance. */
-	bool is_failing;                  /* The instance's own check or its agent has failed, and it is not in maintenance. */
-	/* The instance has a non-critical check that connects to it or runs a command. */
+	/*
+	 * A check of the instance is critical, or the instance's agent has failed. False for an instance in maintenance
+	 * mode.
+	 */
+	bool is_failing;
+	/* The instance has a passing or warning check that connects to the instance or runs a command. */
 	bool is_probed;
-	bool has_heartbeat;               /* The instance has a non-critical TTL check. */
+	bool has_heartbeat;               /* The instance has a TTL check in the state passing or warning. */
 	bool is_shared;                   /* The token is global, and other datacenters may exist that share it. */
 
 	enum entry_reason reason;
@@ -135,7 +139,8 @@ struct catalog {
 	size_t node_count;
 	struct strv own_methods; /* The auth methods that accept only pods of this Kubernetes cluster. */
 	int64_t tokens_read_at;  /* When the tokens were read, by Consul's clock, or 0 if unknown. */
-	struct err hidden;       /* why nodes may have more instances than are listed */
+	/* Why the nodes may have instances that the catalog response omits, for example because ACLs hide them. */
+	struct err hidden;
 	struct strv unchecked;   /* A description of each thing that was not checked, with the reason. */
 
 	/* The following fields hold temporary data about the node that is being decoded. */
@@ -150,7 +155,11 @@ struct instance_counts {
 	bool known;
 	size_t of[ENTRY_VERDICTS];
 	size_t dead_passing;
-	size_t doubtful;           /* Unknown instances whose pod is not in this cluster, or whose check fails. */
+	/*
+	 * The number of instances with the verdict "unknown" whose pod was not found in this cluster, or whose check
+	 * fails.
+	 */
+	size_t doubtful;
 	/* The services with dead instances. Those whose dead instances still pass their checks come first. */
 	struct strv dead_services;
 	struct strv doubtful_services;

@@ -37,15 +37,15 @@ struct user_word {
 };
 
 /*
- * Sets the reason of each entry. Each name in word->names that did not decide any entry is added to the list `unused`,
- * which may be NULL.
+ * Sets the reason of each entry, which also determines its verdict. word->names holds the arguments of --dead. Those
+ * that caused no entry to be judged dead are added to the list `unused`, which may be NULL.
  */
 void catalog_judge(struct catalog *catalog, const struct pod_index *index, const struct user_word *word, struct strv *unused);
 
 /*
  * Returns whether the verdict "dead" relies on the list of pods being complete. That is the case if the entry has no
- * reliable pod name. The only evidence is then that no listed pod has the entry's address, or is old enough to hold the
- * token.
+ * reliable pod name. The only evidence is then that no listed pod has the entry's address or, for a token, that every
+ * listed pod in its namespace is newer than the token.
  */
 bool catalog_relies_on_list(const struct catalog_entry *entry);
 

@@ -9,7 +9,7 @@
 #include "kube/config/printed_command.h"
 #include "util/err.h"
 
-/* Returns true if the exec failed because the image does not contain the program. */
+/* Returns true if the exec failed because the image does not contain the program to run, such as the shell. */
 bool exec_error_is_no_shell(const struct err *err);
 
 /*

@@ -54,7 +54,10 @@ static bool is_address(const struct app_container *scope, const char *name, bool
 
 	if (!str_has_any_nocase(name, WORDS("consul")) || str_has_any_nocase(name, others))
 		return false;
-	/* Looking up the value would read a Secret that may be unrelated to Consul, so the name is checked first. */
+	/*
+	 * The value of a variable may come from a Secret. To avoid reading Secrets that are unrelated to Consul, such a
+	 * value is looked up only if the variable's name suggests an address.
+	 */
 	if (!is_in_spec && !ends_like_address(name))
 		return false;
 	value = app_value_of(scope, name);

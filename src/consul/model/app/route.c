@@ -199,7 +199,10 @@ void route_resolve(struct app_route *route, const cJSON *from, const cJSON *serv
 	if (alias) {
 		route->service = route->service_port = NULL;
 		resolve_name(route, alias, from, services, state->namespace_name);
-		/* The Services of that namespace may not have been listed. */
+		/*
+		 * The Service may exist after all, because the Services outside the servers' namespace may not have
+		 * been listed.
+		 */
 		if (route->kind == ROUTE_NO_SERVICE && !str_equal(route->namespace_name, state->namespace_name))
 			route->kind = ROUTE_UNKNOWN;
 	}

@@ -32,8 +32,8 @@ enum field {
 struct library {
 	const char *names[FIELDS]; /* separated by spaces */
 	/*
-	 * If not NULL, the row applies only if one of these settings exists, because other clients use the same
-	 * `names`.
+	 * If not NULL, this lists settings that only this kind of client uses, and the row applies only if one of them
+	 * exists. It is needed where other clients use the same `names`.
 	 */
 	const char *markers;
 	int default_port; /* 0 means the default port of the URL scheme. */
@@ -241,8 +241,9 @@ static const struct library *find_library(struct app_container *scope)
 
 /*
  * Returns the name of a flag or variable that seems to hold Consul's address, and sets scope->container. Returns NULL
- * if there is none. The function guesses only if the address setting of `library` is unset, or if a script passes a
- * computed address to the Consul CLI.
+ * if there is none. The function guesses in only two cases:
+ * - The address setting of `library` is unset.
+ * - A script passes -http-addr to the Consul CLI, but the flag's value is unknown.
  */
 static char *guess_address(struct app_container *scope, const struct library *library)
 {

@@ -249,7 +249,8 @@ int catalog_take_token(void *context, const cJSON *json, struct err *err)
 
 		set_pod(entry, namespace_name, slash + 1, json_string_at(meta, "pod-uid"));
 		/*
-		 * Older releases of consul-k8s log in as "NAMESPACE/" if the pod had no name yet when it was injected.
+		 * Older releases of consul-k8s record the pod as "NAMESPACE/", without a name, if the pod had not been
+		 * named yet when the sidecar was injected.
 		 */
 		if (!slash[1] && can_be_name(namespace_name) &&
 		    clock_parse_rfc3339(json_string_at(json, "CreateTime"), &entry->created_at) == 0 &&

@@ -79,8 +79,8 @@ static bool is_other_pod(const struct catalog_entry *entry, const struct indexed
 
 /*
  * Judges an entry by the pod to which it refers. is_of_here is true if that pod is known to have been in this
- * Kubernetes cluster. A matching UID also proves that. If there is no such proof and the pod is not live, the function
- * returns the argument `doubt`.
+ * Kubernetes cluster. A listed pod with the entry's UID proves the same. An entry is judged dead only with such proof.
+ * Without it, the function returns the argument `doubt` instead.
  */
 static enum entry_reason judge_pod(const struct judge *judge, const struct catalog_entry *entry, bool is_of_here,
                                    enum entry_reason doubt)
@@ -103,8 +103,8 @@ static enum entry_reason judge_pod(const struct judge *judge, const struct catal
 }
 
 /*
- * Returns true if the instance ID confirms the pod name. A pod's annotations can overwrite the instance's metadata, but
- * not its ID.
+ * Returns true if the instance ID contains the pod name that the instance's metadata states. The ID is more reliable,
+ * because a pod's annotations can overwrite the metadata but not the ID.
  */
 static bool id_has_pod(const struct catalog_entry *entry)
 {
@@ -142,8 +142,8 @@ static enum entry_reason judge_with_pod(const struct judge *judge, const struct 
 }
 
 /*
- * Returns true if the synced pod's node is known to exist or known to be deleted. This matters because an instance of a
- * NodePort Service has the address of that node.
+ * Returns true if the Kubernetes node that catalog sync recorded for the pod is known to exist or known to be deleted.
+ * Otherwise the instance's address could be that node's address, which catalog sync registers for a NodePort Service.
  */
 static bool knows_synced_node(const struct pod_index *index, const struct catalog_entry *entry)
 {
@@ -177,8 +177,9 @@ static enum entry_reason judge_synced(const struct judge *judge, const struct ca
 }
 
 /*
- * Returns true if the instance runs outside Kubernetes. The node metadata is not enough, because consul-esm can be
- * configured to use other keys. On a node without an agent, only such an external monitor runs active checks.
+ * Returns true if the instance runs outside Kubernetes. Metadata does not reveal every such instance, because the
+ * external monitor consul-esm can be configured to use other metadata keys. An active check on a node without an agent
+ * also counts, because only an external monitor can run that check.
  */
 static bool is_external(const struct catalog_entry *entry)
 {
@@ -200,8 +201,9 @@ static enum entry_reason judge_instance(const struct judge *judge, const struct 
  * Judges a token whose login identifies only a namespace. A pod exists before it logs in, so the token is dead if every
  * pod in that namespace is newer than the token.
  *
- * The pods were counted after the tokens were read, so lag_s is an upper bound for how far Consul's clock is behind the
- * API server's clock.
+ * The token's creation time comes from Consul's clock, and the pods' creation times come from the API server's clock.
+ * To allow for Consul's clock being behind, lag_s is added to the token's time. lag_s is at least the real lag, because
+ * it also includes the time between reading the tokens and counting the pods.
  */
 static enum entry_reason judge_nameless_token(const struct judge *judge, const struct catalog_entry *entry,
                                               bool is_of_here)
@@ -221,8 +223,9 @@ static enum entry_reason judge_nameless_token(const struct judge *judge, const s
 }
 
 /*
- * Judges a login token. The name of the auth method does not prove the origin of a global token, because another
- * datacenter may have an auth method with the same name.
+ * Judges a login token. A global token may come from a login in another datacenter, which can have an auth method with
+ * the same name as one in this datacenter. For such a token, the method's name does not prove that the pod ran in this
+ * Kubernetes cluster.
  */
 static enum entry_reason judge_token(const struct judge *judge, const struct catalog_entry *entry)
 {
@@ -239,8 +242,8 @@ static enum entry_reason judge_token(const struct judge *judge, const struct cat
 /* --------------------------------------------------------------------------------------------- by name */
 
 /*
- * Returns true if name is the entry's own ID. An instance that was registered without an ID gets its service name as
- * the ID, which does not identify it.
+ * Returns true if name is the entry's ID and differs from its service name. An instance that was registered without an
+ * ID gets its service name as the ID, and such an ID does not single out one instance.
  */
 static bool has_id(const struct catalog_entry *entry, const char *name)
 {
@@ -248,8 +251,8 @@ static bool has_id(const struct catalog_entry *entry, const char *name)
 }
 
 /*
- * Returns true if the entry is unknown and the user's options may decide it. No option removes an entry that evidently
- * does not belong to a pod.
+ * Returns true if the entry's verdict is unknown and the user's options, such as --dead, are allowed to decide it. The
+ * options never apply to an entry that evidently does not belong to a pod, such as an external service.
  */
 static bool is_undecided(const struct catalog_entry *entry)
 {
@@ -258,8 +261,9 @@ static bool is_undecided(const struct catalog_entry *entry)
 }
 
 /*
- * Returns true if name, which was passed to --dead, selects the instance. If the instance's pod is not listed but was
- * not confirmed to be gone, it may still run, so only the exact NODE/ID selects the instance.
+ * Returns true if name, which was passed to --dead, selects the instance. A pod that is missing from the list may still
+ * be running until the API server confirms that it is gone. An instance of such a pod is selected only by its exact
+ * NODE/ID.
  */
 static bool names_instance(const struct catalog_entry *entry, const char *name)
 {
@@ -296,8 +300,9 @@ static void take_name(struct judge *judge, const char *name)
 /* ------------------------------------------------------------------------------------- what follows from it */
 
 /*
- * Returns whether a sidecar proxy is still without a verdict. Such a proxy gets the verdict of the instance that it
- * serves.
+ * Returns whether a sidecar proxy counts as dead once the instance that it serves is dead. This applies to a proxy
+ * whose own verdict is still undecided. The exception is a proxy whose pod is not listed but was not confirmed to be
+ * gone.
  */
 static bool follows_instance(const struct catalog_entry *proxy)
 {
@@ -305,8 +310,8 @@ static bool follows_instance(const struct catalog_entry *proxy)
 }
 
 /*
- * Keeps a dead instance if its sidecar proxy may be alive, because an agent removes the sidecar together with the
- * service.
+ * Changes the verdict of a dead instance to "unknown" if its sidecar proxy may be alive. Removing the instance would
+ * make the agent remove the sidecar too.
  */
 static void spare_sidecar(const struct judge *judge, struct catalog_entry *entry)
 {
@@ -342,8 +347,9 @@ static enum entry_reason judge_agent(const struct judge *judge, const struct cat
 }
 
 /*
- * Judges whether a virtual node belonged to this Kubernetes cluster. The evidence is --only-cluster, or an instance
- * with an address in --pod-cidr. An instance that the user declared dead with --dead is not evidence.
+ * Judges whether a virtual node belonged to this Kubernetes cluster. It did if the user passed --only-cluster, or if
+ * one of its instances has an address in --pod-cidr. Declaring an instance dead with --dead says nothing about its
+ * node.
  */
 static enum entry_reason judge_virtual(const struct judge *judge, const struct catalog_node *node)
 {
@@ -425,8 +431,9 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 }
 
 /*
- * An empty Consul node with REASON_OTHER_NODE also counts as still dead. The node's instances were the evidence that it
- * belonged to this Kubernetes cluster, and they may have been removed since the first read.
+ * Removing the dead instances of a virtual node also removes the evidence that the node belonged to this Kubernetes
+ * cluster. A later read then finds the node empty, and judges it as REASON_OTHER_NODE. Such a node therefore also
+ * counts as still dead.
  */
 bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now)
 {
