@@ -184,8 +184,8 @@ const struct setting settings_table[] = {
 	             .help = "The port numbers for " VALUES_NODE_ADDRESSES "." },
 	  .targets = SETTING_SERVER_POD | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NETWORK_POLICY, .kind = VALUES_OBJECT, .fields = values_network_policy,
-	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key clients lists the "
-	                     "peers that may connect." },
+	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key \"clients\" "
+	                     "lists the peers that may connect." },
 	  .merge = SETTING_CUSTOM },
 	{ .field = { .name = "config", .kind = VALUES_SETTINGS,
 	             .help = "Additional Consul settings, as with --set-config: either a map of keys and values, or "

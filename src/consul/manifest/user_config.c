@@ -317,8 +317,9 @@ int user_config_check_backend(const cJSON *before, const cJSON *extra, struct er
 	if (str_equal(from, to))
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        BACKEND " cannot change from %s to %s: the servers have data, and Consul does not convert it", from,
-	        to);
+	        BACKEND " cannot change from %s to %s: the servers already have data, and Consul does not convert it "
+	                "to another backend",
+	        from, to);
 	return err_hint(err,
 	                "keep the current setting, or move the data to a new cluster with a snapshot\nConsul documents "
 	                "this procedure, for one server at a time: stop the server, remove its whole raft directory, "

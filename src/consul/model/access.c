@@ -62,10 +62,10 @@ int access_check_token(const char *text, struct err *err)
 		if (length == TOKEN_MAX)
 			return err_set(err, ERR_INVALID, "the ACL token has more than %d characters", TOKEN_MAX);
 		if (text[length] <= ' ' || text[length] >= 0x7f)
-			return err_set(
-			    err, ERR_INVALID,
-			    "character %zu of the ACL token is not allowed: it must be printable ASCII, not a space",
-			    length + 1);
+			return err_set(err, ERR_INVALID,
+			               "character %zu of the ACL token is not allowed: a token may contain only "
+			               "printable ASCII characters and no spaces",
+			               length + 1);
 	}
 	return 0;
 }
