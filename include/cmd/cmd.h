@@ -37,7 +37,7 @@ enum complete {
 	COMPLETE_STORAGE_CLASS, /* The StorageClasses in the Kubernetes cluster. */
 	COMPLETE_SET,           /* StatefulSets in the namespace that run Consul servers */
 	COMPLETE_SERVER,        /* The pods of the Consul servers. */
-	COMPLETE_REMAINS,       /* Deleted servers that still have entries to remove. */
+	COMPLETE_REMAINS,       /* Deleted servers that `reap --prune` can still clean up. */
 	COMPLETE_WORKLOAD,      /* [NAMESPACE/]KIND/NAME, in any namespace */
 	COMPLETE_SIZE,          /* A recommended number of servers. */
 	COMPLETE_TOPIC, /* A topic of `explain`. */
@@ -81,10 +81,10 @@ struct cmd_context {
 struct command {
 	const char *name;     /* For example "health", or "snapshot save" in the group "snapshot". */
 	const char *alias;    /* Another name for the command, hidden from help and completion, or NULL. */
-	bool is_group;        /* Whether the next word selects a subcommand. Without one, `run` prints the help. */
-	const char *group;    /* The heading in the overview, or NULL to omit the command there. */
+	bool is_group;        /* True for a group such as `snapshot`. Without a subcommand, `run` prints the help. */
+	const char *group;    /* The heading under which the overview lists the command, or NULL to leave it unlisted. */
 	const char *summary;  /* A one-line description without a final period. */
-	const char *also;     /* Space-separated words for which this command is suggested, or NULL. */
+	const char *also;     /* Space-separated synonyms, or NULL. A user who types one gets this command as a suggestion. */
 	const char *operands; /* The operands in the usage line, such as "CODE...", or NULL if there are none. */
 	size_t operands_min;  /* An operand count outside this range is a usage error, and `run` is not called. */
 	size_t operands_max;

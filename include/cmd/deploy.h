@@ -72,12 +72,14 @@ struct deploy_options {
 	enum deploy_mode mode;
 	bool is_upgrade; /* The command is `upgrade`, which never creates a cluster. */
 	/*
-	 * The command is `diff`, whose exit code reports differences. It fails if `deploy` would refuse the request
-	 * itself, but only warns if `deploy` would refuse because of the health of the servers.
+	 * True for the command `diff`, whose exit code reports differences. `diff` fails if `deploy` would refuse the
+	 * requested change itself. If `deploy` would refuse only because the servers are unhealthy, `diff` prints a
+	 * warning instead.
 	 */
 	bool is_diff;
-	struct values_file file;          /* Owned by this struct. Other members point into it. */
-	struct schedule_options schedule; /* Valid only if schedule.request.is_of_file is set. */
+	struct values_file file;          /* The parsed values file. This struct owns it, and other members point into it. */
+	/* The snapshot schedule from the values file. Valid only if schedule.request.is_of_file is set. */
+	struct schedule_options schedule;
 };
 
 /*
@@ -88,7 +90,7 @@ struct deploy_options {
 extern struct option deploy_option_table[DEPLOY_OPTIONS_MAX], diff_option_table[DEPLOY_OPTIONS_MAX];
 extern const char *const deploy_client_choices[]; /* Indexed by enum clients_kind. */
 
-/* Lists the sections of the values file that hold the options of other commands. */
+/* Lists the sections of the values file that hold the options of other commands, such as `snapshot schedule`. */
 extern const struct values_options deploy_file_options[];
 
 /*
@@ -100,8 +102,8 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
     __attribute__((warn_unused_result));
 
 /*
- * Returns whether the options are -o with --dry-run=client, without -f or --rollback. Such a run can print the objects
- * of a new cluster even if there is no kubeconfig.
+ * Returns true for -o with --dry-run=client, which can print the objects of a new cluster even without a kubeconfig.
+ * Returns false if -f or --rollback is also set.
  */
 bool deploy_prints_on_client(const struct deploy_options *options);
 

@@ -18,9 +18,9 @@ int interrupt_install(int *ret_fd, struct err *err) __attribute__((warn_unused_r
 
 /*
  * These functions let a child process decide how to handle SIGINT, SIGTERM, SIGHUP and SIGQUIT. interrupt_hold blocks
- * the signals while the child starts. After interrupt_pass_on, the signals are forwarded to `pid`. Signals from the
- * keyboard are not forwarded, because the terminal also sends them to the child. If `pid` is -1, the signals have no
- * effect.
+ * the signals while the child starts. interrupt_pass_on unblocks them, and from then on forwards them to `pid`. Signals
+ * from the keyboard are not forwarded, because the terminal also sends them to the child. If `pid` is -1, the plugin
+ * discards the signals.
  */
 void interrupt_hold(void);
 void interrupt_pass_on(pid_t pid);

@@ -9,9 +9,9 @@
 
 /*
  * Reads the token of `application`, which is "NAME" or "NAMESPACE/NAME". The caller frees *ret_token with free_secret.
- * The token is empty if the Secret has no token and `server` does not report that ACLs are enabled. Fails with
- * ERR_USAGE for an invalid name, with ERR_NOT_FOUND if the Secret or its token is missing, and with ERR_REFUSED if the
- * Secret belongs to another application or cluster. This function blocks.
+ * A Secret without a token is an error if `server` reports that ACLs are enabled, and yields an empty token otherwise.
+ * Fails with ERR_USAGE for an invalid name, with ERR_NOT_FOUND if the Secret or its token is missing, and with
+ * ERR_REFUSED if the Secret belongs to another application or cluster. This function blocks.
  */
 int app_token_read(struct consul_cluster *cluster, const struct server *server, const char *application, char **ret_token,
 		   struct err *err) __attribute__((warn_unused_result));

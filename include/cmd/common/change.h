@@ -33,18 +33,20 @@
 struct change {
 	struct goal goal;
 	const char *label;         /* For example "scale 5". Other users see it in the Lease. */
-	const char *again;         /* The arguments that resume the command, or NULL to derive them. */
+	const char *again;         /* The arguments of the printed resume command, or NULL to reuse the command line. */
 	int64_t older_than_s;      /* The --older-than time in the resume command, or 0 for none. */
 	const char *snapshot_path; /* The file for the snapshot, or NULL to save no snapshot. */
 	bool yes;                  /* Do not ask for confirmation. */
 	bool dry_run;
-	int64_t timeout_ms;        /* Restarts after the prompt. Without --timeout, progress extends it. */
+	/* How long the change may take. The timer restarts after the prompt. Without --timeout, progress extends it. */
+	int64_t timeout_ms;
 
 	/* This callback repeats the command's own checks after the Lease has been acquired. It may be NULL. */
 	int (*check)(void *context, struct err *err);
 	void *check_context;
 
-	bool continues;                 /* The command may have changed something before this change. */
+	/* Earlier work may have changed the cluster, so a failure says "nothing more was changed". */
+	bool continues;
 	bool brief;                     /* Omit the final verdict, because the caller prints it. */
 	bool omits_step_numbers;        /* Omit step numbers in progress lines: they would differ from the plan shown. */
 	struct consul_cluster *cluster; /* The caller's handle, or NULL to call connect_open. */
@@ -144,7 +146,7 @@ struct change_output {
 /*
  * Displays a progress event. This is a reconcile_notify callback whose context is a struct change_output. On a
  * terminal, the current step is redrawn in place, and each finished step leaves one line. Otherwise, each event is
- * printed as a line, unless event->again is set.
+ * printed as a line, except for an event that repeats the previous waiting message (event->again).
  */
 void change_notify(void *context, const struct reconcile_event *event);
 

@@ -19,8 +19,8 @@ int choose_server(const struct cmd_context *context, const char *pod, struct clu
 		  const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Works like choose_server, but if no server responds successfully, also accepts a server whose ACLs deny the plugin's
- * queries. Use it when the user sends the requests, possibly with a token that the plugin does not have.
+ * Works like choose_server, but as a last resort also accepts a server whose ACLs deny the plugin's queries. Use it for
+ * commands in which the user sends the requests, because the user may have a token that the plugin does not have.
  */
 int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
 			   const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));

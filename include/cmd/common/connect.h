@@ -26,9 +26,9 @@ int connect_open(const struct cmd_context *context, struct consul_cluster **ret_
 struct consul_cluster *connect_set(const struct cmd_context *context, const char *set_name);
 
 /*
- * Without --name, prints the discovered workload's name on context->messages, unless all servers belong to the default
- * StatefulSet. Also prints the name of a Helm chart's Secret if the ACL token comes from that Secret. Only the first
- * call in a run prints anything.
+ * Tells the user on context->messages what the plugin has discovered. If --name was omitted, prints the name of the
+ * workload that runs the servers, except when they all belong to the default StatefulSet. If the ACL token comes from a
+ * Helm chart's Secret, prints the name of that Secret. Only the first call in a run prints anything.
  */
 void connect_notify_found(const struct cmd_context *context, const struct cluster_state *state);
 

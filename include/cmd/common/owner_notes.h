@@ -23,8 +23,8 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 
 /*
  * Restores the StatefulSet's update strategy if the change overrode it, and makes the owner (such as Helm) the field
- * manager of `replicas` again; see consul/run/partition_override.h. The strategy is not restored while pods are
- * missing, or while servers run with both the old and the new template. Adds notes about what the user must still do.
+ * manager of `replicas` again; see consul/run/partition_override.h. The override stays while pods are missing, or while
+ * some servers run with the old template and others with the new one. Adds notes about what the user must still do.
  * Call it after a change, whether the change succeeded or failed. Blocks while it observes the cluster. Fails if that
  * observation fails, if a partition cannot be restored, or if it is interrupted.
  */
@@ -41,14 +41,15 @@ void owner_print(const struct strv *lines, FILE *file, const struct term *term);
 bool owner_is_other(const struct cluster_state *state);
 
 /*
- * Warns that the owner, such as Argo CD or Flux, will revert this change. This happens if `deploy` generated the
- * objects, but the owner applies them. Prints nothing if there is no owner.
+ * Warns that the owner, such as Argo CD or Flux, will revert this change. The warning is for clusters whose objects
+ * `deploy` generated and the owner applies. Prints nothing if there is no owner.
  */
 void owner_warn(const struct cmd_context *context, const struct owner *owner);
 
 /*
  * Sets the error with which `upgrade` or `rotate` refuses to change servers that have an owner. `what` describes the
- * change, for example "an upgrade". The instructions in `way` become the hint. Always returns -1.
+ * change, for example "an upgrade". `way` holds the instructions for making the change through the owner, which become
+ * the hint. Always returns -1.
  */
 int owner_refuse(const struct cluster_state *state, const char *what, const struct strv *way, struct err *err);
 

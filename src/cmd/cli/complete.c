@@ -227,7 +227,7 @@ static void want_option(const struct program *program, const struct tables *tabl
 
 /* This struct holds the parser state after the words that precede the cursor. */
 struct walk {
-	const struct option *wanting; /* The last word's option if it still needs its value, or NULL. */
+	const struct option *wanting; /* The option whose value is at the cursor, or NULL. */
 	bool only_operands;           /* True if "--" was seen. */
 };
 
@@ -319,7 +319,8 @@ void complete_words(const struct program *program, char *const *words, struct co
 	tables = tables_of(ret_completion->command);
 	walk = walk_words(&tables, &ret_completion->before, &ret_completion->used);
 	if (walk.wanting) {
-		strv_release(&ret_completion->used); /* An option's value may equal an operand, so offer those too. */
+		/* Forget the operands, because an option's value may repeat one. */
+		strv_release(&ret_completion->used);
 		want_value(program, walk.wanting, ret_completion);
 	} else if (*word == '-' && !walk.only_operands) {
 		want_option(program, &tables, word, ret_completion);

@@ -7,10 +7,10 @@
 #define HINT_LABEL  "hint:"
 #define HINT_INDENT "      " /* As wide as HINT_LABEL plus one space. */
 
-#define FIELD_INDENT "         " /* As wide as a padded label plus one space. */
+#define FIELD_INDENT "         " /* As wide as a label of cmd_print_field (8 columns) plus one space. */
 
 /*
- * Appends a line of which the first `columns` columns are already printed. On a terminal, the text is wrapped with
+ * Appends the rest of a line whose first `columns` columns are already printed. On a terminal, the text is wrapped with
  * term_add_wrapped, and continuation lines start with `indent`.
  */
 static void add_line(struct buf *out, const struct term *term, size_t columns, const char *text, const char *indent)

@@ -57,8 +57,9 @@ int interrupt_install(int *ret_fd, struct err *err)
 }
 
 /*
- * Forwards a signal to the child, unless the signal came from the keyboard. The child has already received such a
- * signal, and a second SIGINT would make Terraform stop without saving its state.
+ * Forwards a signal to the child, unless the signal came from the keyboard. The terminal sends keyboard signals to the
+ * child directly, so forwarding would deliver them twice. A child such as Terraform reacts to a second SIGINT by
+ * stopping without saving its state.
  */
 static void pass_on(int signal_number, siginfo_t *info, void *unused)
 {

@@ -110,7 +110,10 @@ static enum manual_kind kind_of(const char *text)
 	return mark_length(text) > 0 ? MANUAL_ITEM : MANUAL_PARAGRAPH;
 }
 
-/* Returns whether the line at `text` continues the current part, which has the given kind. */
+/*
+ * Returns whether the line at `text` continues the current part of the page, such as a paragraph or a table. `kind` is
+ * the kind of that part.
+ */
 static bool goes_on(enum manual_kind kind, const char *text)
 {
 	switch (kind) {

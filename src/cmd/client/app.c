@@ -146,8 +146,8 @@ static int check_key_rights(const struct client_run *run, struct err *err)
 }
 
 /*
- * Prints the token's policies and roles, except the policies for --key-prefix. They can contain rules for individual
- * services or keys, which the permission checks above do not detect.
+ * Prints the token's policies and roles, because they can contain rules for individual services or keys, which the
+ * permission checks above do not detect. The policies for --key-prefix are omitted.
  */
 static int tell_policies(const struct client_run *run, struct err *err)
 {

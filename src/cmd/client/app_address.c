@@ -160,8 +160,9 @@ static void split_url(cJSON *object, const char *address_key, const char *ssl_ke
 }
 
 /*
- * Writes the address as a URL or as HOST:PORT, according to --address-format or the existing Secret. If the user has
- * edited the address in the Secret, CONSUL_HTTP_SSL is also left unchanged, because it must match that address.
+ * Writes the address as a URL or as HOST:PORT. --address-format selects the format, and the default is the format in
+ * the existing Secret. An address that the user has edited in the Secret is kept. CONSUL_HTTP_SSL is then kept too,
+ * because it must match that address.
  */
 static void set_format(struct client_run *run, const cJSON *secret, cJSON *texts, struct strv *advice)
 {

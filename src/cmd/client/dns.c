@@ -79,9 +79,10 @@ static int find_address(struct client_run *run, struct err *err)
 }
 
 /*
- * Attaches the DNS policy to the anonymous token, or detaches it for --remove. The policy is not attached if DNS
- * queries already succeed, because the servers may have their own token for DNS. However, if the default ACL policy is
- * "allow", the policy is attached in preparation for a change to "deny".
+ * Attaches the DNS policy to the anonymous token, or detaches it for --remove. If DNS queries already succeed under the
+ * default ACL policy "deny", the DNS policy is unnecessary and is not attached. This happens, for example, if the
+ * servers have their own token for DNS. Under "allow", the DNS policy is always attached, to prepare for a change to
+ * "deny".
  */
 static int set_policy(struct client_run *run, struct err *err)
 {

@@ -47,7 +47,8 @@ struct client_run {
 	const struct self *self;  /* The leader's settings. */
 	struct acl_caller caller; /* Sends ACL requests to the leader. */
 	struct progress progress;
-	struct client_secret secret; /* To write it, a subcommand sets the kind, name, token key and grant. */
+	/* The Secret for the client. Before writing it, a subcommand sets its kind, name, token key and grant. */
+	struct client_secret secret;
 	int64_t port; /* The port on which other pods reach the HTTP API. */
 	char *token; /* The token in the written Secret, or a machine's token. Never log it. */
 	cJSON *values; /* The values for the placeholders in the templates. */
@@ -73,9 +74,10 @@ int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) 
 void client_tell_rights(const struct client_run *run, const char *rights);
 
 /*
- * Checks whether Consul grants all `rights` to run->token, and prints `sentence` using client_tell_rights if it does.
- * Otherwise, warns about each denied permission. If the check is not possible, prints `sentence` and reports that it
- * was not checked. Fails only when interrupted.
+ * Checks whether Consul grants all `rights` to run->token. `sentence` describes these rights to the user, and is
+ * printed with client_tell_rights if all are granted. Otherwise, the function warns about each denied permission. If
+ * the check is not possible, it prints `sentence` with a note that the rights were not checked. Fails only when
+ * interrupted.
  */
 int client_check_rights(const struct client_run *run, const char *sentence, struct acl_right *rights, size_t count,
 			struct err *err) __attribute__((warn_unused_result));

@@ -190,9 +190,9 @@ static int read_registrations(struct change_run *run, struct cluster_state *stat
 static int make_plan(struct change_run *run, struct preview *preview, struct err *err)
 {
 	/*
-	 * Adjust the state for changes that precede the steps but have not happened yet. A restart that overrides a
-	 * partition will switch the StatefulSet to OnDelete, and a dry run of `deploy` has not applied the new pod
-	 * template.
+	 * The plan must assume two changes that precede its steps but have not happened yet. A restart that overrides a
+	 * partition will first switch the StatefulSet to OnDelete. A dry run of `deploy` has skipped the apply, which
+	 * would have set the new pod template.
 	 */
 	if (run->change->goal.held_revision)
 		replace_string(&preview->state.set.update_strategy, xstrdup("OnDelete"));
@@ -520,8 +520,8 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 		return -1;
 	run->has_changed |= now.last.kind == DECISION_REFUSE || run->copied.count < copied;
 	/*
-	 * If the confirmed plan ended in a wait, it could not show the steps after that wait. The confirmation then
-	 * also covers new steps, except for the deletion of a PVC.
+	 * A plan that ends in a wait cannot show the steps after that wait. Confirming such a plan therefore also
+	 * approves new steps. Only the deletion of a PVC needs a new confirmation.
 	 */
 	for (size_t i = 0; i < now.steps.count; i++)
 		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)

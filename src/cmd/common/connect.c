@@ -11,7 +11,7 @@
 
 #define HOST_NAME_BYTES 256
 
-/* A file that is larger than this cannot be a token file. */
+/* The size limit for a file with an ACL token, such as the file for --token-file. */
 #define TOKEN_FILE_MAX ((size_t)64 * 1024)
 
 /* This struct holds the resources that all cluster handles of a run share. */

@@ -5,9 +5,7 @@
 #include "consul/observe/inventory.h"
 #include "util/clock.h"
 
-/*
- * These timeouts apply to examine_after_failure: ANSWERS_MS to the servers' responses, and ALL_MS to the whole check.
- */
+/* examine_after_failure waits at most ANSWERS_MS for the servers to respond, and at most ALL_MS for the whole check. */
 #define ANSWERS_MS ((int64_t)3 * 1000)
 #define ALL_MS     ((int64_t)12 * 1000)
 
@@ -24,9 +22,9 @@ static bool is_wrong(const struct assessment *assessment)
 }
 
 /*
- * Fills `questions` with the additional information about clients that must be read to explain the findings. Returns
- * false if nothing must be read. An informational finding causes such reads only in a deep check
- * (state->diagnostics.is_deep), or if it concerns a failing health check or an unregistered service.
+ * Fills `questions` with what must be read about the clients to explain the findings. Returns true if there is anything
+ * to read. The addresses in an informational finding are looked up only in a deep check (state->diagnostics.is_deep).
+ * Failing health checks and unregistered services are looked up at any severity.
  */
 static bool find_questions(const struct cluster_state *state, const struct findings *findings,
                            struct client_questions *questions)

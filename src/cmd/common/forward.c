@@ -8,8 +8,8 @@
 
 #define ASK_TIMEOUT_MS ((int64_t)10 * 1000)
 /*
- * This is the interval for polling the pod and for trying to find another server. It is short enough to switch in time,
- * because a server that is leaving keeps responding for 5 more seconds.
+ * This is the interval for polling the pod and for trying to find another server. A server that is leaving keeps
+ * responding for 5 more seconds, so this interval leaves time to switch before the server stops.
  */
 #define INTERVAL_MS ((int64_t)1000)
 
@@ -81,7 +81,7 @@ static bool is_going(const struct forward *forward)
 	return json_at(pod, "metadata.deletionTimestamp") != NULL;
 }
 
-/* Selects a server again and points the port at it. If no server responds, has_failed is left unchanged. */
+/* Selects a server again, and forwards the local port to that server. Changes nothing if no server can be selected. */
 static void find_another(struct forward *forward)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;

@@ -19,8 +19,8 @@
 /* ------------------------------------------------------------------------------------------ a change */
 
 /*
- * Reads the inventory into `state` for a Helm chart, because the advice about scaling mentions the chart's client
- * agents.
+ * If the servers come from a Helm chart, adds the inventory of related objects to `state`. The advice about scaling
+ * needs the inventory, because it mentions the chart's client agents.
  */
 static int add_inventory(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
@@ -55,9 +55,9 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 
 /*
  * Returns whether the partition can be restored safely. A recreated pod whose ordinal is below the partition gets the
- * old template, and an older Consul version might be unable to read a newer version's data. Therefore, the partition is
- * restored only if all servers have the new template, or if no server runs successfully with it. In the second case,
- * the user must correct the template in the tool that applied it, such as Helm.
+ * old template, and an older Consul version might be unable to read a newer version's data. Restoring is therefore safe
+ * in two cases: all servers have the new template, or the new template works on none of them. In the second case, the
+ * user must correct the template in the tool that applied it, such as Helm.
  */
 static bool may_hold_again(const struct cluster_state *state)
 {

@@ -146,8 +146,9 @@ static int delete_object(const struct deploy_run *run, const struct apply_object
 }
 
 /*
- * Deletes the objects that the new values no longer create. This must happen before the apply, because the apply
- * overwrites the stored values, and the next run needs those values to find these objects.
+ * Deletes the objects that the new values no longer create. The plugin finds these objects through the stored values,
+ * which the apply overwrites. Deleting first therefore lets the next run find any objects that an interrupted run left
+ * behind.
  */
 static int delete_removed(const struct deploy_run *run, const struct apply_list *removed, struct err *err)
 {
@@ -213,7 +214,10 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 void deploy_remember_set(struct deploy_run *run, const struct deploy_objects *objects)
 {
 	const struct apply_object *set = apply_list_find(&objects->applied, "StatefulSet", NULL);
-	/* If the response is not the stored StatefulSet, later checks have nothing to compare with. */
+	/*
+	 * The API server's response is the baseline for detecting a later revert. It is usable only if it names one of
+	 * this run's StatefulSets.
+	 */
 	const char *name = set && set->live ? json_string_at(set->result, "metadata.name") : NULL;
 
 	if (!name || !strv_contains(&run->sets, name))

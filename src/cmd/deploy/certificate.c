@@ -81,7 +81,7 @@ int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *want
 }
 
 /*
- * A renewal requires all servers to be available, and this deploy may be about to repair a broken server. Therefore, a
+ * A renewal is refused while a server is unavailable, but this deploy may be about to repair that server. Therefore, a
  * refused renewal is tried again at the end of the deploy.
  */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err)
@@ -149,8 +149,8 @@ static int renew_all(struct deploy_run *run, const struct deploy_wanted *wanted,
 }
 
 /*
- * Fails if the CA expires soon, and the issuer will not renew the certificate before then. The plan has already warned
- * about this CA, but in the last weeks before the expiry, a warning is not enough.
+ * Fails if the CA expires soon, and the issuer plans to renew the certificate only after that date. The plan has
+ * already warned about this CA, but in the last weeks before the expiry, a warning is not enough.
  */
 static int check_early_expiry(const struct deploy_run *run, const struct early_expiry *expiry, struct err *err)
 {

@@ -24,16 +24,16 @@ int deploy_await_issuer(struct deploy_run *run, const struct deploy_round *round
 void deploy_withdraw_certificate(const struct deploy_run *run);
 
 /*
- * deploy_renew_certificate renews the server certificate before the apply, if a renewal is due. deploy_test_renewal
- * runs the same checks, but stops before the first write.
+ * deploy_renew_certificate renews the server certificate before the apply, if its DNS names change or it expires soon.
+ * deploy_test_renewal runs the checks for a change of the names, but stops before the first write.
  */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 int deploy_test_renewal(struct deploy_run *run, const struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Performs the remaining renewals once the servers are running, makes the servers load a newer certificate, and updates
- * wanted->renewal. A failed renewal, or a CA that expires soon, is an error only if a certificate expires in less than
- * CERTIFICATE_WARN_S. Otherwise, a failed renewal causes a warning. A failure to change the DNS names in the
+ * wanted->renewal. A failed renewal normally causes only a warning. If a certificate expires in less than
+ * CERTIFICATE_WARN_S, a failed renewal or an expiring CA is an error. A failure to change the DNS names in the
  * certificate is always an error.
  */
 int deploy_finish_certificates(struct deploy_run *run, struct deploy_wanted *wanted, struct err *err) __attribute__((warn_unused_result));

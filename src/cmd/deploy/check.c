@@ -72,8 +72,8 @@ static int run_checks(struct deploy_run *run, const struct preflight_request *re
 		if (!all && check->is_warning && deploy_is_news(run, check->text))
 			cmd_notify(context, "Warning: %s; %s", check->text, check->hint);
 	/*
-	 * Record which checks of whether the pods can start could not be made. For an existing cluster, the plan
-	 * already reports them.
+	 * For a new cluster, record the checks of pod startup that could not be made, so that the user is warned later.
+	 * For an existing cluster, the plan already reports these skipped checks.
 	 */
 	if (!request->exists)
 		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
@@ -158,7 +158,10 @@ int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err
 	if (deploy_validate_stages(run, round, false, err) < 0 ||
 	    deploy_preflight(run, request_for(run, round, &objects), &plan->upgrade, err) < 0)
 		return -1;
-	/* In a real run, each rollout prints its own warnings about pods that might not start. */
+	/*
+	 * A real run normally skips these warnings about pods that might not start, because each rollout prints its
+	 * own.
+	 */
 	if (deploy_only_shows(run->options) || plan->old_claims.count > 0)
 		deploy_warn(run, &plan->doubts);
 	if (plan->upgrade.refusal || err_is_set(&plan->refusal))

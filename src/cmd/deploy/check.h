@@ -14,8 +14,8 @@ void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *ro
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses);
 
 /*
- * Prints the warnings, and runs the checks for all stages. If the plan itself contains a refusal, the caller must
- * report it.
+ * Prints the warnings, and runs the checks for all stages. A refused plan does not by itself make this function fail,
+ * so the caller must report the refusal.
  */
 int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
@@ -32,9 +32,9 @@ int deploy_preflight(struct deploy_run *run, struct preflight_request request, c
 void deploy_print_no_problem(const struct deploy_run *run);
 
 /*
- * Adds details to the error of a round, and returns -1. If the upgrade was refused, adds a hint with the supported
- * upgrade path. If no plan could be computed because of a refusal, a missing object or a missing permission, may run
- * the preflight checks to report all other problems as well.
+ * Adds details to an error from planning or running a deploy, and returns -1. For a refused upgrade, adds a hint with
+ * the supported upgrade path. If a refusal, a missing object or a missing permission prevented planning, the function
+ * may run the preflight checks, so that the user sees all other problems as well.
  */
 int deploy_explain_failure(struct deploy_run *run, const struct deploy_round *round, struct err *err);
 

@@ -62,8 +62,8 @@ void deploy_warn_access(const struct deploy_run *run, enum manifest_acls acls)
 }
 
 /*
- * Prints the "DNS" line. With the default ACL policy "deny", DNS works only after `client dns` has run, so the function
- * queries the leader to find out.
+ * Prints the "DNS" line. With the default ACL policy "deny", DNS works only after `client dns` has run. In that case,
+ * the function asks the leader whether DNS queries succeed.
  */
 static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 {

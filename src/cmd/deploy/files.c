@@ -20,8 +20,12 @@
  */
 struct pass {
 	struct deploy_files files;
-	struct upgrade upgrade; /* With several clusters, the first refused upgrade, or else the first upgrade. */
-	struct strv steps;      /* The intermediate images that this pass applies. */
+	/*
+	 * The planned upgrade. With several StatefulSets, the first refused upgrade takes precedence over the first
+	 * allowed one.
+	 */
+	struct upgrade upgrade;
+	struct strv steps; /* The intermediate images that this pass applies, each as "RESOURCE IMAGE". */
 };
 
 static void pass_release(struct pass *pass)

@@ -22,9 +22,9 @@
 #include "servers.h"
 
 /*
- * Protects the object from pruning. Earlier output of `deploy -o` may have contained the object, so a GitOps tool could
- * delete it once it is missing from Git. `kubectl apply --prune` selects objects by the annotation or the label that
- * this function removes.
+ * Protects the object from pruning. The user may have committed the object to Git from earlier output of `deploy -o`,
+ * and a GitOps tool could delete the object once it is removed from Git. The function also removes the annotation and
+ * the label by which `kubectl apply --prune` selects objects.
  */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
@@ -43,10 +43,10 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
 }
 
 /*
- * Determines whether the servers are still waiting for their first keys, as they do after the GitOps tool's first sync,
- * and takes the Lease. Missing keys are treated as lost, rather than not yet created, if a server has started or if the
- * record ConfigMap (consul/deploy/record_configmap.h) exists. The plugin writes that ConfigMap only after it has
- * created the keys.
+ * Sets run->request.awaits_keys if the servers' keys have never been created, as after the GitOps tool's first sync.
+ * Then takes the Lease, unless the run only shows changes. Two signs show that the keys existed before, so that a
+ * missing key was lost: a server has started, or the record ConfigMap (consul/deploy/record_configmap.h) exists. The
+ * plugin writes that ConfigMap only after it has created the keys.
  */
 static int find_servers(struct deploy_run *run, struct err *err)
 {
