@@ -111,8 +111,9 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	if (!run->secret.uses_agent)
 		advise_on_servers(run, objects, has_agents, advice);
 	else if (!has_agents)
-		strv_add(advice, "Found no ready client agent. The pod's node must run a client agent, unless you use "
-		                 "--through servers.");
+		strv_add(
+		    advice,
+		    "Found no ready client agent. Run a client agent on the pod's node, or use --through servers.");
 	return 0;
 }
 

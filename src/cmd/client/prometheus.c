@@ -43,10 +43,10 @@ static int check_servers(const struct client_run *run, struct err *err)
 		    "prometheus_retention_time set, disable_hostname set to true, and metrics_prefix set to \"consul\"",
 		    run->caller.server->name);
 		if (statefulset_is_ours(&run->state.set))
-			return printed_hint_command(
-			    err, cluster_target(run->cluster),
-			    "to set them, unless your own settings override them (all servers restart, one at a time)",
-			    "deploy --metrics");
+			return printed_hint_command(err, cluster_target(run->cluster),
+			                            "to apply these settings (all servers restart, one at a time; your "
+			                            "own telemetry settings take precedence)",
+			                            "deploy --metrics");
 		return err_hint(err,
 		                "add this to the servers' configuration (server.extraConfig in HashiCorp's chart): "
 		                "{\"telemetry\":{\"prometheus_retention_time\":\"5m\",\"disable_hostname\":true}}");

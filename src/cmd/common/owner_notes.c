@@ -43,7 +43,7 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 		owner_advice_restart(state, lines);
 	else if (goal->created_before && cluster_state_has_held_update(state) && !state->owner.is_rolling)
 		strv_add(lines, "a partition is holding back an update, so the servers keep their old pod template; to "
-		                "roll out the update, run restart without POD and --older-than");
+		                "roll out the update, run restart with neither a pod name nor --older-than");
 	if (goal->kind != GOAL_SCALE || state->owner.kind == OWNER_NONE)
 		return 0;
 	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0 ||

@@ -203,8 +203,8 @@ int deploy_renew_license(struct deploy_run *run, struct err *err)
 		return -1;
 	if (changed)
 		cmd_notify(run->context,
-		           "secret/%s-license has the new license; the servers load it when they restart, or if you "
-		           "run `consul reload` in a few minutes",
+		           "secret/%s-license has the new license; the servers load it when they restart. To load it "
+		           "without a restart, wait a few minutes and run `consul reload` on each server",
 		           run->request.name);
 	return 0;
 }
