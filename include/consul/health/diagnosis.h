@@ -53,7 +53,7 @@ struct server_info {
 	bool wanted;                 /* The pod's ordinal is within the desired replicas, or the pod has no ordinal. */
 	bool running;                /* The pod and its Consul container are running. */
 	bool answered;
-	bool live;                   /* The server is alive for the purpose of the quorum, if it is a voter. */
+	bool live;                   /* The server counts toward the quorum, provided that it is a voter. */
 	const char *reserve;         /* Why it is a non-voter by design, such as "a read replica", or NULL. A static string. */
 	/* Autopilot considers this live voter unhealthy, and first saw the server at least UNHEALTHY_S ago. */
 	bool unhealthy;
@@ -145,8 +145,8 @@ void diagnosis_release(struct diagnosis *diagnosis);
 void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 
 /*
- * Returns whether no server reported its own state or its peers, but some server responded to the status queries that
- * need no token (view.status).
+ * Returns whether the only information about Raft comes from the status queries, which need no token (view.status).
+ * This means that at least one server responded to those queries, and no server reported its own state or its peers.
  */
 bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
 
@@ -259,7 +259,8 @@ bool server_has_former_entry(const struct server_info *info);
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /*
- * Returns whether this server lists the other server as failed. Consul servers try to reach failed servers every 30 s.
+ * Returns whether the server `info` lists the server `other` as failed. Consul servers try to reach failed servers
+ * every 30 s.
  */
 bool server_has_lost(const struct server_info *info, const struct server *other);
 
@@ -309,8 +310,8 @@ bool diagnosis_has_quorum(const struct diagnosis *diagnosis);
 bool diagnosis_is_stalled(const struct diagnosis *diagnosis);
 
 /*
- * Returns whether the cluster has a quorum and an agreed leader. Without them, the problems of individual servers are
- * only consequences.
+ * Returns whether the cluster has a quorum and an agreed leader. If either is missing, the problems of individual
+ * servers are treated as consequences of the outage.
  */
 bool diagnosis_works(const struct diagnosis *diagnosis);
 

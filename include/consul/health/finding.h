@@ -104,7 +104,7 @@ struct finding {
 	char *server;        /* The pod's name, or NULL if the finding is about several servers or the whole cluster. */
 	struct strv servers; /* All servers that the finding is about. Empty for the whole cluster. */
 	const char *workload, *workload_namespace; /* The affected client workload, or NULL. Borrowed from the state. */
-	bool is_advisory;    /* No client is known to be affected, so this is not a client fault despite its class. */
+	bool is_advisory;    /* If true, no client is known to be affected, which overrides CLASS_CLIENT_FAULT. */
 	char *message;       /* One line that states what is wrong. */
 	char *cause;         /* One line that states the cause, or NULL if there is none. */
 	enum cause_basis basis;
@@ -113,7 +113,7 @@ struct finding {
 	struct strv addresses; /* The addresses of affected clients, whose pods `health` may look up. */
 	bool is_about_checks;  /* The finding is about failing health checks, so `health` looks up their services. */
 	char *command;   /* The command to run next, or NULL. */
-	char *space_command; /* The `top` command, if memory or disk is filling up; otherwise NULL. */
+	char *space_command; /* A `kubectl consul top` command that shows memory and disk usage, or NULL. */
 	bool is_lookup;  /* The command is not known to fix the problem. */
 	bool shows_log;  /* The command prints the log of the Consul container. */
 	struct command_target target;  /* The cluster that the command addresses. Borrowed from the state. */

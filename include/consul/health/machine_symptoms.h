@@ -19,8 +19,9 @@ struct symptom_summary machine_symptom_summary(const struct cluster_state *state
 					       enum machine_symptom symptom);
 
 /*
- * Adds the names of the machines that are worth a connection test: the failed members, and the alive members that show
- * MACHINE_TCP_FAILS or MACHINE_IS_SILENT. A deep check adds all alive members. Adds nothing without a leader.
+ * Adds the names of the machines that are worth a connection test: the failed members, and the alive members for which
+ * the servers' logs show MACHINE_TCP_FAILS or MACHINE_IS_SILENT. In a deep check (diagnostics.is_deep), adds all alive
+ * members too. Adds nothing without a leader.
  */
 void machines_to_test(const struct cluster_state *state, struct strv *names);
 

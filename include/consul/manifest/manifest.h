@@ -81,9 +81,9 @@ enum manifest_tls manifest_tls_named(const char *name, enum manifest_tls otherwi
 enum manifest_tls manifest_next_tls(enum manifest_tls live, enum manifest_tls wanted);
 
 /*
- * This enum selects the version of the names of Consul settings. A server fails to start if its version does not know a
- * setting, and logs a warning for a deprecated name. The names therefore depend on the image, and like the image, they
- * are part of the pod template's revision. These versions introduced new names:
+ * This enum selects which names of Consul settings are used, because Consul has renamed some settings. A server fails
+ * to start if its version does not know a setting, and logs a warning for a deprecated name. The names therefore depend
+ * on the image, and like the image, they are part of the pod template's revision. These versions introduced new names:
  *   1.11  acl.tokens.agent_recovery, previously agent_master
  *   1.12  the tls stanza
  *   1.14  ports.grpc_tls, which is open unless it is set to -1
@@ -107,7 +107,8 @@ struct manifest_tokens {
 
 /*
  * This struct holds the contents of new Secrets. A member is NULL if its Secret already exists, and the contents are
- * then not rendered. All members are borrowed. authority is the CA, and has no private key if the user supplied the CA.
+ * then not rendered. All members are borrowed. `authority` is the CA. It has no private key if the user supplied the
+ * CA.
  */
 struct manifest_secrets {
 	const char *gossip_key;
@@ -128,13 +129,16 @@ struct manifest_settings {
 	struct manifest_secrets secrets;
 	const char *bundle; /* ca.crt from NAME-tls, for the ConfigMap NAME-ca; NULL omits that ConfigMap */
 	const cJSON *server_config; /* if not NULL, replaces the generated Consul configuration */
-	/* the ConfigMap's base settings, for pods that read their configuration from it; may be NULL */
+	/*
+	 * The settings that the servers' ConfigMap starts from, or NULL. They are needed for pods that read their
+	 * configuration from that ConfigMap instead of from their annotations.
+	 */
 	const cJSON *shared_config;
 	const cJSON *extra; /* the user's Consul settings (consul/manifest/user_config.h), or NULL */
 	const char *license_secret; /* the Secret with the Consul Enterprise license, or NULL to mount no license */
 	const char *probe; /* an earlier release's readiness script, kept until servers restart; NULL for the current script */
 	enum manifest_names names;
-	bool names_recovery; /* with ACLs, servers read MANIFEST_AGENT_FILE_1_11; requires MANIFEST_NAMES_1_11 or later */
+	bool names_recovery; /* with ACLs, servers use agent-1.11.json, not agent.json; requires MANIFEST_NAMES_1_11 or later */
 	enum manifest_tls tls;
 	enum manifest_tls tls_wanted; /* the final TLS mode of the transition */
 	const char *going_back_to;    /* the name of the revision to roll back to, or NULL */
@@ -145,8 +149,8 @@ struct manifest_settings {
 	bool metrics; /* enables Prometheus metrics */
 	bool spreads; /* pods have topologySpreadConstraints; false for clusters created by earlier releases */
 	bool platform_ids; /* the platform assigns the pods' user and group IDs, as OpenShift does */
-	const cJSON *values; /* see consul/manifest/values.h; may be NULL; `extra` is not derived from them */
-	const cJSON *former_ports; /* see consul/manifest/host_ports.h; may be NULL */
+	const cJSON *values; /* the values file (consul/manifest/values.h), or NULL; the caller sets `extra` separately */
+	const cJSON *former_ports; /* old ports that running pods still use (host_ports.h), or NULL */
 	int64_t replicas;
 	int64_t bootstrap_expect; /* the number of servers that must join before the first election */
 };

@@ -36,7 +36,7 @@ struct merge {
 	 * field. NULL if no values were passed.
 	 */
 	const cJSON *plain;
-	bool overwrites;    /* wanted overrides every live value, and only added fields are kept */
+	bool overwrites;    /* if true, wanted overrides every live value; fields that others added are still kept */
 
 	/* The remaining members are results, which accumulate over several objects. */
 	/* The overwritten values, as in "statefulset.apps/consul: spec.template.spec.nodeSelector.disktype \"nvme\"" */
@@ -46,7 +46,8 @@ struct merge {
 };
 
 /*
- * Returns the object to apply, which the caller frees. resource is the object's name in the entries of merge->losses.
+ * Merges the fields that users and other tools have set in `live` into `wanted`. Returns the object to apply, which the
+ * caller frees. resource is the object's name in the entries of merge->losses.
  */
 cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON *wanted, const cJSON *live)
 	__attribute__((warn_unused_result));

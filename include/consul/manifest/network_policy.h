@@ -15,8 +15,10 @@
 void network_policies_add(const struct manifest_settings *settings, cJSON *objects);
 
 /*
- * Adds a warning if an ipBlock in the list of clients allows egress that the values do not restrict, and a warning if
- * host ports are open to any address.
+ * Adds a warning for each of these cases:
+ *  - networkPolicy.clients contains an ipBlock, and the values do not restrict the egress for health checks. Servers
+ *    and agents can then connect to every port in that address range.
+ *  - Host ports are enabled, so the policies allow any address on those ports.
  */
 void network_policies_warn(const cJSON *values, struct strv *warnings);
 

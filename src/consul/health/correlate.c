@@ -266,9 +266,9 @@ static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
 }
 
 /*
- * Matches the remaining peers by elimination: a server that is not running and has no member or peer entry gets a
- * nameless peer that belongs to no other server. This is needed when only one server is running again after an outage,
- * so that its own Raft log is the only source of the peers.
+ * Matches the remaining peers by elimination. Each server that is not running, and has no member or peer entry, is
+ * paired with an unmatched peer that has no name. This is needed when only one server has come back after an outage.
+ * That server's Raft log is then the only source of the peers.
  */
 static void join_anonymous_peers(struct diagnosis *diagnosis)
 {
@@ -357,9 +357,10 @@ static void find_reserves(struct diagnosis *diagnosis)
 }
 
 /*
- * Reduces the failure tolerance for each live voter that autopilot considers unhealthy, once its StableSince is at
- * least UNHEALTHY_S ago. That does not mean that the voter has been unhealthy for so long: in raft-autopilot 0.1.6
- * (state.go), StableSince is the time at which the current leader first saw the server.
+ * Reduces the failure tolerance by one for each live voter that autopilot considers unhealthy. A voter counts only if
+ * autopilot's field StableSince is at least UNHEALTHY_S ago. Despite its name, that field is not the time of the last
+ * change in health. In raft-autopilot 0.1.6 (state.go), it is the time at which the current leader first saw the
+ * server.
  */
 static void infer_from_autopilot(struct diagnosis *diagnosis)
 {

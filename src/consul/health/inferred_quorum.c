@@ -1,6 +1,7 @@
 /*
  * This file infers the quorum from what the servers report about servers that could not be queried. The result is good
- * enough for a verdict, but not for the planner, which must treat a server that does not respond as dead.
+ * enough for the verdict of `health`. The planner, which decides on changes to the cluster, must instead treat a server
+ * that does not respond as dead.
  */
 #include "consul/health/diagnosis.h"
 
@@ -43,8 +44,8 @@ static bool leads_now(const struct diagnosis *diagnosis)
 }
 
 /*
- * Returns whether autopilot reports the peer as healthy or, if autopilot has no entry for it, whether gossip reports it
- * as alive. member may be NULL.
+ * Returns whether autopilot reports the peer as healthy. If autopilot has no entry for the peer, returns whether gossip
+ * reports it as alive. member may be NULL.
  */
 static bool is_vouched_for(const struct diagnosis *diagnosis, const struct peer *peer, const struct member *member)
 {
@@ -73,7 +74,8 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 			continue;
 		/*
 		 * A member that is named like a pod of the cluster's workloads, but matches no server, may have been
-		 * removed by a scale-down. It is doubtful, because gossip and autopilot are slow to notice that.
+		 * removed by a scale-down. Gossip and autopilot are slow to notice such a removal, so the member may be
+		 * gone although they report it as healthy.
 		 */
 		if (cluster_state_set_of_name(diagnosis->state, member->name))
 			doubtful++;
@@ -157,8 +159,9 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 }
 
 /*
- * Adds the finding quorum-lost and returns true if so many servers run without data that the other servers are too few
- * for a quorum of the reported peers. Returns false if that cannot be established.
+ * Adds the finding quorum-lost and returns true if some servers have no data, and the remaining servers are too few for
+ * a quorum. The quorum is a majority of the largest peer set that a server reports. Returns false if the loss of the
+ * quorum cannot be established.
  */
 static bool add_quorum_lost(struct diagnosis *diagnosis)
 {

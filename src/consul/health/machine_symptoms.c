@@ -1,8 +1,8 @@
 #include "consul/health/machine_symptoms.h"
 
 /*
- * A log line is recent for this long. A server exchanges its member list with only one random member every 30 s, so
- * lines about a machine are rare even during a fault.
+ * A log line counts as recent for this long. The period is long because lines about a machine are rare even during a
+ * fault: a server exchanges its member list with only one random member every 30 s.
  */
 #define RECENT_S ((int64_t)150)
 

@@ -25,8 +25,9 @@ struct field {
 	const cJSON *before, *wanted, *plain, *live;
 	/*
 	 * These nodes of managedFields show who has set the field. `ours` is for the plugin's server-side applies, and
-	 * `others` is for other field managers. `created` is for the plugin's other kinds of writes, which conflict
-	 * with its own apply.
+	 * `others` is for other field managers. `created` is for the plugin's other writes, such as a create or a
+	 * patch. Kubernetes treats those writes as coming from a separate manager, so they can conflict with the
+	 * plugin's own apply.
 	 */
 	const cJSON *ours, *others, *created;
 };
@@ -226,8 +227,8 @@ static bool is_map(const struct field *field)
 }
 
 /*
- * This replaces cJSON_Compare, which compares nested objects in both directions, so that its run time doubles with each
- * level.
+ * Compares two JSON values. cJSON_Compare is too slow for this: it compares nested objects in both directions, so its
+ * run time doubles with each level of nesting.
  */
 static bool is_equal(const cJSON *a, const cJSON *b)
 {
@@ -306,7 +307,7 @@ static void add_field(struct strv *list, const struct field *field, const cJSON 
 /* Records a loss: the request overwrites or removes a live value that a user or another tool has set. */
 static void lose(struct merge *merge, const struct field *field)
 {
-	/* A field without an owner is only a Kubernetes default. */
+	/* A field without a field manager holds a Kubernetes default, so overwriting it is not a loss. */
 	if (field->ours || field->others)
 		add_field(merge->losses, field, field->live);
 }
@@ -387,8 +388,8 @@ static void keep(struct merge *merge, const struct field *field, const cJSON *va
 }
 
 /*
- * Handles a field that deploy does not render. Returns the part of the field that the plugin has applied earlier, which
- * must be sent again to be kept.
+ * Handles a field that deploy does not render. Returns the part of the field that the plugin has applied earlier. That
+ * part must be sent again, because server-side apply removes the fields that their manager stops sending.
  */
 static cJSON *keep_addition(struct merge *merge, const struct field *field)
 {
@@ -435,7 +436,7 @@ static cJSON *merge_text(struct merge *merge, const struct field *field)
 		return NULL;
 	inner.before = before;
 	inner.wanted = wanted;
-	inner.plain = wanted; /* Ignore `plain` here, because values_config merges the values file's Consul settings. */
+	inner.plain = wanted; /* Ignore `plain`: values_config merges the Consul settings from the values file. */
 	inner.live = live;
 	inner.ours = &everything;
 	merged = merge_field(merge, &inner);
@@ -460,8 +461,8 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 		return NULL;
 	}
 	/*
-	 * Send the live value if another manager owns it. Server-side apply reports a conflict even between "0.5" and
-	 * "500m", or because of default values in a list.
+	 * If another field manager owns an equivalent value, send that value exactly as it is. Server-side apply would
+	 * otherwise report a conflict even between "0.5" and "500m", or because of default values in a list.
 	 */
 	if (is_met(field))
 		return copy(field->others ? field->live : field->wanted);
@@ -483,8 +484,8 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 
 /*
  * Returns the wanted value of a field that deploy controls. A GitOps tool that syncs the rendered objects also owns
- * such fields, so if a string value changes, the apply must be forced. The update strategy is taken over from its other
- * owner only for a rollout.
+ * such fields, so if a string value changes, the apply must be forced. A change to the update strategy, which is an
+ * object, does not force the apply here. Only a rollout takes that field over from another field manager.
  */
 static cJSON *take_own(struct merge *merge, const struct field *field)
 {
@@ -537,9 +538,9 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 		return keep_addition(merge, field);
 	if (!field->live) {
 		/*
-		 * The field is missing from the live object. If someone has removed it, it normally remains removed.
-		 * The ports of a Service are an exception and are added again, because a later version may need more
-		 * ports.
+		 * The field is missing from the live object. If someone has removed it, it stays removed unless the
+		 * user requested a change to it. The ports of a Service are always added again, because a later version
+		 * may need more ports.
 		 */
 		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(merge, field);
 

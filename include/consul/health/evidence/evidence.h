@@ -14,7 +14,7 @@
 /* Call these functions in the order in which they are declared. */
 void causes_link(struct diagnosis *diagnosis);
 void evidence_of_pods(struct diagnosis *diagnosis);        /* Adds container logs and events. */
-void evidence_of_connections(struct diagnosis *diagnosis); /* Adds passed tests and advertised addresses. */
+void evidence_of_connections(struct diagnosis *diagnosis); /* Adds successful connection tests and advertised addresses. */
 void evidence_of_changes(struct diagnosis *diagnosis);     /* Adds how the broken servers differ from the others. */
 void evidence_of_logs(struct diagnosis *diagnosis);        /* Adds server log lines, in new findings if necessary. */
 void evidence_of_specs(struct diagnosis *diagnosis);       /* Adds what a running server's pod spec shows about its fault. */

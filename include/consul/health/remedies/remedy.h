@@ -65,8 +65,9 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 
 /*
  * Suggests doubling the memory limit of the server's StatefulSet, and replacing the pods that are killed at every
- * start. If no tool such as Helm can make the change and the data would not survive it, or if there is no limit,
- * suggests describing the pod.
+ * start. Suggests describing the pod instead in these cases:
+ *  - The container has no memory limit.
+ *  - No tool such as Helm can change the limit, and replacing the pods would delete their data.
  */
 void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
@@ -77,9 +78,9 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /*
- * Suggests reverting the newest pod template with the tool that manages the servers, or else with `kubectl rollout
- * undo` to the revision investigation.template_change.from_number. Suggests nothing if `kubectl rollout undo` would not
- * revert the change. group contains the servers that the newest template has broken.
+ * Suggests reverting the newest pod template. group contains the servers that this template has broken. The command
+ * uses the tool that manages the servers, or else `kubectl rollout undo`. Suggests nothing if `kubectl rollout undo`
+ * would leave the change in place, as it does when only a ConfigMap's checksum changed.
  */
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
@@ -151,9 +152,9 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
 
 /*
  * Returns a command that removes these failed client agents, as a new string. The caller must ensure that no running
- * pod has one of the names. The command lists at most CLIENTS_NAMED_MAX names. If there are more, it looks up all
- * failed agents and removes them, unless a pod has the name of any failed agent. In that case it removes only the first
- * CLIENTS_NAMED_MAX names.
+ * pod has one of the names. Up to CLIENTS_NAMED_MAX names are listed in the command. For more names, the command itself
+ * looks up all failed agents and removes them. That is unsafe if a pod is using the name of a failed agent, so the
+ * command then removes only the first CLIENTS_NAMED_MAX names.
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 

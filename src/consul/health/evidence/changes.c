@@ -14,17 +14,20 @@
 #define RECENT_CHANGE_S ((int64_t)3600)
 #define DIFFERENCES_MAX ((size_t)4)
 /*
- * A fault counts as older than a change only if the pod became unready more than this long before the change. Otherwise
- * the pod may simply have been starting.
+ * A fault counts as older than a change only if the pod became unready more than this long before the change. A pod
+ * that was unready for a shorter time may simply have been starting.
  */
 #define START_SLACK_S ((int64_t)15)
 /*
- * A warning that was last seen at most this long before a change shows that its fault lasted until the change, because
- * Kubernetes repeats the warning about every five minutes.
+ * Kubernetes repeats a warning event about every five minutes while the fault lasts. If the event was last seen at most
+ * this long before a change, the fault therefore counts as still present at the time of the change.
  */
 #define EVENT_REPEAT_S ((int64_t)6 * 60)
 
-/* A root finding, the servers that have its fault (broken), and the running servers without a finding (sound). */
+/*
+ * The data for comparing servers for one root-cause finding. `broken` holds the servers that have the finding's fault,
+ * and `sound` holds the running servers that have no finding.
+ */
 struct comparison {
 	struct diagnosis *diagnosis;
 	struct finding *finding;
@@ -119,9 +122,9 @@ static bool has_worked(const struct comparison *comparison, const struct server 
 }
 
 /*
- * Returns whether all servers reached each other after the change, and lost contact only later, so that the change is
- * unlikely to be the cause. Returns false for a change that affects scheduling (AFFECTS_PLACE). Such changes include
- * those to CPU and memory, and too little of either can cause a failure long after the start.
+ * Returns whether all servers reached each other after the change, and lost contact only later. The change is then
+ * unlikely to be the cause. Always returns false for a change that affects scheduling (AFFECTS_PLACE), because that
+ * category includes CPU and memory. Too little of either can cause a failure long after a server has started.
  */
 static bool fell_apart_later(const struct comparison *comparison)
 {
@@ -162,8 +165,8 @@ static bool reports_fault(const struct former_event *event, const struct finding
 }
 
 /*
- * Returns the earliest time at which the broken servers are known to have had the fault, provided that the fault lasted
- * until changed_at. Returns INT64_MAX if no such time is known.
+ * Returns the earliest time at which a broken server is known to have had the fault. Ignores occurrences of the fault
+ * that ended before changed_at. Returns INT64_MAX if no such time is known.
  */
 static int64_t fault_began_at(const struct comparison *comparison, int64_t changed_at)
 {
@@ -258,8 +261,8 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 
 /*
  * Returns whether the pod is unschedulable under its own scheduling rules, as opposed to the anti-affinity rules of
- * pods that already run. The scheduler checks the pod's own rules first, and mentions the rules of existing pods only
- * if that check passes.
+ * pods that already run. The scheduler checks the pod's own rules first. If its message mentions "existing pods
+ * anti-affinity", the pod has therefore passed its own rules on some node.
  */
 static bool fails_own_rules(const struct comparison *comparison, const struct server *server)
 {
@@ -378,9 +381,9 @@ static void compare_nodes(struct comparison *comparison)
 }
 
 /*
- * Divides the servers into the broken and sound groups. Servers whose root findings are of the same kind are compared
- * together. If the finding is about the whole cluster, the servers without a finding of their own are also treated as
- * broken.
+ * Divides the servers into the groups `broken` and `sound`. A server is broken if its root-cause finding is of the same
+ * kind as comparison->finding. If comparison->finding is about the whole cluster, the servers without a finding of
+ * their own also count as broken.
  */
 static void sort_servers(struct comparison *comparison)
 {

@@ -69,8 +69,8 @@ static bool is_among_servers(const struct diagnosis *diagnosis, const char *word
 }
 
 /*
- * Returns the finding if log lines may be added to it, either as its cause or as Consul's own description of the
- * problem. Otherwise returns NULL.
+ * Returns the finding if log lines may be quoted under it, and NULL otherwise. That depends on the finding's classes,
+ * and on whether its cause has already been observed.
  */
 static struct finding *if_open(struct finding *finding)
 {

@@ -40,8 +40,9 @@ static void propose(const struct search *search, enum spec_fix fix)
 /* ----------------------------------------------------------------------------------------------- paths */
 
 /*
- * Finds the absolute paths in the error text `words`, and adds up to PATHS_MAX of them to `paths`. The path of a URL is
- * ignored, because it follows a host or "url=".
+ * Finds the absolute paths in the error text `words`, and adds up to PATHS_MAX of them to `paths`. A path must start
+ * the text, or follow a space, a quote or an opening bracket. This excludes the path of a URL, which follows a host or
+ * "url=".
  */
 static void find_paths(const char *words, struct strv *paths)
 {
@@ -116,7 +117,7 @@ static void look_up_mount(const struct search *search, const struct kube_mount *
 	strv_add(&search->lookup->facts, buf_text(&fact));
 }
 
-/* Describes a path that is not on a volume, but only if the error is about access to that path. */
+/* Adds the fact that the path is not on a volume, if the error is about a missing file or about access to the path. */
 static void look_up_unmounted(const struct search *search, const char *path)
 {
 	_cleanup_strv_ struct strv mounted = STRV_INIT;
@@ -164,8 +165,8 @@ static void look_up_paths(const struct search *search, const struct strv *paths)
 /* ------------------------------------------------------------------------------------- the entry point */
 
 /*
- * Returns whether the official image's entry point runs, and tries to change file owners and to switch users. It also
- * does so if the container's arguments begin with "consul agent".
+ * Returns whether the official image's entry point runs and tries to change file owners and to switch users. The entry
+ * point takes these steps even if the container's arguments begin with "consul agent".
  */
 static bool manages_permissions(const struct search *search)
 {

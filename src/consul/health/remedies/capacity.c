@@ -135,9 +135,9 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 }
 
 /*
- * Suggests raising a resource limit through the tool that manages the StatefulSet. While the cluster works, the command
- * also sets the update strategy's partition, which keeps Kubernetes from replacing the pods, and then runs `restart` to
- * replace them. Returns false if no tool manages the StatefulSet.
+ * Suggests raising a resource limit through the tool that manages the StatefulSet. If the cluster is working, the
+ * command leaves the replacement of the pods to `kubectl consul restart`. It sets the update strategy's partition so
+ * that Kubernetes does not replace them first. Returns false if no tool manages the StatefulSet.
  */
 static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *resource, const char *limit,
                                 struct finding *finding)

@@ -194,9 +194,10 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 		const struct server_info *namesake = find_namesake(diagnosis, names->items[i]);
 
 		/*
-		 * If a running server has the name of the server to remove, the removal might hit the wrong one, so the
-		 * advice is to read the log instead. force-leave, which is used without a StatefulSet, identifies a
-		 * server only by name. `reap` can tell the two servers apart, but only if the running one is live.
+		 * If a running server has the name of the server to remove, the removal might hit the running server.
+		 * `reap` can tell the two apart if the running server counts toward the quorum (`live`). force-leave,
+		 * which is used without a StatefulSet, never can, because it takes only a name. When they cannot be
+		 * told apart, suggest reading the running server's log instead.
 		 */
 		if (namesake && (!namesake->live || diagnosis->state->set.workload != KUBE_STATEFULSET)) {
 			remedy_logs(namesake, false, finding);
