@@ -98,9 +98,10 @@ void remedy_renew_all_pods(const struct diagnosis *diagnosis, const struct group
 	for (size_t i = 0; i < group->count; i++) {
 		if (can_delete(diagnosis, group->infos[i]))
 			continue;
-		finding_add_evidence(finding, EVIDENCE_STATE,
-		                     "deleting %s now could lose the quorum or data, so add a node if you can",
-		                     server_name(group->infos[i]));
+		finding_add_evidence(
+		    finding, EVIDENCE_STATE,
+		    "deleting %s now could cause a loss of quorum or data, so add a Kubernetes node if you can",
+		    server_name(group->infos[i]));
 		return;
 	}
 	if (command && diagnosis->state->set.partition == 0)
