@@ -101,7 +101,7 @@ struct uninstall {
 	cJSON *set, *record; /* The StatefulSet and the ConfigMap that records its settings, or NULL. */
 	cJSON *schedule;     /* The CronJob for snapshots, or NULL. */
 	struct machines machines;
-	bool is_recorded;     /* Whether the record matches the StatefulSet's final state. */
+	bool is_recorded;     /* Whether the record ConfigMap has the StatefulSet's latest settings. */
 	bool owns_claims;     /* Whether deleting the StatefulSet would also delete PVCs. */
 	struct strv doomed;   /* Server PVCs that Kubernetes deletes with their pods, regardless of the options. */
 	struct strv retained; /* PersistentVolumes that remain after their PVCs are deleted. */
@@ -139,8 +139,8 @@ static char *list_path(const struct uninstall *uninstall, const struct kind *kin
 }
 
 /*
- * Returns true if the name belongs to a pod or PVC of this cluster. Labels are not enough, because Helm charts use the
- * same labels with other names.
+ * Returns true if `name` is the name of a server pod (CLUSTER-N) or of its PVC (data-CLUSTER-N). Matching labels are
+ * not enough, because Helm charts put the same labels on their own pods and PVCs.
  */
 static bool is_of_servers(const struct uninstall *uninstall, const struct kind *kind, const char *name)
 {
@@ -178,8 +178,9 @@ static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *clai
 }
 
 /*
- * Returns true if Kubernetes will delete the object in any case. Either the object is already being deleted and only
- * waits for a pod, or a pod owns it, as with the retention policy whenScaled: Delete.
+ * Returns true if Kubernetes will delete the object even if `uninstall` does not. This happens if a pod owns the
+ * object, as with the PVC retention policy whenScaled: Delete. It also happens if the object is already marked for
+ * deletion, and only waits for a pod to terminate.
  */
 static bool goes_anyway(const cJSON *item)
 {
@@ -544,8 +545,10 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 
 /*
  * Deletes the orphaned ControllerRevisions, because a later cluster with the same name would adopt them as its own
- * history. If the data is kept and there is no current record, the caller skips this step, because the revisions are
- * then the best description of the cluster. It is not an error if the user's RBAC role does not allow deleting them.
+ * history. It is not an error if the user's RBAC role does not allow deleting them.
+ *
+ * The caller skips this step if the data is kept but the cluster's settings could not be saved in the record ConfigMap.
+ * The revisions are then the best remaining description of those settings.
  */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {
@@ -631,8 +634,9 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 		if (!goes(uninstall, object))
 			continue;
 		/*
-		 * Wait for the server pods to terminate before anything but the StatefulSet is deleted. If pods that
-		 * `deploy` did not create use the PVCs, the wait times out, so those PVCs are not deleted.
+		 * The StatefulSet is deleted first. Wait for its pods to terminate before deleting anything else. The
+		 * wait also protects PVCs that are used by pods that `deploy` did not create: those pods keep running,
+		 * so the wait times out before any PVC is deleted.
 		 */
 		if (!has_waited && object->kind != &kinds[0]) {
 			if (wait_for_pods(uninstall, err) < 0)
@@ -766,8 +770,8 @@ static int run(struct uninstall *uninstall, struct err *err)
 	if (change_begin(base, err) < 0)
 		return -1;
 	/*
-	 * Use only the named cluster, without discovery. Otherwise, a second run could find and delete another cluster
-	 * in the namespace.
+	 * Use only the named cluster, without discovery. Otherwise, repeating `uninstall` after this cluster is gone
+	 * could find and delete another cluster in the namespace.
 	 */
 	base->cluster = connect_set(base->context, base->context->global->name);
 	change_begin_clock(base);

@@ -79,7 +79,10 @@ static void add_chart(const struct cluster_state *state, const struct upgrade *u
 		         "server.image then overrides global.image, so remove server.image at the next chart upgrade");
 }
 
-/* Adds the steps that upgrade to the next version on the upgrade path, using the tool that manages the servers. */
+/*
+ * Adds instructions for upgrading with the tool that owns the servers, such as Helm. If the upgrade passes through
+ * several versions, the instructions are for the first of them.
+ */
 static void add_owners_way(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
 {
 	_cleanup_free_ char *way = upgrade->images.count > 1 ? upgrade_way(upgrade) : NULL;

@@ -15,9 +15,10 @@
 struct health_screen_options {
 	bool wide;           /* Show more columns, and show every finding in full. */
 	bool no_headers;
-	bool only_faults;    /* Omit informational and CLASS_STANDING findings, unless `wide` is set. */
+	/* Unless `wide` is set, omit informational findings and those about the configuration (CLASS_STANDING). */
+	bool only_faults;
 	enum finding_id omitted; /* A finding to omit, because the command reports it separately. */
-	const char *program; /* "kubectl consul" */
+	const char *program; /* The program name for suggested commands, such as "kubectl consul". */
 };
 
 enum term_style health_screen_style(enum verdict verdict);

@@ -8,10 +8,10 @@
 #include "kube/rest/client.h"
 
 /*
- * Reads the ACL token from the Secret that access_secret returns. Does nothing if the user provided a token, if the
- * Secret was already read, or if set was created neither by the Helm chart nor by `deploy` with ACLs. The result is
- * stored in access, and the function fails only when interrupted. Blocks for one request, until deadline_ms at the
- * latest.
+ * Reads the servers' ACL token from the Secret that access_secret names, and stores the result in `access`. Does
+ * nothing if the user provided a token, or if the Secret was already read. Only servers from the Helm chart, and
+ * servers that `deploy` created with ACLs, have such a Secret; other servers are skipped. Blocks for one request, until
+ * deadline_ms at the latest. Fails only when interrupted.
  *
  * RBAC: get on that Secret. If the permission is missing, access->err reports it.
  */

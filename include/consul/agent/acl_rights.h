@@ -20,8 +20,8 @@ struct acl_right {
 };
 
 /*
- * Sets is_granted in each of the rights. If token is NULL, checks the token in access. Blocks, and fails with the
- * errors of agent_call and agent_json.
+ * Asks Consul whether `token` has each permission in `rights`, and sets its is_granted. If `token` is NULL, the token
+ * in `access` is checked instead. Blocks, and fails with the errors of agent_call and agent_json.
  */
 int acl_rights_ask(struct kube_client *client, const struct server *server, const struct access *access, const char *token,
 		   struct acl_right *rights, size_t count, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

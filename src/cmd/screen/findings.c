@@ -251,8 +251,8 @@ static bool shows_any(const struct findings_screen *screen)
 }
 
 /*
- * Adds the root causes of the findings for which is_due returns true, most severe first. Returns `first` if it is not
- * NULL, and otherwise the first finding that was added.
+ * Adds the root cause of each finding for which is_due returns true, most severe first. Returns the first finding on
+ * the screen: `first` if an earlier call has added one, and otherwise the first one that this call adds (or NULL).
  */
 static const struct finding *add_roots(struct findings_screen *screen, bool (*is_due)(const struct finding *finding),
                                        const struct finding *first)

@@ -103,8 +103,8 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 }
 
 /*
- * Refuses to fetch the newest snapshot by default if snapshots are held because of a data loss. The user then most
- * likely needs a snapshot from before the loss.
+ * Fails if the jobs have detected a data loss and hold snapshots because of it. The user must then select a snapshot,
+ * because the default (the newest one) is most likely not the one that they need: a snapshot from before the loss.
  */
 static int check_no_loss(const struct fetch_options *options, const struct places *places,
                          const struct stored_snapshot *newest, struct err *err)

@@ -25,7 +25,7 @@
 struct places {
 	struct consul_cluster *cluster;
 	cJSON *template;                   /* The template for the temporary pods. */
-	struct schedule_settings settings; /* Read from `template`. Its series ID is NULL with --from. */
+	struct schedule_settings settings; /* Read from `template`. With --from, settings.series is NULL. */
 	bool has_cron_job;
 	struct temporary_pod pod; /* Only one pod exists at a time, because a quota may not allow two. */
 	bool pod_reads_remote;
@@ -53,7 +53,10 @@ void places_close(struct places *places);
 int places_read_remote_time(const struct cmd_context *context, struct places *places, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Returns false if the snapshot is in the schedule's remote but belongs to another schedule. */
+/*
+ * Returns true if the snapshot belongs to this schedule. A remote can also contain snapshots of other schedules, which
+ * have a different series ID. Snapshots in the PVC always count, and so do all snapshots if no series ID is known.
+ */
 bool places_is_own(const struct places *places, const struct stored_snapshot *item);
 
 /* Prints the table of snapshots. Defined in list.c. */
@@ -66,8 +69,8 @@ void places_print(const struct cmd_context *context, const struct stored_list *l
 bool places_assigns_ids(const struct consul_cluster *cluster);
 
 /*
- * Returns the arguments of `snapshot COMMAND` for the same locations, for use with printed_command. The caller frees
- * the result.
+ * Returns "snapshot COMMAND" followed by the options in `from`, such as --from and --remote-secret, for use with
+ * printed_command. The caller frees the result.
  */
 char *places_command(const char *command, const struct snapshot_remote *from) __attribute__((warn_unused_result));
 

@@ -97,10 +97,11 @@ static bool knows_token_of_file(const struct restore_run *run)
 }
 
 /*
- * Finds the leader and counts the cluster's current data. Like the restore, counting needs a tunnel, and it needs
- * nearly the same permissions. Problems that would stop the restore therefore appear before the plan is shown. A server
- * that rejects the token may not report whether it is the leader. For such a server, that check is made only after the
- * count has succeeded.
+ * Finds the leader and counts the cluster's current data. Counting needs a tunnel and nearly the same permissions as
+ * the restore, so problems that would stop the restore appear before the plan is shown.
+ *
+ * check_leader normally runs before the count. However, a server that rejects the token may not report its Raft role.
+ * In that case, check_leader runs only after the count has succeeded.
  */
 static int read_present(struct restore_run *run, struct err *err)
 {
@@ -287,8 +288,8 @@ static int hint_to_go_on(const struct restore_run *run, struct err *err)
 }
 
 /*
- * Returns how long to wait without progress, or 0 if the user passed --timeout. After the upload, the leader and each
- * follower load the data without reporting any progress.
+ * Returns how long the restore may go without progress, or 0 if the user passed --timeout. The limit grows with the
+ * snapshot's size, because the leader and each follower load the uploaded data without reporting any progress.
  */
 static int64_t idle_ms(const struct restore_run *run)
 {
@@ -318,8 +319,8 @@ static int send_file(struct restore_run *run, struct err *err)
 }
 
 /*
- * Repairs the ACLs and the clients after the restore. The clients are repaired even if an earlier step fails, because a
- * later run can no longer read the tokens that this restore has removed.
+ * Repairs the ACLs and the clients after the restore. The clients are repaired even if the ACL repair fails, because
+ * this run is the last chance: it read their tokens before the restore removed them, and a later run cannot read them.
  */
 static int repair(struct restore_run *run, const struct progress *progress, struct err *err)
 {

@@ -14,8 +14,8 @@
 #include "util/format.h"
 
 /*
- * The plan lists at most this many keys for each status, except for keys that were locked in the snapshot. A dry run
- * lists all keys.
+ * The plan lists at most this many keys for each status, such as missing or different. A dry run lists all keys. Keys
+ * that were locked when the snapshot was saved are always listed in full.
  */
 #define NAMES_SHOWN ((size_t)10)
 

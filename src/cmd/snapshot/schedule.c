@@ -181,8 +181,8 @@ static const struct apply_object *cron_job_of(const struct apply_list *list)
 }
 
 /*
- * Runs the checks that come before the first change. If the schedule comes from a values file, which may be deployed
- * repeatedly, the jobs are tested only when their pod template changes.
+ * Runs the checks that come before the first change. One check tries out the job in a test pod. A values file may be
+ * deployed repeatedly, so for a schedule from such a file, that test runs only when the job's pod template changes.
  */
 static int check(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
@@ -192,8 +192,8 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	struct kube_client *client = run->cluster->client;
 
 	/*
-	 * For servers created by `deploy`, an existing PVC is accepted, because users may create it themselves to
-	 * choose the volume.
+	 * Refuse to take over an object that the plugin did not create. The exception is the PVC if `deploy` created
+	 * the servers, because users may create that PVC themselves to choose the volume.
 	 */
 	ARRAY_FOR_EACH (object, list->items, list->count)
 		if (object->live && !manifest_is_ours(object->live) && (object == job || !manifest_is_ours(run->set))) {
@@ -254,7 +254,10 @@ static void delete_copy(const struct schedule_run *run)
 		cmd_notify(run->context, "Warning: %s", failure.message);
 }
 
-/* Replaces the hint in a conflict error, because `snapshot schedule` has no --force-conflicts option. Returns -1. */
+/*
+ * Replaces the hint in a conflict error. The default hint suggests --force-conflicts, which `snapshot schedule` does
+ * not have. Returns -1.
+ */
 static int hint_at_owner(const struct apply_object *object, struct err *err)
 {
 	_cleanup_(owner_release) struct owner owner = { 0 };

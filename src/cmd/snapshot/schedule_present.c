@@ -294,9 +294,9 @@ static int measure(const struct cmd_context *context, struct consul_cluster *clu
 }
 
 /*
- * Counts the cluster's current data. `--release` records these counts for the next job, because there may be no stored
- * snapshot yet that shows the restored data. Prints whether the next job will detect a repeated loss, and sets
- * *ret_is_known if the data could be counted. Fails only when interrupted.
+ * Counts the cluster's current data. `--release` records these counts so that the next job can compare its snapshot
+ * with them, because the restored data may not be in any stored snapshot yet. Prints whether the next job will notice
+ * if the data is lost again, and sets *ret_is_known if the data could be counted. Fails only when interrupted.
  */
 static int read_present_data(const struct cmd_context *context, const struct places *places,
                              struct snapshot_info *ret_info, bool *ret_is_known, struct err *err)
@@ -331,9 +331,12 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 }
 
 /*
- * Allows the jobs to delete the snapshots that they hold (keep) because of a data loss. The release covers only the
- * snapshots up to the newest one that was shown, so a later data loss causes a new hold. It also covers snapshots that
- * are not held only because --max-holds was reached, because the next job would otherwise start to hold those.
+ * Implements --release. After a data loss, the jobs hold (do not delete) the snapshots from before the loss. This
+ * function allows the jobs to delete those snapshots again.
+ *
+ * The release covers only the snapshots up to the newest one that was shown, so a later data loss causes a new hold. It
+ * also covers the snapshots that would be held if the --max-holds limit had not been reached. Otherwise, the next job
+ * would start to hold those.
  */
 int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 {

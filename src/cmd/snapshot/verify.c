@@ -29,8 +29,8 @@ static const struct option verify_option_table[] = {
 };
 
 /*
- * Only these kinds of data are compared. Other kinds can differ even if nothing was lost, because a leader adds its own
- * node and converts intentions.
+ * Only these kinds of data are compared. The counts of other kinds can change even if nothing was lost. For example,
+ * the temporary server registers its own node and converts intentions when it becomes the leader.
  */
 static const enum snapshot_kind compared[] = { SNAPSHOT_KEYS, SNAPSHOT_SERVICES, SNAPSHOT_TOKENS };
 
@@ -122,7 +122,11 @@ static int report(const struct cmd_context *context, const struct snapshot_file 
 	_cleanup_free_ char *version = str_visible(rehearsal->version ? rehearsal->version : "Consul", 0);
 	_cleanup_buf_ struct buf table = BUF_TEXT;
 	const bool lacks = is_counted && add_counts(context, saved, restored, &table);
-	/* Removing a node deletes keys only if a session holds them. */
+	/*
+	 * The temporary server removes the snapshot's nodes, because it cannot reach them. This can explain missing
+	 * services, but not missing tokens. It can explain missing keys only if the snapshot has sessions, because
+	 * removing a node deletes only keys that a session holds.
+	 */
 	const bool is_explained =
 	    rehearsal->has_removed_nodes && restored->counts[SNAPSHOT_TOKENS] >= saved->counts[SNAPSHOT_TOKENS] &&
 	    (restored->counts[SNAPSHOT_KEYS] >= saved->counts[SNAPSHOT_KEYS] || saved->counts[SNAPSHOT_SESSIONS] > 0);

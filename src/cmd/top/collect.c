@@ -13,11 +13,14 @@
 
 #define REDRAW_MS ((int64_t)200)
 
-/* If --timeout is near, the sample is shortened to leave time for the requests around it, or is skipped. */
+/*
+ * Writes are sampled only until SAMPLE_OVERHEAD_MS before the --timeout deadline, which leaves time for the requests
+ * before and after the sample. A sample that would be shorter than SAMPLE_SHORTEST_MS is skipped.
+ */
 #define SAMPLE_OVERHEAD_MS ((int64_t)2000)
 #define SAMPLE_SHORTEST_MS ((int64_t)500)
 
-/* The catalog's checks are listed only if they are smaller than this in the snapshot. */
+/* `top` requests the catalog's list of health checks only if the checks take fewer bytes than this in the snapshot. */
 #define LISTED_CHECKS_MAX ((uint64_t)4 * 1024 * 1024)
 
 struct collection {

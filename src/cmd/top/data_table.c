@@ -81,8 +81,8 @@ static bool has_changed(const struct measure *measure)
 }
 
 /*
- * Returns whether `measure` gets a separate row. It must have changed and, without -o wide, amount to at least 1% of
- * data->whole.
+ * Returns whether `measure` gets a separate row. With -o wide, any change is enough. Otherwise, the size must have
+ * changed by at least 1% of data->whole.
  */
 static bool is_noticeable(const struct data_table *data, const struct measure *measure)
 {
@@ -145,8 +145,8 @@ static bool has_clear_winner(const struct tally *tally)
 }
 
 /*
- * Adds the row for a kind of data, and rows for its largest items. A kind that is too small for such rows names its
- * largest item in its own row instead.
+ * Adds the row for a kind of data, followed by rows for its largest items. A small kind gets only one row, whose label
+ * names the largest item if there is a clear winner: "KIND (top: NAME)".
  */
 static void add_kind(const struct data_table *data, int kind)
 {
@@ -213,7 +213,10 @@ static void add_kinds(const struct data_table *data)
 			measure_add(&others, measure);
 			continue;
 		}
-		/* The total of the keys can be unchanged although one prefix has grown and another has shrunk. */
+		/*
+		 * Existing keys are shown even if their total is unchanged, because one prefix may have grown while
+		 * another has shrunk.
+		 */
 		if (has_changed(measure) || (*kind == SNAPSHOT_KEYS && measure->now.count > 0))
 			add_kind(data, *kind);
 	}
@@ -263,7 +266,10 @@ static void add_data_heading(const struct top_screen *screen)
 	cmd_add_line(screen->out, screen->term, buf_text(&line), "  ");
 }
 
-/* Explains why --prefix shows nothing below the prefix itself. */
+/*
+ * Adds a note for the case that the --prefix table has only one row, the total. Either no key has the prefix, or
+ * nothing under the prefix is large enough for a separate row.
+ */
 static void explain_single_row(const struct top_screen *screen)
 {
 	const struct top_report *report = screen->report;

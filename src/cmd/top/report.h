@@ -20,12 +20,12 @@ struct top_report {
 	struct raft_volumes volumes; /* one item for each server */
 
 	enum top_source source;
-	char *source_name; /* the file or the server */
+	char *source_name; /* the name of the file or server that the snapshot came from */
 	struct snapshot_info info;
-	char *old_name; /* the earlier file of a comparison, or NULL */
+	char *old_name; /* the name of the older file if two snapshots are compared, or NULL */
 	struct snapshot_info old_info;
 	struct space space;
-	const char *risk; /* why no new snapshot was taken although the data is old or missing; a constant, or NULL */
+	const char *risk; /* why taking a new snapshot was judged unsafe; a string constant, or NULL */
 
 	bool is_outdated; /* a new snapshot was needed, but was not taken */
 

@@ -28,7 +28,10 @@ static void add_vault_advice(const struct top_screen *screen, struct buf *notes)
 	buf_addf(notes, "  %s\n", command);
 }
 
-/* Returns the size of the largest Raft log if it dwarfs the analyzed snapshot, and 0 otherwise. */
+/*
+ * Returns the size of the servers' largest Raft log if that log is much larger than the data in the analyzed snapshot.
+ * Otherwise returns 0.
+ */
 static uint64_t unexplained_log_bytes(const struct top_report *report)
 {
 	uint64_t log_bytes = 0;
@@ -67,7 +70,10 @@ static void add_fresh_advice(const struct top_screen *screen, struct buf *notes)
 	add_command(screen, "top --fresh", notes);
 }
 
-/* While no server works, the data that is only in the Raft log cannot be measured. */
+/*
+ * Adds a note for servers that are down, with the `health` command to run. If no server works and the Raft log is much
+ * larger than the snapshot, also warns that the data in the log could not be analyzed.
+ */
 static void add_health_advice(const struct top_screen *screen, struct buf *notes)
 {
 	const struct top_report *report = screen->report;

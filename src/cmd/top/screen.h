@@ -27,7 +27,7 @@ char *top_quantity_text(uint64_t bytes) __attribute__((warn_unused_result));
 /* Returns `count` with thousands separators, such as "270,000", as a new string. */
 char *top_count_text(uint64_t count) __attribute__((warn_unused_result));
 
-/* Returns the label of a row of keys as a new string. */
+/* Returns the table label for a key, for a key prefix, or for the remaining keys, as a new string. */
 char *top_prefix_label(const struct prefix_row *row) __attribute__((warn_unused_result));
 
 /*

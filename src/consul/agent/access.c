@@ -14,8 +14,8 @@ static int decode(const cJSON *secret, const char *key, char **ret_token, struct
 }
 
 /*
- * Stores the tokens from the Secret in `access`. The Secret has no token until ACLs are bootstrapped, and no recovery
- * token if an earlier version of deploy created it.
+ * Stores the Secret's ACL token and recovery token in `access`. Either can be missing: the ACL token is added only when
+ * ACLs are bootstrapped, and earlier versions of `deploy` did not store a recovery token.
  */
 static void take_secret(struct access *access, const char *name, const char *key, const cJSON *secret)
 {

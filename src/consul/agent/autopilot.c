@@ -80,7 +80,10 @@ int autopilot_decode_text(const char *text, size_t length, struct autopilot_stat
 
 /* ------------------------------------------------------------------------------------------- changing */
 
-/* Sets key to value in the settings, and takes ownership of value. *ret_body is NULL if key already has that value. */
+/*
+ * Parses the autopilot configuration in `text`, and sets `key` to `value`. *ret_body receives the edited JSON, or NULL
+ * if `key` already has that value. *ret_index receives the ModifyIndex. Takes ownership of `value`.
+ */
 static int edit(const char *text, size_t length, const char *key, cJSON *value, char **ret_body, int64_t *ret_index,
                 struct err *err)
 {
@@ -123,7 +126,10 @@ int operation_edit_migration(const char *text, size_t length, const char *argume
 
 /* -------------------------------------------------------------------------------------------- answers */
 
-/* The operation was already sent, so its outcome is unknown if the response is not JSON. */
+/*
+ * Parses the response to an operation. Invalid JSON causes ERR_PROTOCOL, because the operation was already sent, and
+ * its outcome is therefore unknown.
+ */
 static int parse_answer(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
 	if (json_parse(text, length, ret_json, err) == 0)

@@ -6,9 +6,10 @@
 #include "util/str.h"
 
 /*
- * This script runs a command with a token and input. The first line of stdin is the token, or is empty. $0 is the
- * number of bytes that follow, which the script needs because stdin is never closed. The script unsets the token file
- * because the CLI would prefer that file to the token.
+ * This script runs a command with an ACL token and input. The first line of stdin is the token, or is empty. The
+ * command's input follows, and $0 is its length in bytes ("none" for no input). The script needs the length because
+ * stdin is never closed. If there is a token, the script unsets CONSUL_HTTP_TOKEN_FILE, because the consul CLI would
+ * prefer that file to CONSUL_HTTP_TOKEN.
  */
 static const char with_input[] = "IFS= read -r t || exit\n"
                                  "[ -z \"$t\" ] || { export CONSUL_HTTP_TOKEN=\"$t\"; unset CONSUL_HTTP_TOKEN_FILE; }\n"
@@ -17,8 +18,8 @@ static const char with_input[] = "IFS= read -r t || exit\n"
                                  "head -c \"$0\" | \"$@\"\n";
 
 /*
- * This script writes a file that exports the token from stdin and the variables in the arguments. It prints the file's
- * path.
+ * This script reads an ACL token from stdin, and takes NAME=VALUE variables as arguments. It writes `export` commands
+ * for the resulting environment to a private temporary file, and prints the file's path.
  */
 static const char keep_environment[] = "IFS= read -r t || exit\n"
                                        "[ -z \"$t\" ] || export CONSUL_HTTP_TOKEN=\"$t\"\n"

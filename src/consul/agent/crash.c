@@ -22,10 +22,10 @@ enum {
  * This script kills Consul's process. $1 is the data directory, or empty. $2 is a one-line peers.json, or empty. The
  * script needs only shell builtins, mv, rm and sleep.
  *
- * `read` drops the NUL bytes of a command line, so Consul's command line starts with "consulagent-server". A shell that
- * has 'consul agent' in its arguments does not match, because it has a space between the words. If containers share a
- * process namespace, the cgroup identifies the container of a process. If two processes match (Go forks briefly to
- * start a health check), both are killed.
+ * The script looks for "consulagent" in /proc/PID/cmdline. NUL bytes separate the arguments in that file, and `read`
+ * drops them, so `consul agent -server` is read as "consulagent-server". A wrapper such as `sh -c 'consul agent'` does
+ * not match, because its argument keeps the space. If containers share a process namespace, the cgroup identifies the
+ * container of a process. If two processes match (Go forks briefly to start a health check), both are killed.
  */
 static const char crash_script[] = POD_SCRIPT_TO_ITS_END(
     "umask 022; trap '' PIPE\n"
@@ -118,8 +118,8 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 }
 
 /*
- * Returns whether the script sent the signal. The script may be killed together with its container, so its output shows
- * how far it got.
+ * Returns whether the script sent the signal. The exit code alone cannot tell, because the script may be killed
+ * together with its container. The function therefore looks for the word SAID in the script's output.
  */
 static bool has_crashed(const struct pod_command *command)
 {

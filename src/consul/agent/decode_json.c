@@ -358,7 +358,7 @@ int decode_self_json(const char *text, size_t length, struct agent_view *view, s
 	view->self_known = true;
 	configuration = json_string_at(json, "Stats.raft.latest_configuration");
 	if (configuration && decode_latest_configuration(configuration, view, &unreadable) < 0)
-		return 0; /* The peers remain unknown, as decode.h documents. */
+		return 0; /* This is not an error: self was decoded, and only the peers remain unknown. */
 	return 0;
 }
 

@@ -519,7 +519,7 @@ int decode_info_text(const char *text, size_t length, struct agent_view *view, s
 	self_take_last(&view->self, info.snapshot_index, info.snapshot_term);
 	view->self_known = true;
 	if (info.configuration && decode_latest_configuration(info.configuration, view, &unreadable) < 0)
-		return 0; /* The peers remain unknown, as decode.h documents. */
+		return 0; /* This is not an error: self was decoded, and only the peers remain unknown. */
 	return 0;
 }
 
