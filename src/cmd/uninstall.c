@@ -400,7 +400,9 @@ static void print_plan(const struct uninstall *uninstall)
 	if (uninstall->set)
 		fputs("Applications will lose their locks, and their access to services and keys.\n", output);
 	if (uninstall->schedule)
-		fputs("The snapshot schedule will be removed. After a deploy, run `snapshot schedule`.\n", output);
+		fputs("The snapshot schedule will be removed.\n"
+		      "To recreate it after the next deploy, run `snapshot schedule`.\n",
+		      output);
 	print_machines(uninstall);
 	print_fate_of_data(uninstall);
 	if (options->keys && !options->data && has_claims(uninstall))

@@ -75,8 +75,8 @@ static void add_chart(const struct cluster_state *state, const struct upgrade *u
 	    upgrade_version_read(upgrade->versions.items[0], &next) && !upgrade_version_same_line(&from, &next))
 		owner_advice_chart(upgrade->images.items[0], next.major, next.minor, lines);
 	else
-		strv_add(lines,
-		         "server.image then overrides global.image, so remove server.image at the next chart upgrade");
+		strv_add(lines, "these steps set server.image, which overrides global.image; remove server.image at "
+		                "the next chart upgrade");
 }
 
 /*

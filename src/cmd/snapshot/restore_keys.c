@@ -180,7 +180,7 @@ static int check_rejected(const struct saved_keys *keys, struct err *err)
 	static const struct {
 		const char *label, *text;
 	} remedies[] = {
-		[KEY_REJECTION_OTHER] = { "if Consul does not accept a name",
+		[KEY_REJECTION_OTHER] = { "if Consul does not accept a key's name",
 		                          "restore the whole snapshot into a spare cluster, and copy the value from "
 		                          "there to a key with another name" },
 		[KEY_REJECTION_SIZE] = { "for values that are too large",

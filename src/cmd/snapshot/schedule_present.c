@@ -310,10 +310,9 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 		return err_move(err, &failure);
 	if (!*ret_is_known) {
 		cmd_notify(context, "Warning: cannot count the cluster's current data: %s", failure.message);
-		cmd_notify(
-		    context,
-		    "If you have restored the data and it is lost again before the next job, that job will not detect "
-		    "the loss, and may delete these snapshots. To prevent that, run a job before you release them.");
+		cmd_notify(context, "If you have restored the data and it is lost again before the next job, that job "
+		                    "will not detect the loss, and may delete these snapshots. To prevent that, run a "
+		                    "snapshot job before you release the snapshots.");
 		return 0;
 	}
 	cmd_notify(context,

@@ -102,8 +102,8 @@ void top_add_writes(const struct top_screen *screen)
 	if (table_row_count(table) > 0)
 		table_render(table, screen->term, screen->wide, screen->out);
 	if (writes_are_mostly_untraced(writes))
-		cmd_add_line(
-		    screen->out, screen->term,
-		    "Most writes were not traced to a sender: only HTTP requests to the sampled agents are visible.",
-		    "");
+		cmd_add_line(screen->out, screen->term,
+		             "The sender of most writes is unknown, because only HTTP requests to the sampled agents "
+		             "are visible.",
+		             "");
 }

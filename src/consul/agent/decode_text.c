@@ -275,7 +275,7 @@ static int read_peer(const struct columns *table, struct peer *ret, struct err *
 	const char *address = columns_cell(table, "Address"), *voter = columns_cell(table, "Voter");
 
 	if (str_is_empty(address))
-		return err_set(err, ERR_INVALID, "a raft peer without an address");
+		return err_set(err, ERR_INVALID, "a raft peer has no address");
 	if (!str_equal(voter, "true") && !str_equal(voter, "false"))
 		return err_set(err, ERR_INVALID, "a raft peer has the invalid Voter value \"%s\"", voter);
 	ret->name = parse_text_or_null(columns_cell(table, "Node"));
@@ -513,7 +513,7 @@ int decode_info_text(const char *text, size_t length, struct agent_view *view, s
 	if (!info.has_consul) {
 		self_release(&view->self);
 		return err_set(err, ERR_INVALID,
-		               "unexpected output from `consul info`: the section \"consul\" has no \"server\"");
+		               "unexpected output from `consul info`: the section \"consul\" has no \"server\" field");
 	}
 	self_take_last(&view->self, info.log_index, info.log_term);
 	self_take_last(&view->self, info.snapshot_index, info.snapshot_term);
