@@ -22,8 +22,8 @@ int registration_files_find(struct consul_cluster *cluster, struct cluster_state
 	__attribute__((warn_unused_result));
 
 /*
- * Sets copy_waits for each server whose copy was made from a different volume than its current one, and so must still
- * be restored.
+ * Sets copy_waits for each server whose copy still has to be restored. That is the case if the server's volume has been
+ * replaced since the copy was made.
  */
 void registration_files_mark(const struct consul_cluster *cluster, struct cluster_state *state);
 
@@ -34,8 +34,9 @@ int registration_files_try(const struct consul_cluster *cluster, struct server *
 	__attribute__((warn_unused_result));
 
 /*
- * Creates or updates the copy. An existing copy is kept if it has yet to be restored, or if the files cannot be read.
- * Sets *ret_unstored if the copy could not be stored in the Secret, in which case only this run has it.
+ * Creates or updates the copy of the server's registrations. An existing copy is kept if it has yet to be restored, or
+ * if the files cannot be read. If the copy cannot be stored in the Secret, it exists only in memory, and *ret_unstored
+ * is set to the reason.
  */
 int registration_files_save(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
 			    struct err *ret_unstored, struct err *err) __attribute__((warn_unused_result));

@@ -80,8 +80,9 @@ int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *g
 	__attribute__((warn_unused_result));
 
 /*
- * Fails with ERR_REFUSED if a policy with the grant's name has different rules. A grant without rules refers to a
- * policy that the user created, and the function fails with ERR_NOT_FOUND if that policy does not exist.
+ * Checks the policy that the grant names. If the grant has rules, fails with ERR_REFUSED if the policy exists with
+ * different rules. A grant without rules refers to a policy that the user created, so a missing policy then fails with
+ * ERR_NOT_FOUND.
  */
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));

@@ -46,11 +46,11 @@ struct renew_request {
 	bool only_loads;                    /* issues no certificate; the servers only load the certificate in the Secret */
 	bool overwrites;                    /* writes the Secret even if another tool has taken it over */
 	bool pauses;                        /* stops a CA change once all servers trust both CAs (step 1) */
-	bool prefers_pause;                 /* like `pauses`, but continues instead of refusing if a pause is impossible */
+	bool prefers_pause;                 /* like `pauses`, but finishes the CA change if it cannot be paused */
 };
 
 struct renew_result {
-	char *bundle;   /* the final ca.crt if the run worked on a CA change, or else NULL; the caller frees it */
+	char *bundle;   /* the final ca.crt after a CA change (even a paused one), or else NULL; the caller frees it */
 	bool is_paused; /* the CA change is not finished */
 };
 

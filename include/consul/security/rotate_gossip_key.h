@@ -51,9 +51,12 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 char *keyring_gossip_file(const char *key) __attribute__((warn_unused_result));
 
 /*
- * Fails with ERR_REFUSED if gossip is not encrypted, if a server's pod is missing or being deleted, if any server does
- * not see another server as alive, or if any member, including a client agent, is neither alive nor has left. If a
- * member list cannot be read, fails with ERR_FORBIDDEN for a missing permission, and otherwise with ERR_REFUSED.
+ * Checks that the gossip key can be rotated. Fails with ERR_REFUSED in these cases:
+ *  - Gossip is not encrypted.
+ *  - A server's pod is missing or being deleted.
+ *  - A server does not see another server as alive.
+ *  - A member, which may be a client agent, has a status other than "alive" or "left".
+ *  - A member list cannot be read. If the cause is a missing permission, the error is ERR_FORBIDDEN instead.
  */
 int keyring_check(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 

@@ -60,8 +60,8 @@ int restore_repair_acls(struct kube_client *client, const struct cluster_state *
 /* ---------------------------------------------------------------------------------------------- pure */
 
 /*
- * Parses `nodes`, a response from /v1/catalog/nodes. Adds the name of each node for which a live gossip member has the
- * same name but a different ID.
+ * Adds to ret_names the catalog nodes that conflict with a live gossip member, which means that they have the member's
+ * name but a different node ID. `nodes` is a response from /v1/catalog/nodes.
  */
 int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
 		       struct err *err) __attribute__((warn_unused_result));

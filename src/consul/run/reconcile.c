@@ -18,8 +18,9 @@
 /* Data directories are measured only this often, because each measurement requires an exec in every server. */
 #define MEASURE_EVERY_MS ((int64_t)10 * 1000)
 /*
- * No change is based on an observation that is older than this, except for a step with needs_no_quorum. The limit is
- * below 12 seconds because a server that has left Raft can be a voter again after 12 seconds if its container restarts.
+ * The run changes the cluster only if its last observation is at most this old. Steps with needs_no_quorum are exempt.
+ * The limit must be below 12 seconds, because a server that has left Raft can be a voter again that soon if its
+ * container restarts.
  */
 #define STALE_MS ((int64_t)10 * 1000)
 /* The run gives up if a pod appears broken for this long, for example because its image cannot be pulled. */
@@ -65,7 +66,7 @@ struct run {
 	int64_t since_ms;
 	int64_t broken_since_ms;
 	int64_t refused_since_ms;
-	int64_t unread_since_ms; /* When the run began to wait only for autopilot's settings to be readable. */
+	int64_t unread_since_ms; /* When the run, with no steps left, began to wait for autopilot's settings. */
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
@@ -180,7 +181,8 @@ static int watch_catch_up(struct run *run, struct decision *decision, struct err
 /* --------------------------------------------------------------------------------------- the pace of steps */
 
 /*
- * This struct defines when a step without a visible effect is repeated, and when the run continues without that step.
+ * This struct holds two delays for a step that has had no visible effect. After again_ms, the step is repeated. After
+ * without_ms, the run skips the step and continues.
  */
 struct pace {
 	int64_t again_ms;
@@ -374,8 +376,8 @@ static int do_pending(struct run *run, struct err *err)
 }
 
 /*
- * Records the node name of a server whose replica this run has removed, so that the next plan can identify that
- * server's leftovers.
+ * Records the Consul node name of a server that this run has removed by scaling down. The planner needs the name to
+ * find the entries that Consul still has for that server.
  */
 static void note_gone(struct run *run)
 {
@@ -414,8 +416,8 @@ static void finish_if_shown(struct run *run)
 {
 	const struct step *pending = run->result->pending;
 	/*
-	 * Only the following kinds of steps can end during a wait. For the other kinds, the wait is part of the step,
-	 * because the plan is waiting for the step's server or PVC to appear or disappear.
+	 * Only the following kinds of steps can end while the plan is waiting. After any other step, the plan waits for
+	 * a server or PVC to appear or disappear, and that wait counts as part of the step.
 	 */
 	bool alone = pending && (pending->kind == STEP_FORCE_LEAVE || pending->kind == STEP_PRUNE ||
 	                         pending->kind == STEP_REMOVE_PEER || pending->kind == STEP_MIN_QUORUM ||
@@ -628,8 +630,8 @@ static int wait_for(struct run *run, struct decision *decision, struct err *err)
 }
 
 /*
- * Handles a refusal, and waits if its cause is temporary, such as an election or a restart. After a step has started,
- * such a cause is probably the step's effect, so the timeout of a step applies.
+ * Handles the planner's refusal to continue. Waits if the cause is temporary, such as an election or a restart. Once
+ * the run has started a step, that step is probably the cause, so the wait may last as long as a step may take.
  */
 static int wait_to_pass(struct run *run, struct decision *decision, struct err *err)
 {
@@ -651,8 +653,8 @@ static int wait_to_pass(struct run *run, struct decision *decision, struct err *
 }
 
 /*
- * Returns whether to wait because a transient error prevented reading autopilot's settings. They are needed because the
- * last step of `scale` updates min_quorum, and is taken only if the current value is known.
+ * Returns true if `scale` should wait before it finishes, because a transient error prevented reading autopilot's
+ * settings. The last step of `scale` updates min_quorum, and that step is skipped if the current value is unknown.
  */
 static bool waits_for_autopilot(struct run *run)
 {
@@ -688,9 +690,10 @@ static int check_identity(struct run *run, struct err *err)
 }
 
 /*
- * Fails if the pod template or the update strategy has changed during a run that set OnDelete. Such a run replaces the
- * pods itself, and has checked only one template. With another strategy, Kubernetes would replace pods at the same
- * time, or a partition would recreate a deleted pod with the old template.
+ * Fails if the pod template or the update strategy has changed during a run that set the strategy to OnDelete. Such a
+ * run replaces the pods itself, and has checked only the template that it is rolling out. With RollingUpdate,
+ * Kubernetes would replace pods concurrently with the run, or, if a partition is set, recreate a deleted pod with the
+ * old template.
  */
 static int check_revision(const struct run *run, struct err *err)
 {
@@ -758,8 +761,8 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 	}
 	plan_next(seen, &run->goal, decision);
 	/*
-	 * The plan had moved on to a new step, so the previous step has ended, even if the checks now refuse the new
-	 * one.
+	 * Before the start check, the planner had already chosen a new step. The previous step has therefore ended,
+	 * even if the planner now refuses to continue.
 	 */
 	if (decision->kind == DECISION_REFUSE)
 		finish_step(run);
@@ -801,8 +804,8 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 }
 
 /*
- * Ends the loop when the goal can be planned, or when the refusal is permanent or has lasted too long. This is a
- * poller_act_fn.
+ * Ends the loop when the planner accepts the goal. Also ends it when the planner's refusal is permanent or has lasted
+ * too long. This is a poller_act_fn.
  */
 static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 {

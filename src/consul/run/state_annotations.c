@@ -61,7 +61,7 @@ int state_annotations_adopt(struct kube_client *client, const char *path, int64_
 	json_set(part, "apiVersion", json_string(json_string_at(live, "apiVersion")));
 	json_set(part, "kind", json_string(json_string_at(live, "kind")));
 	json_set(metadata, "name", json_string(json_string_at(live, "metadata.name")));
-	/* With the UID, the apply cannot create the object again if it was deleted in the meantime. */
+	/* If the object was deleted after it was read, the UID prevents the apply from recreating it. */
 	json_set(metadata, "uid", json_string(json_string_at(live, "metadata.uid")));
 	return kube_patch(client, &patch, part, NULL, err);
 }

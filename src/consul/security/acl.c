@@ -46,7 +46,7 @@ struct acl_setup {
 	char *chosen_path; /* the API path of the token that the bootstrap created */
 	int64_t reset_index;
 	int resets;
-	bool *reset; /* the argument `reset` of acl_setup, or NULL if this run does not bootstrap */
+	bool *reset; /* points to the `reset` flag of acl_setup's caller; NULL if this run does not bootstrap */
 	struct acl_state acls;
 	int which; /* the policy or token that the current step applies to */
 };
@@ -135,7 +135,7 @@ static char *usable(const char *token)
 static char *acl_decode_recovery(const char *text)
 {
 	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
-	/* The newer key takes precedence, as it does in Consul. */
+	/* KEY_RECOVERY takes precedence over the deprecated KEY_MASTER, as it does in Consul. */
 	char *token = usable(json_string_at(json, "acl.tokens." KEY_RECOVERY));
 
 	return token ? token : usable(json_string_at(json, "acl.tokens." KEY_MASTER));
@@ -349,9 +349,9 @@ static int refused(const struct acl_setup *setup, const struct agent_call *call,
 }
 
 /*
- * Sends call to the leader, using the management token unless call has its own token. On entry, *word is a response
- * that is accepted in addition to success, and any other response is an error. On return, *word is the actual response.
- * `what` describes the request in error messages, for example "list ACL policies".
+ * Sends call to the leader, using the management token unless call has its own token. The caller sets *word to one kind
+ * of error response that should count as success. On return, *word is the kind of response that Consul gave. `what`
+ * describes the request in error messages, for example "list ACL policies".
  */
 static int ask(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_response *word,
                struct err *err)
@@ -424,8 +424,8 @@ static int take_bootstrap(struct acl_setup *setup, const struct agent_call *call
 }
 
 /*
- * Returns true if Consul might have created a token that the plugin never received. The errors "No cluster leader" and
- * "legacy mode" mean that no token was created.
+ * Returns true if the failed bootstrap request might have created a token that the plugin never received. The errors
+ * "No cluster leader" and "legacy mode" mean that no token was created.
  */
 static bool is_lost(const struct agent_call *call)
 {
@@ -505,9 +505,10 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
  * Creates the Secret's token in Consul, because a rendered manifest or a user might have a copy of that token. Then
  * deletes the token that Consul generated.
  *
- * If the Secret's token cannot be created, the next step stores the generated token in the Secret, so that it is not
- * lost. There is one exception: if the run is allowed to reset the bootstrap, this function fails so that it can be
- * retried. The exception does not apply if Consul rejects the token as invalid, for example because it is not a UUID.
+ * If the Secret's token cannot be created, there are two cases:
+ *  - If the run may reset the bootstrap and Consul did not respond with "Invalid Token", the function fails so that the
+ *    setup can be retried. Consul gives that response if the token is not a UUID, for example.
+ *  - Otherwise it succeeds, and the next step saves the generated token in the Secret, so that it is not lost.
  */
 static int recreate_token(struct acl_setup *setup, struct err *err)
 {

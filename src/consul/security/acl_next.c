@@ -241,9 +241,9 @@ static struct acl_step next_management(const struct acl_state *state)
 }
 
 /*
- * Returns the index of the first token that has not been checked yet. Returns ACL_TOKENS if Consul knows all tokens,
- * and -1 if a token is unknown to Consul. Tokens are created last, so if Consul knows them all, the setup is complete
- * and no management token is needed.
+ * Finds the first token that Consul has not confirmed. Returns its index if it has not been checked yet, or -1 if
+ * Consul does not know it. Returns ACL_TOKENS if Consul knows all tokens. The setup is then complete and needs no
+ * management token, because tokens are created last.
  */
 static int next_to_ask(const struct acl_state *state)
 {

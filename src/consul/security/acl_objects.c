@@ -26,8 +26,9 @@ void acl_objects_release(struct acl_objects *objects)
 /* --------------------------------------------------------------------------------------------- reading */
 
 /*
- * A token that was listed may be deleted before it is read, and Consul then responds with "ACL not found". acl_get
- * treats that as an empty result only if it is given a token explicitly, so the caller's own token is passed.
+ * Consul responds with "ACL not found" if a token was deleted after it was listed. That should be an empty result, not
+ * an error. acl_get tolerates this response only if its `token` argument is set, so the caller's own token is passed
+ * explicitly.
  */
 int acl_object_read(const struct acl_caller *caller, const char *kind, const char *name, cJSON **ret_json,
                     struct err *err)

@@ -119,8 +119,8 @@ struct acl_step acl_next(const struct acl_state *state);
 /* --------------------------------------------------------------------------------------- requests */
 
 /*
- * Sends a GET request, using this token if it is not NULL. Leaves *ret_json unchanged if Consul does not know that
- * token, or if the requested policy does not exist.
+ * Sends a GET request, authenticated with `token`, or with the caller's token if `token` is NULL. Two cases succeed but
+ * leave *ret_json unchanged: Consul does not know `token`, or `path` names a policy that does not exist.
  */
 int acl_get(const struct acl_caller *caller, const char *path, const char *token, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));

@@ -12,7 +12,7 @@
 #define POLICY_PATH    "/v1/acl/policy/name/"
 #define ANONYMOUS_PATH "/v1/acl/token/00000000-0000-0000-0000-000000000002"
 
-/* Sends the request. Fails unless the response is a success, or is the response in `allowed`. */
+/* Sends the request. Two responses count as success: ACL_RESPONSE_FINE and `allowed`. */
 static int ask(const struct acl_caller *caller, struct agent_call *call, enum acl_response allowed, const char *what,
                struct err *err)
 {

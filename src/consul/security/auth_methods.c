@@ -29,9 +29,9 @@ void auth_methods_release(struct auth_methods *methods)
 /* ---------------------------------------------------------------------------------- before the restore */
 
 /*
- * Returns true if a login token or a workload uses the auth method with this name. The pod templates of Helm releases
- * are also searched for the name, because the mesh's sidecar injector logs in with one method, but its arguments name
- * another method that the mesh pods use.
+ * Returns true if a login token or a workload uses the auth method with this name. For a workload of a Helm release,
+ * any mention of the name in the pod template counts. This finds the method that mesh pods use: it appears in the
+ * sidecar injector's arguments, although the injector itself logs in with a different method.
  */
 static bool is_in_use(const struct auth_methods_request *request, const char *name)
 {
@@ -89,8 +89,9 @@ static bool is_needed_rule(const struct auth_methods_request *request, const str
 }
 
 /*
- * Returns whether logins need this role, and the snapshot does not contain it. A binding rule can build a role's name
- * from variables, so the rules alone do not show all roles. The roles of the current login tokens therefore count too.
+ * Returns true for a role that logins need and that is missing from the snapshot. A role is needed if a preserved
+ * binding rule names it, or if a current login token has it. The tokens are checked too because a binding rule can
+ * build a role's name from variables.
  */
 static bool is_needed_role(const struct auth_methods_request *request, const struct auth_methods *methods,
                            const char *name)
@@ -233,8 +234,9 @@ static int write_and_test(const struct acl_caller *caller, const cJSON *method, 
 }
 
 /*
- * Writes the method's pre-restore settings, and falls back to the snapshot's settings if only those pass the test. If
- * neither version passes, the API server might be the cause, so the method keeps its pre-restore settings.
+ * Writes the settings that the auth method had before the restore, and tests them. If the test fails, tries the
+ * snapshot's settings, and keeps them if they pass. If both fail, the API server might be the cause, so the settings
+ * from before the restore are written again.
  */
 static int keep_settings(const struct acl_caller *caller, const char *name, const cJSON *config,
                          const struct progress *progress, struct method_test *test, struct err *err)

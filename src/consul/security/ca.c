@@ -84,7 +84,10 @@ static bool add_key_identifiers(X509 *certificate, const struct signer *signer)
 {
 	if (!add_extension(certificate, signer, NID_subject_key_identifier, "hash"))
 		return false;
-	/* A CA created by another tool might have no subject key identifier. */
+	/*
+	 * The authority key identifier is copied from the CA's subject key identifier, which a CA from another tool
+	 * might lack.
+	 */
 	if (signer->certificate && !X509_get0_subject_key_id(signer->certificate))
 		return true;
 	return add_extension(certificate, signer, NID_authority_key_identifier, "keyid");

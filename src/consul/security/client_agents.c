@@ -47,9 +47,9 @@ static void advise_restart(struct command_target target, const struct progress *
 /* ---------------------------------------------------------------------------------------------- gossip */
 
 /*
- * Tells every server twice to join the agent. The agent still reports that the servers have left, with a gossip
- * (Lamport) time that is later than the clocks of the restarted servers. The first join advances each server's clock,
- * so that the second join is recent enough to override that report.
+ * Tells every server twice to join the agent. The agent still gossips that the servers have left. Gossip messages are
+ * ordered by Lamport time, and that message is newer than the clocks of the restarted servers. The first join advances
+ * each server's clock, so that the second join is new enough to override the message.
  */
 static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state, const char *ip, int port,
                     struct err *err)
@@ -77,8 +77,9 @@ static int gossip_host_port(const cJSON *pod)
 }
 
 /*
- * Returns true if the view lists the agent. With host ports, the address alone is not sufficient, because a server or
- * an agent that has left can have the same node address.
+ * Returns true if the member list in `view` contains the pod's agent. With host ports, agents advertise their node's
+ * address, which a server or a former agent on that node can also have. The member must then also be an alive client
+ * agent.
  */
 static bool lists_agent(const struct agent_view *view, const cJSON *pod)
 {
@@ -91,7 +92,10 @@ static bool lists_agent(const struct agent_view *view, const cJSON *pod)
 	return false;
 }
 
-/* The agents still know each other, so it is sufficient to join one of them. */
+/*
+ * Makes the servers join one client agent that the leader does not list. One is enough, because the agents still know
+ * each other.
+ */
 static int join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;

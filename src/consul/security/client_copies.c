@@ -17,7 +17,10 @@ static int64_t request_deadline(void)
 	return clock_monotonic_ms() + REQUEST_MS;
 }
 
-/* An edited copy is patched under a different field manager, so that it is still recognized as edited afterward. */
+/*
+ * Writes the bundle to one client's Secret. If the user has edited the CA in that Secret, the patch uses a separate
+ * field manager, so that later runs still recognize the CA as edited.
+ */
 static int publish(struct kube_client *client, const cJSON *secret, const char *bundle, const struct progress *progress,
                    struct err *err)
 {

@@ -176,9 +176,9 @@ int client_tokens_read(const struct acl_caller *caller, const struct cluster_sta
 /* ----------------------------------------------------------------------------------- after the restore */
 
 /*
- * Writes one token and its policies back to Consul. Roles are not recreated, so a role that is missing from the
- * snapshot cannot be attached. The roles are therefore attached last, so that the token gets its other permissions in
- * any case.
+ * Writes one token and its policies back to Consul. The token's roles are attached last, in a separate request. That
+ * request fails if a role is missing from the snapshot, because roles are not recreated, but the token then already has
+ * its other permissions.
  */
 static int repair(const struct acl_caller *caller, const cJSON *policies, const struct client_token *token,
                   const struct progress *progress, struct err *err)

@@ -147,10 +147,10 @@ static bool is_saved(const struct saved_tokens *saved, const cJSON *token)
 }
 
 /*
- * Returns true if the snapshot comes from another installation. `own` is the caller's token. If it comes from a Helm
- * release's Secret, it is as old as the installation, so its absence from the snapshot is sufficient proof. If the user
- * passed it (`is_given`), it might simply be newer than the snapshot, so all other current tokens must be missing as
- * well.
+ * Returns true if the snapshot comes from another installation. The evidence is that `own`, the caller's token, is
+ * missing from the snapshot. That is sufficient for a token from a Helm release's Secret, which is as old as the
+ * installation. A token that the user passed (`is_given`) might simply be newer than the snapshot. In that case, all
+ * current tokens except the anonymous token must be missing from the snapshot.
  */
 static bool is_reinstalled(const struct saved_tokens *saved, const cJSON *own, const cJSON *listed, bool is_given)
 {

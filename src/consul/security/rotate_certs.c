@@ -73,7 +73,10 @@ static void facts_release(struct facts *facts)
 	certificate_release(&facts->given);
 }
 
-/* The certificate is verified as of the start of its validity, because it might have expired since. */
+/*
+ * Returns true if `authority` signed the certificate. The certificate may have expired by now, so it is verified for
+ * the time at which it became valid.
+ */
 static bool is_signed_by(const struct certificate *certificate, const char *pem, const char *authority)
 {
 	_cleanup_err_ struct err reason = ERR_INIT;
@@ -242,8 +245,8 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	struct key_pair signer;
 
 	/*
-	 * Do not finish the change implicitly, because it might have been paused for clients that do not have the next
-	 * CA yet.
+	 * A request to change the certificate's names must not finish the CA change as a side effect. The user may have
+	 * paused that change because some clients do not have the next CA yet.
 	 */
 	if (request->added) {
 		err_set(err, ERR_REFUSED, "a CA change is in progress");
@@ -603,7 +606,7 @@ struct kube_ops {
 	size_t count;
 	char *tls_name, *ca_name;
 	cJSON *tls, *ca; /* the Secrets as they were last read */
-	bool slow;       /* RBAC does not allow patching pods */
+	bool slow;       /* RBAC forbids patching pods, so the kubelet updates their files later */
 	const struct progress *progress;
 	bool skips_config_map; /* the ConfigMap is missing, belongs to another tool, or cannot be read */
 	const struct renew_order *order;
@@ -724,8 +727,8 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 }
 
 /*
- * Returns true if clients that have the published CAs also need the next CA. They do not need it if the next CA has the
- * same key as a published CA.
+ * Returns true if clients need the next CA in addition to `published`, the CA bundle that they already have. They do
+ * not need it if the bundle contains it, or contains a CA with the same key.
  */
 static bool needs_next(const struct kube_ops *ops, const char *published, const char *next)
 {

@@ -99,8 +99,8 @@ static struct keyring_step next_of_rotation(const struct keyring *ring, const ch
 }
 
 /*
- * Returns true if all agents have a single key that differs from the Secret's key. This happens if the key was replaced
- * using `consul keyring`.
+ * Returns true if all agents have the same single key, and it is not the Secret's key. This happens if someone replaced
+ * the key using `consul keyring`.
  */
 static bool is_replaced(const struct keyring *ring, const char *current)
 {
@@ -234,8 +234,9 @@ enum { LOOK_MS = 1000 };
  */
 enum { REQUEST_MS = 15000 };
 /*
- * A server that returns after it has left can be a voter while the WAN pool still lists it as left. The servers
- * exchange their WAN member lists once a minute, so this time covers two exchanges.
+ * This limits the wait for all servers to join the WAN pool. A server that left and then returned can already be a
+ * voter while that pool still lists it as "left". The servers exchange their WAN member lists once a minute, so the
+ * limit allows for two exchanges.
  */
 enum { WAN_JOIN_MS = 130000 };
 /* A step is attempted at most this many times while the keyring does not show its effect. */
@@ -366,7 +367,10 @@ static int64_t agents_expected(const struct rotation *rotation, const struct key
 	return pool->is_wan ? rotation->state->set.replicas : rotation->alive;
 }
 
-/* Returns a pool that lacks an agent, or NULL. A WAN pool is returned only if all LAN pools are complete. */
+/*
+ * Returns a gossip pool in which fewer agents responded than expected, or NULL. LAN pools take precedence over WAN
+ * pools.
+ */
 static const struct keyring_pool *incomplete_pool(const struct rotation *rotation)
 {
 	const struct keyring_pool *found = NULL;
@@ -409,7 +413,10 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 	        "only %" PRId64 " of %" PRId64 " agents in the %s gossip pool respond to %s: the rotation "
 	        "cannot continue until all agents respond",
 	        pool->nodes, agents_expected(rotation, pool), pool->is_wan ? "WAN" : "LAN", rotation->server->name);
-	/* `health` does not check whether the cluster's own servers are in the WAN pool. */
+	/*
+	 * The hint for the WAN pool does not suggest `health`, which does not check that the cluster's servers are in
+	 * that pool.
+	 */
 	if (pool->is_wan)
 		return printed_hint(err, target,
 		                    "check that the servers can reach each other's WAN gossip port, then run this "

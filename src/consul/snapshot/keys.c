@@ -125,8 +125,8 @@ int keys_collect(void *context, struct msgpack record, struct err *err)
 	*key = (struct saved_key){ .name = TAKE(name), .flags = msgpack_unsigned(msgpack_member(record, "Flags")) };
 	SHA256(value.data, value.length, key->sum);
 	/*
-	 * Skip keys that were locked, such as those used for leader election or membership. Without its session, such a
-	 * key would never be released or deleted.
+	 * Skip a key that a session had locked when the snapshot was saved, for example for leader election or
+	 * membership. The session is not restored, so nothing would ever release or delete the key.
 	 */
 	if (msgpack_bytes(msgpack_member(record, "Session")).length > 0)
 		key->status = KEY_WAS_LOCKED;
@@ -161,7 +161,10 @@ static cJSON *unsigned_json(uint64_t value)
 	return json_number(digits);
 }
 
-/* Holds the state for comparing one prefix. Consul's list may also contain keys without that prefix. */
+/*
+ * Holds the state for comparing the keys under one prefix. The list from Consul may cover a parent prefix, and so
+ * include other keys.
+ */
 struct comparison {
 	struct saved_keys *keys;
 	const char *prefix;
@@ -225,9 +228,9 @@ static void cut_last_segment(char *prefix)
 }
 
 /*
- * Compares the keys of a prefix that Consul rejects in a URL, by listing the nearest parent prefix that Consul accepts.
- * If no complete list is available, a key that appears to be missing may still exist, so it is marked as rejected and
- * is not written.
+ * Compares the keys under a prefix that Consul rejects in a URL. To get these keys, it lists the nearest parent prefix
+ * that Consul accepts. If no parent can be listed completely, a key that appears to be missing may still exist. Such a
+ * key is marked as rejected, and is not written.
  */
 static int compare_by_parent(struct comparison *comparison, const struct agent_call *rejected, struct err *err)
 {
@@ -274,7 +277,7 @@ int keys_compare(struct saved_keys *keys, struct err *err)
 
 	if (keys->count > 1)
 		qsort(keys->items, keys->count, sizeof(*keys->items), compare_names);
-	/* In sorted order, a prefix is directly followed by the prefixes that it covers. */
+	/* Skip a prefix that an earlier prefix covers. Sorting puts "a/" directly before "a/b" and "a/c". */
 	strv_sort(&keys->prefixes);
 	for (size_t i = 0; i < keys->prefixes.count; i++) {
 		if (compared && str_starts_with(keys->prefixes.items[i], compared))
@@ -422,7 +425,7 @@ static int write_batch(struct saved_keys *keys, struct pending_key *batch, size_
 			return -1;
 		return write_batch(keys, batch + count / 2, count - count / 2, err);
 	}
-	/* /v1/kv takes the value without base64 encoding, so the value may then fit within the server's size limit. */
+	/* The transaction is too large. Try /v1/kv, where the value may fit because it is not base64-encoded. */
 	if (call.http_status == 413)
 		return write_alone(keys, batch->key, buf_text(&batch->value), batch->value.len, err);
 	reject_for_response(batch->key, &call);
