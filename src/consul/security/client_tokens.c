@@ -129,11 +129,10 @@ static int add_machine_tokens(const struct acl_caller *caller, const struct clus
 				.secret = secret,
 			};
 		} else if (machine->has_token) {
-			strv_addf(
-			    &tokens->unchecked,
-			    "machine %s has no ACL token in Consul, so its token works after the restore only if the "
-			    "snapshot contains the token",
-			    machine->name);
+			strv_addf(&tokens->unchecked,
+			          "machine %s currently has no ACL token in Consul; after the restore, it will have a "
+			          "working token only if the snapshot contains that token",
+			          machine->name);
 		}
 	}
 	return 0;

@@ -138,8 +138,8 @@ static int find_key(const struct key_pair *stored, const struct certificate *is,
 	        "the private key of %s (%s) is missing: it is not in the Secret, and you did not pass it", which,
 	        is->subject);
 	if (is_same(is, &facts->authority) && request->new_authority)
-		return err_hint(err, "pass it with --tls-ca-key-in-use: it signs the certificate that the servers use "
-		                     "until they all trust the new CA");
+		return err_hint(err, "pass the key with --tls-ca-key-in-use; the current CA must sign the servers' "
+		                     "certificate until all servers trust the new CA");
 	return err_hint(err, "pass both --tls-ca-cert and --tls-ca-key");
 }
 
@@ -257,8 +257,8 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	if (facts->given.known && !is_same(&facts->given, &facts->next) && !is_same(&facts->given, &facts->authority)) {
 		err_set(err, ERR_REFUSED, "a change to another CA (%s, fingerprint %.16s) is in progress",
 		        facts->next.subject, facts->next.fingerprint);
-		return err_hint(err,
-		                "finish that change first: run this command without passing a CA, or pass that CA");
+		return err_hint(
+		    err, "finish that change first: run this command either with the CA named above or with no CA");
 	}
 	/*
 	 * An expired CA is replaced in a single step, because it cannot sign anything, and no connection depends on it

@@ -617,11 +617,11 @@ static void notify_machines(const struct rotation *rotation)
 			strv_add(&members, machine->name);
 			continue;
 		}
-		progress_notify(
-		    rotation->progress,
-		    "Warning: machine %s is not a member, so it does not get the new key. Before you start its "
-		    "agent, delete data/serf/local.keyring in its directory, and copy new files to it:",
-		    machine->name);
+		progress_notify(rotation->progress,
+		                "Warning: machine %s is not a gossip member, so it does not get the new key. Before "
+		                "you start its agent, delete data/serf/local.keyring in the agent's directory, and "
+		                "copy new files to the machine:",
+		                machine->name);
 		progress_notify(rotation->progress, "  %s", command);
 	}
 	names = list_names(&members);
