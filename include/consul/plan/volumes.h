@@ -21,14 +21,14 @@ struct volumes_plan {
 	struct strv replaced; /* PVCs that will be replaced by new PVCs */
 	struct strv unused;   /* PVCs that also differ, but are left unchanged because their servers were removed */
 	/*
-	 * These are names of servers, not of PVCs. The servers cannot store data, and must restart once they have free
-	 * space. They are detected only if their logs were read.
+	 * The names of the servers (not PVCs) whose write-ahead log has failed. Such a server stores nothing until it
+	 * restarts with free space. These servers are detected only if their container logs were read.
 	 */
 	struct strv sealed;
 	bool template_changes;
 	/*
-	 * Raft has a peer without a server, as when a volume replacement was interrupted in its last step. This is
-	 * checked only if no template, PVC or sealed server needs a change.
+	 * True if Raft still lists a peer that has no server, for example because a volume replacement was interrupted
+	 * in its last step. It is computed only if the rest of the plan is empty.
 	 */
 	bool has_former_id;
 	bool has_registrations; /* an interrupted volume replacement has yet to restore services and checks */

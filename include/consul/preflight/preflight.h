@@ -42,7 +42,7 @@ struct preflight_check {
 	 */
 	const char *name;
 	enum preflight_outcome outcome;
-	bool is_warning; /* The check is a note that a real deploy also prints. */
+	bool is_warning; /* True if a real deploy also prints this note, as a warning. */
 	char *text;  /* The result. */
 	char *hint;  /* What to do, as sentences separated by newlines, or NULL. */
 	char *paste; /* Shell commands that are printed unchanged (such as a Role), or NULL. */
@@ -52,7 +52,11 @@ struct preflight_check {
 struct preflight {
 	struct preflight_check *items; /* The checks, in the order in which they are shown. */
 	size_t count;
-	struct start_blockers start; /* Lists only the skipped checks for volumes, admission and nodes. */
+	/*
+	 * The checks of pod startup (volumes, admission, nodes) that had to be skipped. No actual blockers are stored
+	 * here.
+	 */
+	struct start_blockers start;
 };
 
 #define PREFLIGHT_INIT { 0 }
@@ -77,7 +81,10 @@ struct preflight_request {
 	const char *name;                 /* The name of the StatefulSet. */
 	const struct apply_list *objects; /* The objects to apply, with their paths and live versions (kube/apply/apply.h). */
 	const struct apply_list *removed; /* The objects to delete, or NULL. */
-	/* Deploy renders the objects itself, so the printed Role can also cover later deploys. */
+	/*
+	 * True if deploy renders the objects itself. The objects of later deploys are then predictable, so the printed
+	 * Role also covers those deploys.
+	 */
 	bool is_repeated;
 	/* The cluster will have ACLs, so deploy needs port forwarding and the Secrets. */
 	bool acls;

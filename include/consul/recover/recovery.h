@@ -62,7 +62,10 @@ struct recovery_server {
 	const struct data_dir *dir;    /* Borrowed. NULL if server is NULL. */
 	char *name;                    /* The pod name if known, or else the node name, or else the address. */
 	char *id;                      /* The Raft ID, or NULL if there is none or it is unknown. */
-	/* HOST:PORT or NULL. For ROLE_REMAINS, this is the current address. Otherwise, it may be the one in Raft. */
+	/*
+	 * The server's Raft address as HOST:PORT, or NULL. For ROLE_REMAINS, this is the current address. For other
+	 * roles, it may be an older address that Raft has recorded.
+	 */
 	char *address;
 	enum recovery_role role;
 	char *why;                     /* One line that explains the role. */
@@ -109,7 +112,11 @@ struct recovery {
 	size_t count;
 	size_t remaining;                  /* The number of servers with ROLE_REMAINS, or 0 if there is a leader. */
 
-	char *peers_json;      /* One line. Set for RECOVERY_GO, and for RECOVERY_TIDY if a server needs it. */
+	/*
+	 * The content of peers.json, on one line. Set for RECOVERY_GO, and for RECOVERY_TIDY if a server needs the
+	 * file.
+	 */
+	char *peers_json;
 	struct strv notes;     /* Warnings to show with the plan, for example about the data that will be lost. */
 	struct strv commands;  /* Commands for the user to paste, in this order. Comment lines start with "# ". */
 };
@@ -117,9 +124,9 @@ struct recovery {
 #define RECOVERY_INIT { 0 }
 
 /*
- * Fills in the Raft peers of servers that refuse the token, using the data that they report without a token
- * (view.status). A server that has had no leader since it started does not know any token. How recent its data is
- * remains unknown. Call this before recovery_plan.
+ * Fills in the Raft peers of servers that reject the ACL token, from what they report without a token (view.status).
+ * This is needed because a server cannot verify ACL tokens until it has had a leader since it started. How recent such
+ * a server's data is remains unknown. Call this before recovery_plan.
  */
 void recovery_take_status(struct cluster_state *state, const struct data_dir *dirs);
 
@@ -146,7 +153,10 @@ bool recovery_loses_file(const struct recovery *recovery, const struct recovery_
 /* Returns whether a has newer data than b, in which case a does not vote for b. Both logs must be known. */
 bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_server *b);
 
-/* Returns whether the row is the best server, or a surviving server with an unknown log that may be elected. */
+/*
+ * Returns whether the server may have the newest data. This is true for the best server, and for a surviving server
+ * whose log is unknown and that is allowed to stand for election.
+ */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row);
 
 #endif

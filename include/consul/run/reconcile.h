@@ -50,8 +50,12 @@ struct reconcile_options {
 	int64_t deadline_ms;      /* The deadline for all steps, on the clock of ops->now_ms. */
 	int64_t step_ms;          /* The timeout of one step, or 0 for the default (at least RECONCILE_STEP_MS). */
 	bool watches;             /* Reset the step's timeout while a server catches up. Needs ops->inspect. */
-	int64_t idle_ms;          /* If not 0, progress extends the deadline to this far in the future. */
-	const struct strv *copied; /* Servers to stop only after copying their registrations, or NULL. */
+	int64_t idle_ms;          /* If not 0, any progress extends the deadline to idle_ms from that moment. */
+	/*
+	 * The servers whose registrations the plan promised to copy, or NULL. If one of these copies fails, the run
+	 * fails.
+	 */
+	const struct strv *copied;
 	reconcile_notify *notify; /* may be NULL */
 	void *notify_context;
 };
@@ -61,9 +65,9 @@ struct reconcile_options {
 #define RECONCILE_LOAD_MS(bytes_) ((int64_t)((bytes_) / 2000))
 #define RECONCILE_INTERVAL_MS ((int64_t)500)       /* The pause between observations. */
 /*
- * A temporary refusal or a failing observation is retried for this long at the start of a run. Later, the timeout of a
- * step applies instead: to refusals once the first step has started, and to failing observations once one has
- * succeeded.
+ * At the start of a run, a temporary refusal or a failing observation is retried for this long. Once the first step has
+ * started, refusals are retried for the timeout of a step instead. The same longer limit applies to failing
+ * observations once an observation has succeeded.
  */
 #define RECONCILE_GRACE_MS ((int64_t)20 * 1000)
 

@@ -42,9 +42,9 @@ static bool is_for_data(const struct cluster_state *state, const struct kube_cla
 
 /*
  * Decides what to do if the PVCs could not be listed. A permission error is accepted if the PVC template does not
- * change, because users who may deploy do not need permission to list PVCs. Any other error is a failure, even if the
- * template already has the requested size and class, because an earlier deploy might have stopped after it changed the
- * template but before it changed the PVCs.
+ * change, because listing PVCs is an optional permission for a deploy. Any other error is a failure, even if the
+ * template already has the requested size and class. The template alone proves nothing, because an earlier deploy may
+ * have stopped between changing the template and changing the PVCs.
  */
 static int judge_without_servers(const struct err *why, bool template_changes, struct err *err)
 {

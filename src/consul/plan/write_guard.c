@@ -1,6 +1,6 @@
 /*
- * This file checks that a cluster with a leader can still commit writes without a server, and that the server could
- * then reconnect.
+ * This file checks two conditions before a server is stopped in a cluster with a leader: the other servers can still
+ * commit writes, and the stopped server will be able to reconnect.
  */
 #include "consul/health/conditions.h"
 #include "consul/plan/planner.h"
@@ -63,8 +63,8 @@ static bool refuses_certificates(struct planner *planner)
 bool plan_check_writes(struct planner *planner, const struct server_info *target)
 {
 	/*
-	 * Stopping a server that is already down does no harm. A single server has no other servers to connect to, and
-	 * restarting it might fix the problem.
+	 * Stopping a server that is already down does no harm. The only server of a cluster is also exempt, because it
+	 * has no other servers to connect to, and a restart might fix its problem.
 	 */
 	if (target && (!target->live || cluster_state_size(planner->state) == 1))
 		return false;

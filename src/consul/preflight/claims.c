@@ -119,8 +119,8 @@ static bool makes_new(const struct preflight_input *input, const struct apply_ob
 }
 
 /*
- * Returns whether the StatefulSet's Consul version refuses to start with old data. An unknown version is assumed to
- * refuse.
+ * Returns whether the StatefulSet's Consul version enforces server_rejoin_age_max, and so refuses to start after a long
+ * downtime. An unknown version is assumed to enforce it.
  */
 static bool refuses_old_data(const struct apply_object *set)
 {
@@ -137,8 +137,8 @@ static int64_t rejoin_age_max_s(const struct preflight_input *input)
 }
 
 /*
- * Returns whether Consul might reject the data as too old. The age of a PVC is only an upper bound on how long its
- * server has been down.
+ * Returns whether Consul might reject the data as too old. The answer is uncertain because it is based on the age of
+ * the oldest PVC, which is only an upper bound on how long the server has been down.
  */
 static bool may_be_too_old(const struct preflight_input *input, const struct leftovers *leftovers)
 {

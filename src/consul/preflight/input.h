@@ -12,7 +12,10 @@ struct preflight_input {
 	struct command_target target; /* The target of printed commands. */
 	int64_t now_s;
 	int64_t minor;            /* The minor version of the API server, or 0 if it is unknown. */
-	/* The lists for the start checks. Quotas are omitted, because the dry run of a pod covers them. */
+	/*
+	 * The Kubernetes objects, such as nodes and PVCs, that are needed to check whether pods can start.
+	 * ResourceQuotas are omitted, because the dry run of a pod covers them.
+	 */
 	struct start_facts facts;
 	const struct kube_call *namespace_call, *policies_call;
 	const struct kube_call *user_call; /* The user's identity, which API servers before 1.28 do not report. */
@@ -26,7 +29,7 @@ struct preflight_input {
 		size_t count;
 	} trials;
 	struct issuer_status issuer;  /* The issuer status for preflight_certificate, if there is a Certificate. */
-	struct start_blockers *start; /* Receives the start checks that could not be performed. */
+	struct start_blockers *start; /* Collects the checks of pod startup that had to be skipped. */
 };
 
 /* Adds an access review to the batch for each permission that the request needs. */

@@ -17,7 +17,9 @@ static bool keeps_issuer(const struct apply_object *certificate)
 	                                          json_at(certificate->json, "spec.issuerRef"), true);
 }
 
-/* An issuer may become ready within seconds, so a real deploy only warns about it, and then waits. */
+/*
+ * An issuer that is not ready may become ready within seconds, so a real deploy only prints a warning, and then waits.
+ */
 void check_issuer(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct apply_object *certificate = preflight_certificate(input->request);

@@ -64,8 +64,8 @@ static void find_denied(const struct preflight_input *input, const cJSON *polici
 }
 
 /*
- * Blocked traffic is usually only a note, because the network plugin may not enforce NetworkPolicies, or may have its
- * own policy types that allow more.
+ * Blocked traffic is usually reported as a note rather than a problem. The CNI plugin may not enforce NetworkPolicies,
+ * or its own policy types may allow the traffic.
  */
 void check_network(const struct preflight_input *input, struct preflight_check *check)
 {

@@ -47,7 +47,7 @@ struct wanted {
 	const cJSON *template;
 	const char *name;
 	const char *class; /* NULL for the default class, or "" for manually created volumes. */
-	int64_t count;     /* The number of its PVCs that are not bound yet. */
+	int64_t count;     /* The number of PVCs described by this struct that are not bound yet. */
 };
 
 static int64_t count_unbound(const struct preflight_input *input, const struct wanted *wanted)
@@ -206,7 +206,10 @@ void check_storage_class(const struct preflight_input *input, struct preflight_c
 /* A trial is the server-side dry run of a pod that was built from an object's pod template. */
 struct trial {
 	const struct apply_object *object;
-	const char *new_account; /* The pod's ServiceAccount if it does not exist yet. The test omits it. */
+	/*
+	 * The pod's ServiceAccount if it does not exist yet, or else NULL. The dry run omits this account from the pod.
+	 */
+	const char *new_account;
 	struct kube_pod_test test;
 };
 

@@ -18,8 +18,8 @@
  */
 #define OBSERVE_MS ((int64_t)5000)
 /*
- * This is how long the servers may take to elect a leader. The kubelet restarts a container that exits often only every
- * five minutes.
+ * This is how long the servers may take to elect a leader. It allows for CrashLoopBackOff, in which the kubelet waits
+ * up to five minutes before it restarts a container.
  */
 #define LEADER_MS ((int64_t)7 * 60 * 1000)
 
@@ -163,8 +163,8 @@ static int observe_settled(struct recovery_run *run, struct err *err)
 }
 
 /*
- * Checks safety rule 8: a server is not stopped if it is known that the server would not start again. The servers that
- * get peers.json are killed, and they hold the only remaining data.
+ * Checks safety rule 8, which forbids stopping a server that is known to be unable to start again. The rule matters
+ * here because the recovery kills the servers that get peers.json, and they hold the only remaining data.
  */
 static int check_start(const struct cluster_ops *ops, struct recovery_observation *observation, struct err *err)
 {

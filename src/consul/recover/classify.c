@@ -127,7 +127,8 @@ bool recovery_may_have_restarted(const struct recovery_planner *planner)
 
 /*
  * Returns whether the pod that was created with the PVC still exists, on a working node. Only then is a recent PVC
- * known to be empty, because the surviving servers may have been cut off while the other servers had a leader.
+ * known to be empty. Otherwise, an earlier pod may have received data from a leader that the surviving servers could
+ * not reach.
  */
 static bool has_its_first_pod(const struct kube_claim *claim, const struct server *server)
 {
@@ -457,7 +458,7 @@ static void add_gone(struct recovery_planner *planner, const struct peer *peer, 
 
 	row->why = xstrdup(why);
 	take_peer(row, peer);
-	if (str_equal(peer->id, peer->address)) /* A peer whose ID is unknown has its address as its ID. */
+	if (str_equal(peer->id, peer->address)) /* An address in the ID field is a placeholder for an unknown ID. */
 		replace_string(&row->id, NULL);
 }
 
@@ -516,9 +517,9 @@ static bool may_still_vote(const struct recovery_planner *planner, const char *n
 }
 
 /*
- * Checks the PVC of each server that was removed by a scale-down. If the PVC may hold data, adds the server to the
- * recovery's list of servers if it is treated as a voter, and otherwise adds a warning to planner->doubts. If `must_be`
- * is true, every such server is treated as a voter. Returns the number of added servers.
+ * Checks the PVC of each server that was removed by a scale-down, and skips the PVCs that cannot hold data. A server
+ * that may still be a voter is added to the recovery's list of servers. Each of the other servers gets a warning in
+ * planner->doubts. If `must_be` is true, all of these servers count as voters. Returns the number of added servers.
  */
 static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be)
 {
@@ -552,8 +553,9 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 }
 
 /*
- * Adds the servers that were removed by a scale-down, and that may be the Raft peers without a name, to the recovery's
- * list of servers. `must_be` is true if some of those peers must be such servers. Returns the number of added entries.
+ * Some Raft peers have no known node name, and may be servers that a scale-down removed. Adds those servers to the
+ * recovery's list of servers. `must_be` is true if the current servers are too few to account for all of the unnamed
+ * peers. Returns the number of added entries.
  */
 static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 {
@@ -569,15 +571,15 @@ static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 	return 1;
 }
 
-/* Counts the servers that could be one of the peers without a name. */
+/* Counts the servers that could match a Raft peer whose node name is unknown. */
 struct open_places {
 	size_t returning; /* The servers that could be such a peer and may return. */
 	size_t all;       /* All servers that could have been such a peer. */
 };
 
 /*
- * Counts the candidates for the peers without a name. Each server that may return is marked as a voter, because it
- * could be any of these peers.
+ * Counts the servers that could match a Raft peer whose node name is unknown. Each such server that may return is
+ * marked as a voter, because it could be any of these peers.
  */
 static struct open_places open_places(struct recovery_planner *planner, bool *is_predecessor_known)
 {
@@ -599,9 +601,9 @@ static struct open_places open_places(struct recovery_planner *planner, bool *is
 }
 
 /*
- * Assigns the peers without a name. If there are more such peers than candidate servers, some of the peers were removed
- * by a scale-down. If any server or PVC may still hold the data of one of the peers, no peer is marked as gone, because
- * it is unknown which peers are lost.
+ * Accounts for the Raft peers whose node name is unknown. If there are more such peers than servers that could match
+ * them, some of the peers were removed by a scale-down. The peers are marked as gone only if no server or PVC can still
+ * hold the data of any of them, because otherwise it is unknown which peers are lost.
  */
 static void place_nameless(struct recovery_planner *planner, const struct peer *const *peers, size_t count,
                            bool *is_predecessor_known)
@@ -618,8 +620,8 @@ static void place_nameless(struct recovery_planner *planner, const struct peer *
 /* ------------------------------------------------------------------------------------------------ all */
 
 /*
- * Assigns a peer whose node name is known. If a different server now runs under that name, this peer was its
- * predecessor.
+ * Matches a Raft peer to a server by its node name. If a different server now runs under that name, the peer was that
+ * server's predecessor, and is marked as gone.
  */
 static void place_named(struct recovery_planner *planner, const struct peer *peer, const char *node,
                         const struct member *member, bool *is_predecessor_known)

@@ -180,7 +180,10 @@ static void start_empty(struct strv *commands, const struct repair_target *targe
 	add_block(commands, target, guard, steps);
 }
 
-/* Adds the command that returns to the newer image. One such command repairs all servers with this problem. */
+/*
+ * Adds the command that switches back to the newer Consul image that wrote the server's data. The command is added only
+ * once, because it repairs all servers with this problem.
+ */
 static void go_back(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	struct strv *commands = &planner->recovery->commands;
@@ -238,7 +241,7 @@ static bool add_replace(struct recovery_planner *planner)
 	return true;
 }
 
-/* The servers with intact data come first, because they may be enough for a quorum. */
+/* The commands for servers with intact data come first, because those servers may be enough for a quorum. */
 void recovery_add_commands(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;

@@ -69,9 +69,9 @@ static void name_peer(struct cluster_state *state, const char *address, const ch
 }
 
 /*
- * Finds the server itself among its Raft peers that have no ID yet, by its address, and assigns `id` to that peer. If
- * the pod was recreated, its address has changed and matches no peer. If `has_moved` is true, any peer without an ID is
- * therefore used, which is sufficient for counting the peers.
+ * Finds the server's own entry in its list of Raft peers, and assigns `id` to that entry. Only entries without an ID
+ * are considered, and they are matched by address. A recreated pod has a new address that matches no entry. For that
+ * case, `has_moved` accepts any entry without an ID, which is sufficient for counting the peers.
  */
 static void find_itself(struct cluster_state *state, const struct server *server, const char *id, bool has_moved)
 {

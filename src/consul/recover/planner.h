@@ -22,10 +22,16 @@ struct recovery_planner {
 	struct recovery *recovery;      /* The result. */
 	const struct server *best;      /* The leader, or else the responding server with the newest data, or NULL. */
 	const struct agent_view *peers; /* The view of `best`, whose peer set is authoritative, or NULL. */
-	int64_t heard_at;               /* The last contact with a leader (consul/model/claim_age.h). */
-	/* The number of live voters if a server is broken although there is a leader and a quorum, otherwise 0. */
+	int64_t heard_at;               /* The time of the last contact with a leader (consul/model/claim_age.h). */
+	/*
+	 * The number of live voters. It is set only if the cluster has a leader, a quorum and a server with unusable
+	 * data, and is 0 otherwise.
+	 */
 	int64_t led_voters;
-	/* Whether a server is starting or stopping or did not respond, or enough voters are alive to elect a leader. */
+	/*
+	 * True if the situation may soon change without help: a server is starting, is stopping or did not respond, or
+	 * enough voters are alive to elect a leader.
+	 */
 	bool is_transient;
 	/*
 	 * Servers that a scale-down removed and whose PVC still exists. They have no row in the plan, because nothing

@@ -249,8 +249,8 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 	if (!server || !cluster_state_wants(state, server))
 		return false;
 	/*
-	 * With OrderedReady, missing pods start one at a time after the recovery. A server that starts alone can elect
-	 * itself only if it is the only voter.
+	 * This server has no pod. With OrderedReady, missing pods start one at a time after the recovery, so the server
+	 * would start alone. It could then elect itself only if it is the only voter.
 	 */
 	if (!server->has_pod)
 		return planner->recovery->quorum.voters == 1 && state->claims_known &&
@@ -383,9 +383,11 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 }
 
 /*
- * Returns whether the server only has an earlier version of the best server's peer set. This requires that the server's
- * log is behind, and is missing the last change of the peer set. Also, every peer that the server lists but the best
- * server does not list must respond. In that case, no absent server can have continued with the old peer set.
+ * Returns whether the server's peer set is merely an earlier version of the best server's peer set. All of these
+ * conditions must hold:
+ *  - The server's log is behind the best server's log.
+ *  - One of the two peer sets contains the other.
+ *  - Every peer that only this server lists has responded, so no absent server can have continued with the old set.
  */
 static bool is_earlier_set(const struct recovery_planner *planner, const struct recovery_server *row)
 {
@@ -464,8 +466,10 @@ bool recovery_may_be_newest(const struct recovery *recovery, const struct recove
 
 /*
  * Returns whether the server is a voter in peers.json. A server with a shorter log than the best server starts as a
- * non-voter, and is promoted later. If any server with an unknown log is a voter, even the servers whose log equals the
- * best server's log start as non-voters. Otherwise, they could outvote that server although it has newer data.
+ * non-voter, and is promoted later.
+ *
+ * A voter whose log is unknown may have newer data than the best server. If there is such a voter, even the servers
+ * that are level with the best server start as non-voters, so that they cannot outvote it.
  */
 static bool votes_at_once(const struct recovery *recovery, const struct recovery_server *row)
 {
@@ -563,7 +567,7 @@ static char *names_that_differ(const struct recovery_planner *planner, const str
 	return names.count > 0 ? list_names(&names) : NULL;
 }
 
-/* Returns whether the other servers keep a quorum while the servers with different peers restart. */
+/* Returns whether a quorum remains while the servers that need the leader's peers are restarted. */
 static bool stands_without(const struct recovery_planner *planner, const struct server *leader)
 {
 	const struct cluster_state *state = planner->state;
@@ -686,8 +690,8 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 }
 
 /*
- * Returns true, with a complete plan, if the cluster has or may have a leader. `force` allows the plan to leave the
- * cluster briefly without a leader.
+ * If the cluster has or may have a leader, completes the plan (as a refusal or as RECOVERY_TIDY) and returns true.
+ * `force` allows restarts that leave the cluster briefly without a leader.
  */
 static bool ends_with_leader(struct recovery_planner *planner, bool force)
 {

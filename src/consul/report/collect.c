@@ -13,7 +13,10 @@
 
 #define GRACE_MS ((int64_t)30 * 1000)
 
-/* Objects are read in these steps, because the objects of one step determine which objects the next step reads. */
+/*
+ * Objects are read in three steps, because each step depends on the previous one: the cluster's workloads, pods and
+ * PVCs, then the objects related to them, and finally the events.
+ */
 enum step { STEP_OWN, STEP_NAMED, STEP_EVENTS };
 
 struct collect_run;
@@ -168,7 +171,7 @@ _Static_assert(ARRAY_SIZE(kinds) == KINDS, "each kind has an array of objects");
 
 /* --------------------------------------------------------------------------------------------- reading */
 
-/* Holds the requests of one step. */
+/* Holds the requests for one step of the collection (see enum step). */
 struct requests {
 	struct kube_batch batch;
 	struct strv titles; /* "configmaps/consul-server" */
@@ -351,7 +354,8 @@ enum {
 struct question {
 	const char *name;
 	const char *path;
-	const char *command[5]; /* The CLI arguments to use through exec. If empty, the query is skipped there. */
+	/* The consul CLI arguments for this query. If empty, servers reached through exec are not asked. */
+	const char *command[5];
 	bool is_for_leader;
 };
 

@@ -51,7 +51,10 @@ static int observe_with(struct agents_restart *restart, unsigned wants, struct e
 	return 0;
 }
 
-/* If no agent is a gossip member, only the slower observation with OBSERVE_HOLDERS finds agents in other namespaces. */
+/*
+ * If the first observation finds no client agent in gossip, it is repeated with OBSERVE_HOLDERS, which is slower but
+ * also finds agents in other namespaces.
+ */
 int agents_restart_observe(struct agents_restart *restart, struct err *err)
 {
 	if (restart->wants)

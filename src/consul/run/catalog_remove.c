@@ -44,8 +44,8 @@ static void fail_entry(const struct batch *batch, struct catalog_entry *entry, c
 }
 
 /*
- * Sends one request for each entry that is still planned, with the entry's ID appended to `path`. Sets the entry's
- * final outcome from the response, except after a successful GET.
+ * Sends one request for each entry that has no final outcome yet, with the entry's ID appended to `path`. Sets the
+ * entry's outcome from the response. A successful GET leaves the outcome unchanged.
  */
 static int call_each(struct batch *batch, const struct server *server, enum kube_method method, const char *path,
                      const char *right, struct err *err)

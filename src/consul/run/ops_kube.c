@@ -37,8 +37,8 @@ static int ops_observe(void *context, struct cluster_state *ret_state, struct er
 {
 	struct consul_cluster *cluster = context;
 	/*
-	 * Once the run has started changing the cluster, skip the deep check unless a server's storage is failing.
-	 * Otherwise, every iteration would start processes in servers that are already busy.
+	 * OBSERVE_DEEP runs commands in the servers' pods, which would add load to busy servers in every iteration.
+	 * Once the run has started changing the cluster, it is therefore used only if a server's storage is failing.
 	 */
 	bool is_deep = !cluster->is_changing || cluster->has_failing_store;
 

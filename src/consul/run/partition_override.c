@@ -157,9 +157,9 @@ static cJSON *read_note(const cJSON *set)
 }
 
 /*
- * Returns the strategy to restore. `note` is the strategy that was saved in the annotation. If the Helm release now
- * specifies a different partition, the release takes precedence. This can happen because a Helm upgrade without a
- * partition leaves OnDelete in place.
+ * Returns the strategy to restore. This is normally `note`, the strategy that was saved in the annotation. If the Helm
+ * release now specifies a different partition, the release's strategy is used instead. The two can differ because a
+ * Helm upgrade that sets no partition changes the release, but leaves OnDelete on the StatefulSet.
  */
 static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
 {
