@@ -450,7 +450,7 @@ static void say_too_few(const struct kube_capacity *capacity, int64_t pods, stru
 	    "used",
 	    str_equal(capacity->rule, KUBE_RULE_HOST_PORTS)
 	        ? "or add nodes (an autoscaler may do that)"
-	        : "add nodes (an autoscaler may do that), or make the rule a preference");
+	        : "add nodes (an autoscaler may do that), or make this scheduling rule a preference");
 }
 
 /* Reports how many servers would share a node when no scheduling rule separates them. */

@@ -70,13 +70,14 @@ void recovery_hint_wait(struct recovery_planner *planner)
 
 void recovery_hint_health(struct recovery_planner *planner)
 {
-	add_hint(planner, "this does not need a recovery; to see how to fix it: kubectl consul health {set}");
+	add_hint(planner,
+	         "the cluster does not need a recovery; to see how to fix the problem: kubectl consul health {set}");
 }
 
 void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	if (row->dir->startup_error != STARTUP_CORRUPT)
-		add_hint(planner, "the data of %s is intact: repair it with the commands above", row->name);
+		add_hint(planner, "the data of %s is intact: repair the server with the commands above", row->name);
 	else if (!planner->best)
 		add_hint(planner,
 		         "the data of %s cannot be repaired: start it without data%s; when the cluster has a "
