@@ -31,7 +31,11 @@ struct start_blocker {
 	int64_t room;      /* For BLOCKER_GROWTH, the highest number of replicas that fits. */
 	char *object;      /* The missing object, such as "secret/consul-gossip", or NULL for other blockers. */
 	bool is_of_volume; /* For BLOCKER_SERVER: another node could run the server if it had a new volume. */
-	bool is_transient; /* Not a reason to refuse a change: an autoscaler may add a node, or the policies may be harmless. */
+	/*
+	 * The blocker may be temporary or harmless, so it does not justify refusing a change. For example, an
+	 * autoscaler may add a node, or the NetworkPolicies may not be enforced.
+	 */
+	bool is_transient;
 	char *text;        /* "secret/consul-gossip does not exist" */
 	char *hint;        /* How to fix the problem. */
 };

@@ -21,14 +21,14 @@ struct catalog_request {
 	bool with_nodes;                   /* Whether to read nodes, with their instances and agents. */
 	bool with_tokens;
 	const struct user_word *word;
-	struct strv *unused; /* See catalog_judge. */
+	struct strv *unused; /* Receives the --dead arguments that had no effect (catalog_judge). May be NULL. */
 	int64_t deadline_ms;
 
 	/*
-	 * gone_pods is an optional sorted list of pods that are known to be deleted. If such a pod is missing from
-	 * Kubernetes' pod list, its deletion is not confirmed again. gone_pods must therefore be empty, or come from a
-	 * read that has just finished. catalog_read replaces its contents with the pods that are confirmed to be
-	 * deleted.
+	 * gone_pods is an optional sorted list of pods that are known to be deleted. It saves requests: if such a pod
+	 * is missing from Kubernetes' pod list, catalog_read trusts gone_pods instead of checking again. gone_pods must
+	 * therefore be empty, or come from a read that has just finished. catalog_read replaces its contents with the
+	 * pods that are confirmed to be deleted.
 	 */
 	struct strv *gone_pods;
 };

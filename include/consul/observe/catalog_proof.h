@@ -23,18 +23,21 @@ int catalog_confirm_missing(const struct catalog_request *request, struct catalo
 			    struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Queries the API server for the number of pods in each namespace that a token refers to without specifying a pod. A
- * proxy that removes items from a list does not change that number. Adds the namespace to index->counted if the number
- * equals the number of listed pods. A namespace without listed pods is added only if the namespace does not exist,
- * because a single hidden pod would leave no trace in the response.
+ * Checks that the pod list is complete for each namespace in which a token's pod is unknown. Such a token can be judged
+ * only by comparing it with all pods of its namespace.
+ *
+ * The function asks the API server for the number of pods, which stays correct even if a proxy removes items from the
+ * list. It adds the namespace to index->counted if that number equals the number of listed pods. A namespace without
+ * listed pods is added only if it does not exist, because a namespace whose only pod is hidden would look empty in the
+ * response.
  */
 int catalog_count_pods(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
 		       struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Searches for evidence that the list of all pods was filtered. There is evidence if the user has no permission for
- * that list, or if a namespace without listed pods actually has pods or cannot be read. A filter by name or label
- * inside a namespace is not detected.
+ * Searches for evidence that an access proxy has removed pods from the list of all pods. One sign is that the list was
+ * returned although the user has no permission for it. Another is that a namespace with no pods in the list turns out
+ * to have pods, or cannot be read. A filter by name or label inside a namespace is not detected.
  */
 int catalog_detect_filter(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
 			  struct err *err) __attribute__((warn_unused_result));

@@ -15,7 +15,7 @@
 struct tls_pair {
 	const char *leaf;
 	const char *authorities; /* A CA file or a directory of CAs. */
-	unsigned int uses;       /* See struct cert_in_use. */
+	unsigned int uses;       /* The uses of these files, as a mask of 1 << enum cert_use. */
 };
 
 /*
@@ -49,8 +49,9 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
                          struct tls_source ret_sources[static TLS_SOURCES_MAX]);
 
 /*
- * Requests the objects that are not yet in the batch. Some file paths are known only after the servers have responded.
- * set is the JSON of the StatefulSet. Never blocks.
+ * Adds requests for the Secrets and ConfigMaps that hold the servers' TLS files, unless the batch already has them.
+ * Call this again after the servers have responded, because some file paths are known only then. set is the JSON of the
+ * StatefulSet. Never blocks.
  */
 void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set);
 

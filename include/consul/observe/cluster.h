@@ -39,11 +39,15 @@ struct consul_cluster {
 	bool is_changing;           /* Whether the command has attempted a change through struct cluster_ops. */
 	bool adds_servers;          /* Whether the command scales the cluster, and therefore may add servers. */
 	/*
-	 * Whether a voter failed to store Raft entries in the last observation through struct cluster_ops. deploy also
-	 * sets this before it replaces servers whose write-ahead log rejects all entries.
+	 * Whether a voter failed to store Raft entries in the last observation made through struct cluster_ops. If so,
+	 * the next observation includes the deep checks. deploy also sets this flag before it replaces servers whose
+	 * write-ahead log rejects all entries.
 	 */
 	bool has_failing_store;
-	/* Copies of the agents' registration files (secret; consul/run/registration_files.h), or NULL. */
+	/*
+	 * Copies of the files in which the agents store their services and checks (consul/run/registration_files.h), or
+	 * NULL. The copies can contain ACL tokens.
+	 */
 	cJSON *registrations;
 };
 

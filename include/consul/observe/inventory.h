@@ -54,9 +54,9 @@ void inventory_take_machines(struct cluster_state *state, const struct kube_call
 void inventory_note_unread_machines(struct cluster_state *state);
 
 /*
- * Returns the current Secrets created by the `client` command in *ret_secrets, an array that the caller frees with
- * json_free_secret. If the Secrets cannot be listed in all namespaces, sets ret_gap and returns only the Secrets in the
- * servers' namespace, or no Secrets if the error was transient.
+ * Lists the Secrets that the `client` command created for this cluster. The caller frees the array *ret_secrets with
+ * json_free_secret. If the request for all namespaces fails, its error is stored in ret_gap. After a transient error,
+ * the array is empty. After any other error, only the servers' namespace is listed.
  */
 int inventory_list_secrets(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
 			   cJSON **ret_secrets, struct err *ret_gap, struct err *err) __attribute__((warn_unused_result));

@@ -54,8 +54,9 @@ static bool needs_namespace_labels(const cJSON *json)
 }
 
 /*
- * Returns the labels of the party's namespace as a new object. If only the namespace's name is known, that is enough
- * unless the policies select by other labels, in which case the result is NULL.
+ * Returns the labels of the party's namespace as a new object. If only the namespace's name is known, the object
+ * contains just the label for that name. Returns NULL if the name is unknown too, or if the policies select namespaces
+ * by a label that is not known.
  */
 static cJSON *labels_for(const struct traffic_party *party, const cJSON *policies)
 {
@@ -202,7 +203,10 @@ bool traffic_lacks_own_policy(const struct cluster_state *state, const cJSON *po
 	return !kube_find_named(policies, name);
 }
 
-/* A policy without a timestamp has not been created yet, so it is newer than any server. */
+/*
+ * Returns when the policy's spec was last changed. A policy without a creation time has not been created yet, so the
+ * result is INT64_MAX, which is later than the start of any server.
+ */
 static int64_t changed_at(const cJSON *policy)
 {
 	int64_t newest, at;

@@ -155,8 +155,8 @@ static struct agent_call call_for(const struct server *server, const struct serv
 }
 
 /*
- * Finds the server to query. If the lists will be incomplete, records the reason in each of the owners. *ret_source is
- * NULL if no server can be queried.
+ * Stores the server to query in *ret_source, or NULL if there is none. If there is no such server, or if the token may
+ * not read everything, records the reason in each result in `owners`.
  */
 static int begin_reading(struct kube_client *client, const struct access *access, const struct cluster_state *state,
                          struct registrations *const *owners, size_t count, int64_t deadline_ms,

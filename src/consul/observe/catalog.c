@@ -53,9 +53,9 @@ static int read_nodes(const struct catalog_request *request, const struct server
 }
 
 /*
- * Returns whether the auth method belongs to this Kubernetes cluster. If the method's host is kubernetes.default.svc,
- * the servers use the API server of their own cluster. The CA is also compared, because a method restored from a
- * snapshot may still have another cluster's CA.
+ * Returns whether the auth method belongs to this Kubernetes cluster. Its host must be kubernetes.default.svc, which
+ * leads to the API server of the cluster in which the servers run. Its CA must also be this cluster's CA (`authority`),
+ * because a method restored from another cluster's snapshot can have the same host.
  */
 static bool is_own_method(const cJSON *method, const char *authority)
 {

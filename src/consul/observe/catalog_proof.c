@@ -188,8 +188,9 @@ int catalog_confirm_missing(const struct catalog_request *request, struct catalo
 /* ------------------------------------------------------------------------------------- counting pods */
 
 /*
- * Returns whether the response confirms that the namespace has exactly `listed` pods. call requested the first pod of
- * the namespace, or the namespace itself if no pod was listed.
+ * Returns whether the response confirms that the namespace has exactly `listed` pods. If `listed` is 0, `call`
+ * requested the namespace itself, which must not exist. Otherwise `call` requested a page with one pod, and the
+ * response also gives the number of remaining pods.
  */
 static bool confirms_count(const struct kube_call *call, const char *namespace_name, size_t listed)
 {
@@ -210,7 +211,10 @@ int catalog_count_pods(const struct catalog_request *request, struct catalog *ca
 	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(request->client, request->deadline_ms);
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	/* If the time on Consul's clock is unknown, the age of a token cannot be compared with the age of a pod. */
+	/*
+	 * A token whose pod is unknown is judged by comparing its age with the ages of the pods in its namespace. That
+	 * requires the time on Consul's clock (tokens_read_at), so without it there is no need to count the pods.
+	 */
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
 		if (entry->namespace_name && !entry->pod && catalog->tokens_read_at > 0)
 			strv_add_once(&names, entry->namespace_name);

@@ -30,8 +30,8 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 	size_t count = 0;
 
 	/*
-	 * A server reports its full configuration only through the HTTP API. If it has not (its data directory is then
-	 * unknown), use the RPC files from the settings in its pod spec.
+	 * A server reports its full configuration only through the HTTP API. If data_dir is unset, that report is
+	 * missing, so use the RPC files from the settings in the server's pod spec.
 	 */
 	if (!self->data_dir)
 		return add_pair(
@@ -206,9 +206,9 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 }
 
 /*
- * Returns the call for the ConfigMap that publishes the CA, or NULL unless `deploy` created the servers with TLS. The
- * ConfigMap is requested even if the servers use the default Secret, because reading the Secret first to learn whether
- * another tool renews it would add a round trip.
+ * Returns the call that reads the ConfigMap in which the CA is published for clients. Returns NULL unless `deploy`
+ * created the servers with TLS. The ConfigMap matters when another tool renews the TLS Secret. It is requested in any
+ * case, because reading the Secret first to find that out would add a round trip.
  */
 static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
 {
@@ -328,7 +328,8 @@ static const char *text_of(const struct file *file)
 }
 
 /*
- * Returns the name that the certificate must contain, or NULL if the name is not checked. Before 1.10, Consul may also
+ * Returns the name that must be among the certificate's subject alternative names, or NULL if the name is not checked.
+ * For a cluster that `deploy` did not create, the check requires Consul 1.10 or later, because older versions may also
  * accept the name in the certificate's subject.
  */
 static char *demanded_name(const struct self *self, bool is_ours)
@@ -387,8 +388,9 @@ static int64_t authority_expires_s(const char *leaf, const char *bundle)
 }
 
 /*
- * Compares the published CA with the servers' CA. If the CA was renewed with the same key, the old CA still verifies
- * the new certificates, but only until the old CA expires.
+ * Compares the CA that is published for clients in config_map with the servers' CA in bundle. Records whether the
+ * published CA fails to verify leaf, or expires sooner than the servers' CA. The second case arises when the CA is
+ * renewed with the same key: the old CA still verifies the new certificates, but only until it expires.
  */
 static void take_published(const cJSON *config_map, const char *leaf, const char *bundle, struct certificates *certs)
 {

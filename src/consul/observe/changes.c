@@ -114,9 +114,9 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 	change->made.at = applied_at(items, newest, &state->set);
 	change->first_at = first_change_at(items, change->from_number, &state->set);
 	/*
-	 * The field manager is reported as the author only if the time of its managedFields entry matches the revision.
-	 * That time shows the manager's last change to any field, and a manager that only removes fields has no entry,
-	 * so the latest entry may belong to another change.
+	 * The latest managedFields entry may belong to another change. Its time shows the manager's last change to any
+	 * field, and a manager that only removes fields has no entry at all. The entry's manager is therefore reported
+	 * as the author only if its time matches the creation of the revision.
 	 */
 	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
 		change->made.manager = manager_of(writer);

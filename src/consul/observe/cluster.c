@@ -85,7 +85,7 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
                             struct err *err)
 {
 	static const struct {
-		unsigned wants; /* 0 if the reader always runs. */
+		unsigned wants; /* The OBSERVE_ flags that enable this reader, or 0 if it always runs. */
 		int64_t grace_ms;
 		int (*read)(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		            int64_t deadline_ms, struct err *err);
@@ -213,8 +213,8 @@ int cluster_investigate_clients(struct consul_cluster *cluster, const struct cli
 }
 
 /*
- * Returns whether the Helm release must be read. Health findings need it for the number of replicas in the release, or
- * for the chart version in a printed command. For most releases, the request can be skipped.
+ * Returns whether the health findings may need the Helm release, either for its number of replicas or for the chart
+ * version in a printed command. For most clusters they need neither, which saves a request.
  */
 static bool needs_release(const struct cluster_state *state)
 {

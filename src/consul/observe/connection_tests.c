@@ -43,7 +43,10 @@ static const char script[] =
     "set -f; n=0; while [ $# -gt 2 ]; do\n"
     "{ w=$(\"$1\" \"$2\" \"$3\" 2>&1 >/dev/null); echo $n $? $w; } & n=$((n + 1)); shift 3; done; wait\n";
 
-/* Holds the tests that one server runs. The server's connections to itself show whether the container's tools work. */
+/*
+ * Holds the tests that one server runs. The server also connects to itself, which shows whether the tools in its
+ * container work even if all other servers are unreachable.
+ */
 struct trial {
 	struct connection_test *tests;
 	size_t count;

@@ -169,8 +169,8 @@ static int take_command(struct pod_command *command, struct data_dir *dir, struc
 /* --------------------------------------------------------------------------------------------- logs */
 
 /*
- * Returns whether the exit is in the previous container's log. A container that has just exited still has its own log.
- * A container that is waiting to restart has only the log of the previous run.
+ * Returns whether the reason for the exit is in the log of the container's previous run. This is the case once the
+ * container is waiting to restart. While its state is still "terminated", the reason is in the current log.
  */
 static bool is_exit_in_previous(const struct server *server)
 {
@@ -189,8 +189,9 @@ static void start_log(struct inspection *inspection, bool previous)
 }
 
 /*
- * Parses the log. If the server is running but does not respond, only recognized errors are kept. For example,
- * STARTUP_TOO_OLD is in the log for a minute while the server is still running.
+ * Parses the log. If the server is running but does not respond, only a recognized error is kept, and STARTUP_OTHER is
+ * discarded. A running server can have such an error: STARTUP_TOO_OLD appears in the log while the server keeps running
+ * for another minute.
  */
 static void take_log(struct inspection *inspection, const char *text)
 {

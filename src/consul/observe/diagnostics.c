@@ -87,8 +87,8 @@ static bool any_plane(const struct agent_view *view, bool (*has)(const struct er
 }
 
 /*
- * Sets at_connection_limit for each server. If the errors are ambiguous, a request to the plain HTTP port decides,
- * because both ports share the same connection limit.
+ * Sets at_connection_limit for each server. A closed HTTPS connection does not prove that the limit was reached. In
+ * that case, a request is sent to the plain HTTP port, which shares the limit and reports it explicitly.
  */
 static int find_connection_limit(struct kube_client *client, const struct access *access, struct cluster_state *state,
                                  int64_t deadline_ms, struct err *err)
@@ -131,8 +131,8 @@ static void retry_by_exec(struct exec_retry *retry)
 
 	if (retry->view.self_known) {
 		/*
-		 * If Consul closed the first connection without a response but serves another client address, the cause
-		 * was the connection limit.
+		 * The retry from another client address succeeded. If the first query had failed, this shows that the
+		 * cause was the connection limit.
 		 */
 		at_connection_limit = at_connection_limit || !view->self_known;
 		agent_view_release(view);
@@ -162,7 +162,10 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 			continue;
 		*retry = (struct exec_retry){ .server = server, .agent = server->agent, .view = AGENT_VIEW_INIT };
 		retry->agent.on_pod_address = retry->agent.cli_needs_address = true;
-		/* If HTTPS is enabled, plain HTTP often listens only on the loopback address. */
+		/*
+		 * The retry prefers HTTPS, because an agent with HTTPS often serves plain HTTP only on the loopback
+		 * address.
+		 */
 		retry->agent.prefers_https = true;
 		targets[count++] = (struct query_target){ .pod = &server->pod,
 			                                  .container = server->container,
@@ -342,8 +345,8 @@ static bool is_secondary(const struct self *self)
 }
 
 /*
- * Returns whether a WAN member is one of this datacenter's own servers. A server that once ran with a different
- * datacenter name also remains in the WAN pool under that name.
+ * Returns whether a WAN member is one of this datacenter's own servers. The node IDs are compared, because a server
+ * that once ran with a different datacenter name also remains in the WAN pool under that old name.
  */
 static bool is_own_server(const struct agent_view *lan, const struct member *of_wan)
 {
@@ -425,8 +428,9 @@ int diagnostics_ask_federation(struct kube_client *client, const struct access *
 /* --------------------------------------------------------------------------------------- service mesh */
 
 /*
- * Returns whether less than a quarter of the certificate's lifetime remains. Consul automatically renews the
- * intermediate CA after half of its lifetime, which may be only a few days.
+ * Returns whether the renewal of the mesh's intermediate CA is overdue. Consul renews it after half of its lifetime, so
+ * the renewal is overdue if less than a quarter remains. The limit is a fraction because the whole lifetime may be only
+ * a few days.
  */
 static bool is_overdue(const char *pem, int64_t now_s)
 {

@@ -85,14 +85,14 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	if (!owner->spec)
 		return err_set(err, ERR_NOT_FOUND, "the release has no StatefulSet \"%s\"", set_name);
 	/*
-	 * The Helm version does not show whether server-side apply is used, because Helm 4 keeps the apply method of
-	 * the previous revision, which Helm 3 may have created.
+	 * Read from the release whether Helm uses server-side apply. The Helm version is not enough to tell, because
+	 * Helm 4 keeps the apply method of the previous revision, which Helm 3 may have created.
 	 */
 	if (owner->kind == OWNER_HELM)
 		owner->applies = str_equal(json_string_at(release, "apply_method"), "ssa");
 	/*
-	 * If Consul's chart is a subchart of another chart, its values have different names, so the version is not
-	 * recorded.
+	 * The chart version is recorded only if Consul's chart was installed directly. The version is used in printed
+	 * `helm upgrade` commands, whose value names would be wrong for a subchart.
 	 */
 	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
 		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));

@@ -85,8 +85,8 @@ struct agent_endpoint {
 struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent);
 
 /*
- * Returns the HTTPS port, even if requests use plain HTTP. If the settings have no HTTPS port, https is false in the
- * result.
+ * Returns the endpoint at which the agent presents its certificate. This is the HTTPS port, even if other requests use
+ * plain HTTP. If the settings have no HTTPS port, https is false in the result.
  */
 struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings *agent);
 

@@ -38,8 +38,8 @@ void expect_read(const struct cluster_state *state, const struct kube_call *conf
 
 /*
  * Returns, as a new string, the ConfigMap that deploy would apply with this bootstrap_expect. The rest of the
- * configuration comes from the state `seen`, in which expect.can_change must be true. The API server rejects the result
- * if the ConfigMap has changed since that state was observed.
+ * configuration comes from the state `seen`, in which expect.can_change must be true. The result includes the observed
+ * resourceVersion, so the API server rejects it if the ConfigMap has changed since then.
  */
 char *expect_apply(const struct cluster_state *seen, int64_t expect) __attribute__((warn_unused_result));
 

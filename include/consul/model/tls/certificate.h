@@ -91,8 +91,8 @@ int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certi
 void certificate_chain_release(struct certificate_chain *chain);
 
 /*
- * Stores the certificates that certificate_chain takes from leaf_pem in *ret_pem, in order, as a new PEM text. This is
- * the chain that a peer must present.
+ * Returns in *ret_pem, as a new PEM text, the chain that a peer must present. It consists of the first certificate of
+ * leaf_pem, followed in order by the issuers from leaf_pem that link it to a CA in bundle_pem.
  */
 int certificate_chain_pem(const char *leaf_pem, const char *bundle_pem, char **ret_pem, struct err *err)
     __attribute__((warn_unused_result));

@@ -369,7 +369,10 @@ void agent_settings_release(struct agent_settings *settings)
 
 /* -------------------------------------------------------------------------------------------- where */
 
-/* A hint is the address in the container's CONSUL_HTTP_ADDR, which the consul command in that container uses. */
+/*
+ * This struct holds the parsed value of the container's CONSUL_HTTP_ADDR, which is a hint about where the agent
+ * listens.
+ */
 struct hint {
 	int64_t port; /* The port of this pod's agent, or 0 if unknown. */
 	bool https;

@@ -36,9 +36,9 @@ static bool has_writable_volume(const struct server *server)
 }
 
 /*
- * Returns the kind for a server with no volume mounted at its assumed data directory. The data is certain to be in the
- * container only if the agent or its complete configuration confirms that directory, or if no other volume could
- * contain the data.
+ * Decides where the data is stored when no volume is mounted at the assumed data directory. If the agent or its
+ * complete configuration confirms that directory, the data is in the container. Otherwise the real directory may be on
+ * any writable volume, so the kind is unknown if the container mounts one.
  */
 static enum data_volume_kind judge_unmounted(const struct server *server)
 {
@@ -111,8 +111,8 @@ const struct kube_claim *data_volume_claim(const struct cluster_state *state, co
 	if (server->has_pod)
 		return cluster_state_claim_by_name(state, data_volume_of(state, server).claim);
 	/*
-	 * The PVC's name is derived from another server's volume, because a volumeClaimTemplate has the same name as
-	 * its volume.
+	 * The server has no pod, so its PVC's name must be derived. A StatefulSet names each PVC "VOLUME-POD", and the
+	 * name of the volume can be taken from another server of the same StatefulSet.
 	 */
 	for (size_t i = 0; i < state->server_count; i++) {
 		struct data_volume home = data_volume_of(state, &state->servers[i]);

@@ -80,7 +80,7 @@ static void describe_arguments(const struct strv *flags, struct strv *sentences)
 		const char *word = flags->items[i], *next = i + 1 < flags->count ? flags->items[i + 1] : "";
 		_cleanup_free_ char *next_name = flag_name(next);
 
-		/* A variable can expand to anything, including nothing. */
+		/* Skip a word with an unexpanded variable, because it may turn into a flag or disappear at run time. */
 		if (*word != '-' && agent_command_is_open(word))
 			continue;
 		if (*word != '-') {

@@ -227,8 +227,9 @@ int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now
 /* --------------------------------------------------------------------------------------------- chains */
 
 /*
- * Returns true if issuer issued the certificate. The signature is checked only if there are several candidates, because
- * a renewed CA may have the old name but a different key.
+ * Returns true if issuer issued the certificate. A renewed CA may have the old name but a different key, so the
+ * signature is needed to choose among several candidates. If is_only_one is true, there is only one candidate, and the
+ * signature is not checked.
  */
 static bool has_issued(X509 *issuer, X509 *certificate, bool is_only_one)
 {
@@ -237,8 +238,8 @@ static bool has_issued(X509 *issuer, X509 *certificate, bool is_only_one)
 }
 
 /*
- * Returns the issuer of certificate in list that expires last, or NULL if there is none. If certificate is NULL, all
- * items of list are candidates.
+ * Finds the issuers of `certificate` in `list`, and returns the one that expires last, or NULL if there is none. If
+ * `certificate` is NULL, returns the item of `list` that expires last.
  */
 static X509 *find_lasting(STACK_OF(X509) * list, X509 *certificate)
 {

@@ -13,8 +13,9 @@ const char *tls_secret_certificate_name(const cJSON *secret)
 }
 
 /*
- * A field manager that has also written the plugin's labels has only copied the Secret, as a backup restore does, so it
- * is not a renewer. A kubectl field manager is treated as a user.
+ * Without cert-manager's annotation, a Secret that the plugin created counts as taken over if another field manager has
+ * written its certificate. There are two exceptions. A kubectl field manager stands for a user. A manager that has also
+ * written the plugin's labels has merely copied the whole Secret, as a backup restore does.
  */
 const char *tls_secret_renewer(const cJSON *secret)
 {

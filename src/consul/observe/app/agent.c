@@ -186,8 +186,8 @@ int app_read_mesh_roots(const struct app_observer *observer, struct err *err)
 	if (!app->probe.chain || route_server(&app->route, observer->state))
 		return 0;
 	/*
-	 * The mesh's root CAs are requested only if the application would reject the agent's certificate, because they
-	 * may then explain that failure. A server without a mesh logs the request as an error.
+	 * The mesh's root CAs can explain why the application rejects the agent's certificate. They are requested only
+	 * in that case, because a server without a mesh logs the request as an error.
 	 */
 	if (app->settings.skips_verification ||
 	    (app->settings.ca.text &&
