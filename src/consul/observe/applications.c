@@ -67,7 +67,7 @@ static cJSON *answer_of(const struct agent_call *call, const char *what, struct 
 	cJSON *json = NULL;
 
 	if (agent_json(call, what, RIGHTS, &json, &failure) == 0 && call->is_filtered)
-		err_set(&failure, ERR_FORBIDDEN, "ACLs hide some of them from the token");
+		err_set(&failure, ERR_FORBIDDEN, "ACLs hide some services, checks or sessions from the token");
 	if (!err_is_set(reason))
 		err_move(reason, &failure);
 	return json;

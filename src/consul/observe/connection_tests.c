@@ -190,8 +190,10 @@ static void take(struct trial *trial, struct pod_command *command, struct invest
 	if (err_is_set(&command->err) && !exec_error_is_no_shell(&command->err))
 		err_move(&investigation->tests_err, &command->err);
 	else
-		err_set(&investigation->tests_err, ERR_FAILED,
-		        "cannot open any connection from %s using sh with bash or nc", command->server->name);
+		err_set(
+		    &investigation->tests_err, ERR_FAILED,
+		    "cannot open any connection from %s; the test requires sh and either bash or nc in the container",
+		    command->server->name);
 }
 
 int connection_tests_run(struct kube_client *client, const struct access *access, struct cluster_state *state,

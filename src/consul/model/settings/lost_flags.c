@@ -111,7 +111,7 @@ void lost_flags_describe(const struct agent_command *command, struct strv *sente
 	add_lost(&command->after_script, 0,
 	         "`sh -c` does not pass the arguments after its script to the script's commands", sentences);
 	add_lost(&command->after_command, 0,
-	         "the agent's command ends on an earlier line of the script, which must end with a backslash",
+	         "the agent's command ends on an earlier line of the script; end that line with a backslash",
 	         sentences);
 	describe_arguments(&command->flags, sentences);
 }
