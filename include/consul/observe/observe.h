@@ -32,7 +32,10 @@ enum observe_wants {
 	OBSERVE_LOGS = 1 << 3,         /* Why containers exited (data_dir.h). cluster_observe only. */
 	OBSERVE_JOIN_FAILURE = 1 << 4, /* Why servers do not find each other (join_failure.h). cluster_observe only. */
 	OBSERVE_RELEASE = 1 << 5,      /* The Helm release (helm_release.h). cluster_observe only. */
-	/* If a tool owns the cluster: min_quorum, and the Helm release if needed. cluster_observe only. */
+	/*
+	 * Only for a cluster that a tool such as Helm manages: autopilot's min_quorum, and the Helm release if the
+	 * health findings need it. cluster_observe only.
+	 */
 	OBSERVE_OWNER = 1 << 6,
 
 	/*
@@ -46,8 +49,8 @@ enum observe_wants {
 	OBSERVE_DEEP = 1 << 11,   /* With OBSERVE_DIAGNOSTICS: checks that need exec or an additional round trip. */
 	OBSERVE_NEEDS = 1 << 12,       /* The NetworkPolicies, and whether the objects that the pod template uses exist. */
 	/*
-	 * The Services. With OBSERVE_DIAGNOSTICS, also some clients' logs. With OBSERVE_DEEP, also DNS and dead
-	 * instances.
+	 * The Services of the namespace. With OBSERVE_DIAGNOSTICS, also some clients' logs. With OBSERVE_DEEP, also a
+	 * test of Consul's DNS, and the catalog's dead service instances.
 	 */
 	OBSERVE_CLIENTS = 1 << 13,
 	OBSERVE_PROXIES = 1 << 14,     /* The proxies of the service mesh, if it is enabled (applications.h). */
@@ -56,7 +59,10 @@ enum observe_wants {
 	 * The following flags select the parts of the installation other than the servers (consul/observe/inventory.h).
 	 */
 	OBSERVE_INVENTORY = 1 << 15, /* Client agents, the workloads of HashiCorp's chart, and the injector's webhook. */
-	/* The inventory. cluster_observe also adds mesh pods, applications and their Secrets. */
+	/*
+	 * Everything in OBSERVE_INVENTORY. cluster_observe also adds the other holders of a CA or a token: mesh pods,
+	 * applications and their Secrets.
+	 */
 	OBSERVE_HOLDERS = 1 << 16,
 
 	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |
@@ -66,7 +72,10 @@ enum observe_wants {
 
 struct observe_options {
 	const char *namespace_name;
-	/* The StatefulSet's name. NULL selects OBSERVE_DEFAULT_NAME, or else the only StatefulSet with servers. */
+	/*
+	 * The StatefulSet's name. If it is NULL, OBSERVE_DEFAULT_NAME is tried first, and then the only StatefulSet in
+	 * the namespace that runs servers.
+	 */
 	const char *name;
 	unsigned wants;        /* A combination of enum observe_wants. */
 	struct access *access; /* Receives a token that is found. NULL means any transport and no token. */

@@ -14,7 +14,10 @@ struct pod_references {
 	struct kube_client *client;
 	bool with_keys;              /* Whether to check keys. If false, only metadata is read, never a Secret's content. */
 	const struct strv *provided; /* Objects to skip, such as "secret/consul-tls". May be NULL. */
-	/* A batch whose calls are reused, or NULL. It must finish before pod_references_finish. */
+	/*
+	 * Another batch that may already request some of the objects, or NULL. Those objects are not requested again.
+	 * That batch must finish before pod_references_finish is called.
+	 */
 	const struct kube_batch *beside;
 
 	struct kube_needs needs;

@@ -14,7 +14,10 @@
 /* Returns the token in a Secret that `client` or `snapshot schedule` wrote, or NULL. The caller frees it with free_secret. */
 char *token_holders_secret_token(const cJSON *secret) __attribute__((warn_unused_result));
 
-/* Adds Consul's login tokens, without sorting them. The list is streamed, so that thousands of tokens need little memory. */
+/*
+ * Adds to `logins` the tokens that were created by a login through an auth method, without sorting them. Consul's token
+ * list is streamed, so that thousands of tokens need little memory.
+ */
 int token_holders_list_logins(struct kube_client *client, const struct access *access, const struct server *server,
 			      int64_t deadline_ms, struct login_tokens *logins, struct err *err)
 	__attribute__((warn_unused_result));

@@ -108,14 +108,14 @@ struct goal {
 	bool sealed_only; /* rollout, with created_before: replaces only servers whose write-ahead log rejects all entries */
 
 	/*
-	 * rollout: this revision is held back by the StatefulSet's partition, and the command lifts the partition to
-	 * roll it out (consul/run/partition_override.h). It is NULL if no revision is held back.
+	 * rollout: the revision that the StatefulSet's partition holds back, or NULL if there is none. The command
+	 * lifts the partition to roll this revision out (consul/run/partition_override.h).
 	 */
 	const char *held_revision;
 
 	/*
-	 * rollout: the command has applied this revision with the OnDelete strategy. The run stops if the revision or
-	 * the strategy changes. It may be NULL.
+	 * rollout: the revision that the command has applied with the OnDelete strategy, or NULL. The run stops if the
+	 * StatefulSet's revision or strategy changes.
 	 */
 	const char *applied_revision;
 

@@ -11,10 +11,16 @@
 
 #include "consul/plan/plan.h"
 
-/* Returns true if the goal might need new pods, and the check has not been disabled. */
+/*
+ * Returns true if the goal needs the check that new pods can start. This applies to rollouts and to scaling up, unless
+ * goal->unchecked is set.
+ */
 bool start_guard_concerns_goal(const struct cluster_state *state, const struct goal *goal);
 
-/* Returns true if the step stops a running server that must restart, or prepares for a new server. */
+/*
+ * Returns true if the step needs the check that new pods can start. These are the steps that add a server or prepare
+ * for one, and the steps that lead to replacing a running server's pod.
+ */
 bool start_guard_concerns_step(const struct cluster_state *state, const struct goal *goal, const struct step *step);
 
 /* Fails with ERR_REFUSED, with the reason and a hint, if the new pod for this step would not start. */

@@ -14,7 +14,11 @@ struct inventory_run {
 	struct cluster_state *state;
 	const cJSON *set; /* The servers' workload. */
 	bool wants_policies; /* Whether to also read the NetworkPolicies of agents in other namespaces. */
-	bool is_thorough; /* Whether to search even without a sign of a client, and to report namespaces that RBAC hides. */
+	/*
+	 * Whether to search for clients even if nothing suggests that any exist. If set, the inventory also records
+	 * when the user has no permission to search other namespaces.
+	 */
+	bool is_thorough;
 
 	struct kube_call *daemon_sets, *deployments, *webhooks, *home; /* NULL until requested. */
 	struct kube_call *policies;
@@ -24,9 +28,11 @@ struct inventory_run {
 };
 
 /*
- * Starts the requests if the namespace's pods and Services, or the member list, suggest that there is a client. Also
- * starts them without such a sign if is_thorough is set, if `deploy` did not create the servers, or if the servers may
- * have a gRPC port. Repeated calls do not start the requests again. services may be NULL.
+ * Starts the requests that search for clients, if at least one of these conditions holds:
+ *  - The namespace's pods or Services, or the member list, suggest that there is a client.
+ *  - is_thorough is set.
+ *  - The servers were not created by `deploy`, or may have a gRPC port.
+ * Repeated calls do not start the requests again. services may be NULL.
  */
 void inventory_run_request(struct inventory_run *run, const cJSON *pods, const cJSON *services);
 

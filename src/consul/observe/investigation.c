@@ -32,8 +32,8 @@ struct investigation_run {
 /* --------------------------------------------------------------------------------------------- events */
 
 /*
- * Returns the server that an event is about, or NULL. The event of a StatefulSet mentions the pod that could not be
- * created in its message.
+ * Returns the server that an event is about, or NULL. If a StatefulSet cannot create a pod, the event belongs to the
+ * StatefulSet, and only the event's message names the pod.
  */
 static const struct server *server_of_event(const cJSON *event, const struct cluster_state *state)
 {
@@ -151,8 +151,8 @@ static void start_logs(struct investigation_run *run, size_t index)
 	const struct kube_container *own = server->container, *other = kube_pod_unready_container(&server->pod, own);
 	const int64_t just_now = run->state->taken_at - JUST_STARTED_S;
 	/*
-	 * The log of an unresponsive server is requested only if its recent log could be read before. Otherwise, its
-	 * node may be unreachable.
+	 * The log of an unresponsive server is requested only if an earlier request for its recent log succeeded. If
+	 * that request failed, the server's node may be unreachable.
 	 */
 	const bool is_silent =
 	    own && own->running && !agent_view_answered(&server->view) && server->diagnostics.log.known;

@@ -171,9 +171,9 @@ static void take_request(const cJSON *request, struct issuer_status *status)
 }
 
 /*
- * Records a failure from the Certificate's status, unless a failed CertificateRequest was already recorded, whose
- * reason the status repeats. If nothing has failed, the status is ignored, because it only reports that the Secret does
- * not exist.
+ * Records the failure that the Certificate's status reports. Does nothing if a failed CertificateRequest was already
+ * recorded, because the status repeats that request's reason. A status without a failure is ignored, because it only
+ * reports that the Secret does not exist.
  */
 static void take_certificate(const cJSON *certificate, struct issuer_status *status)
 {

@@ -22,8 +22,11 @@ enum {
 /* Represents a key or a folder. A folder is a key prefix that is empty or ends with a slash. */
 struct entry {
 	char *path;
-	size_t folder_length; /* The length of the parent folder's path. */
-	/* The product of the entry counts of all parent folders. The smallest value is visited first. */
+	size_t folder_length; /* The length of the prefix of `path` that is the parent folder's path. */
+	/*
+	 * The visiting order, lowest value first. The value is the product of the numbers of entries in all folders
+	 * above this entry, so that entries in small folders come first.
+	 */
 	double crowd;
 	bool is_done;
 };
@@ -195,8 +198,8 @@ static void take_lock(const struct search *search, const cJSON *pair)
 }
 
 /*
- * If a key was deleted after it was listed, the transaction fails with status 409. The next round then reads the
- * remaining keys.
+ * Handles the response to a transaction that reads keys. If a key was deleted after it was listed, the whole
+ * transaction fails with status 409. That key is then marked as done, and the next round reads the remaining keys.
  */
 static void take_transaction(struct search *search, struct entry *keys, size_t count, const struct agent_call *call)
 {
@@ -290,8 +293,8 @@ static int visit_all(struct search *search, int64_t deadline_ms, struct err *err
 }
 
 /*
- * Returns a description of what the search missed, or NULL if it was complete. A folder that was not listed is reported
- * by its parent's name, because the parent can have many such subfolders.
+ * Returns a description of what the search missed, or NULL if the search was complete. For a folder that was not
+ * searched, the description names the parent folder, because one parent can have many such subfolders.
  */
 static char *describe_gap(struct search *search)
 {
@@ -306,7 +309,7 @@ static char *describe_gap(struct search *search)
 		skip_folder(search, key->path, key->folder_length);
 	if (search->skipped.count == 0)
 		return NULL;
-	/* After sorting, the subfolders of a folder follow it directly. */
+	/* Keep only the outermost folders. After sorting, the subfolders of a folder follow it directly. */
 	strv_sort(&search->skipped);
 	ARRAY_FOR_EACH (folder, search->skipped.items, search->skipped.count)
 		if (outermost.count == 0 || !str_starts_with(*folder, outermost.items[outermost.count - 1]))

@@ -8,8 +8,8 @@
 /* After a server starts or stops, elections and lost gossip messages are normal for this long. */
 #define SETTLE_S ((int64_t)15)
 /*
- * This much of the start of the log is skipped. Consul logs a few hundred lines in its first seconds, and the kubelet
- * sends each line separately.
+ * The log lines from this many seconds after the container's start are skipped. They are slow to read, because Consul
+ * logs a few hundred lines in that time, and the kubelet sends each line separately.
  */
 #define START_S ((int64_t)10)
 /*
@@ -57,8 +57,9 @@ void recent_logs_request(struct kube_batch *batch, const struct cluster_state *s
 }
 
 /*
- * Returns the time from which log errors cannot be explained by a server's start. Returns INT64_MAX if a server is down
- * now, because that explains the errors of the other servers.
+ * Returns the time at which the most recently started server had been running for SETTLE_S. Log errors before that time
+ * may be a normal effect of the start. Returns INT64_MAX if a server is down now, because the other servers are then
+ * expected to log errors.
  */
 static int64_t settled_at(const struct cluster_state *state)
 {

@@ -76,7 +76,7 @@ struct observe_run {
 	struct kube_client *client;
 	const struct observe_options *options;
 	const char *name;
-	enum kube_workload workload; /* The kind of the workload with that name. */
+	enum kube_workload workload; /* The kind of the workload that `name` refers to. */
 	struct kube_batch batch;
 	struct kube_call *set, *pods, *claims, *budgets;                      /* Calls in the batch. */
 	struct kube_call *config, *schedules, *records, *services, *policies; /* NULL if not requested. */
@@ -137,8 +137,8 @@ static void start_set(struct observe_run *run)
 }
 
 /*
- * Requests the ConfigMap that `deploy` creates for the servers. It is requested before the StatefulSet shows whether
- * `deploy` created this cluster.
+ * Requests the ConfigMap that `deploy` creates for the servers. The request does not wait for the StatefulSet, so it is
+ * also sent for clusters that were not created by `deploy`.
  */
 static void start_config(struct observe_run *run)
 {
@@ -794,8 +794,8 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 }
 
 /*
- * Starts reading the inventory. `health` lists the Services, and searches for clients only if there is a sign of a
- * client. Commands that plan a change cannot rely on such signs, so they always search.
+ * Starts reading the inventory. `health` searches for clients only if something suggests that a client exists, such as
+ * a Service for agents. Such evidence can be missing, so commands that plan a change always search.
  */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {

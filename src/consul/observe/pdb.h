@@ -17,7 +17,8 @@ struct pdb_input {
 	const cJSON *budgets;
 	bool old_policy;       /* Whether the budgets use policy/v1beta1. */
 	const cJSON *pods;     /* The pods of the namespace, or only of the StatefulSet. */
-	const cJSON *template_labels; /* Used if no server has a pod. */
+	/* The labels of the pod template. The budgets are matched against them if no server has a pod. */
+	const cJSON *template_labels;
 };
 
 /* Fills state->budget, or sets state->budget.err if that fails. The state's servers must already be known. */

@@ -254,8 +254,9 @@ enum agent_storage agents_storage_of(const struct kube_statefulset *daemon_set)
 }
 
 /*
- * Agents restart in ascending order of their rank. The number of locks matters because every member of an application
- * may hold a lock, as in Patroni. Its leader then holds one more.
+ * Agents restart in ascending order of their rank: broken agents, agents without sessions, and then the others by their
+ * number of locks. Locks are counted because every instance of an application may hold a lock, as in Patroni. The
+ * application's leader then holds one more, so its agent restarts later.
  */
 static size_t rank_of(const struct agent_step *step)
 {
@@ -369,7 +370,10 @@ struct agent_step *agents_next(const struct cluster_state *state, const struct a
 
 		if (!pod || pod->deleting || pod->node_lost)
 			continue;
-		/* Without a member list, every agent would appear to be broken. */
+		/*
+		 * An agent counts as broken only if the leader's member list is known. Without that list, no agent
+		 * would appear to be a member.
+		 */
 		if (leader_view(state) && fault_of(state, pod) && (step->fault || is_long_unready(state, pod))) {
 			*ret_is_broken = true;
 			return step;
@@ -421,8 +425,8 @@ char *agents_obstacle(const struct cluster_state *state, const struct agents_pla
 	if (!leader_view(state))
 		return xstrdup("the servers have no leader");
 	/*
-	 * A DaemonSet that is missing from the inventory may only have failed to be listed, so its agents must not be
-	 * treated as restarted.
+	 * If a DaemonSet is missing from the inventory, the request that lists DaemonSets may have failed. Wait in that
+	 * case, instead of treating its agents as restarted.
 	 */
 	ARRAY_FOR_EACH (step, plan->steps, plan->count)
 		if (!inventory_find(&state->inventory, step->namespace_name, step->workload))
@@ -444,8 +448,8 @@ bool agents_step_is_obsolete(const struct cluster_state *state, const struct age
 	int64_t present = 0;
 
 	/*
-	 * If the DaemonSet itself was not read (it has no UID), `desired` is only a count of its pods, and cannot show
-	 * whether another pod will be created.
+	 * The check below needs the DaemonSet's desired number of pods. If the DaemonSet itself was not read (it has no
+	 * UID), `desired` only counts the existing pods, and cannot show whether another pod will be created.
 	 */
 	if (!workload || !workload->uid || !step->node)
 		return false;

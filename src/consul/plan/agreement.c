@@ -285,8 +285,8 @@ static bool is_change_pending(const struct cluster_state *state)
 }
 
 /*
- * Waits until Kubernetes has observed the latest change. Kubernetes might be unable to create a pod, for example
- * because of a quota or an admission controller, so a missing pod is reported with its reason.
+ * Waits until Kubernetes has observed the latest change. If a pod is missing, the wait reports why, because Kubernetes
+ * might be unable to create the pod, for example because of a quota or an admission controller.
  */
 static bool has_not_begun(struct planner *planner)
 {

@@ -186,8 +186,8 @@ static int check_replicas(const struct cluster_state *state, const struct step *
 }
 
 /*
- * Returns true if the server's data survives the step. A server that leaves keeps its pod, unless the plan replaces the
- * pod next.
+ * Returns true if the server's data survives the step. A leave restarts only the container, so the data only has to
+ * survive that restart. If the plan replaces the pod after the leave, the data must also survive the pod's deletion.
  */
 static bool outlives_step(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                           const struct server *server, const struct data_volume *home)
@@ -254,15 +254,16 @@ static const struct server *subject_of(const struct cluster_state *state, const 
 }
 
 /*
- * Checks a step that leads to the deletion of a server's data. All conditions for the deletion must already hold at the
- * first such step.
+ * Checks a step that leads to the deletion of a server's data, such as the leave that precedes the deletion of its PVC.
+ * Even these earlier steps are allowed only if the deletion itself would be safe.
  */
 static int check_erasing(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                          const struct server *server, struct err *err)
 {
 	/*
-	 * Consul forgets a server that has been down for days, so others_have_it cannot recognize that server. The
-	 * planner has already checked that the other servers form one cluster.
+	 * Consul forgets a server that has been down for days, so others_have_it cannot confirm that such a server
+	 * belongs to the cluster. For a server that does not respond, a live quorum of at least two other voters is
+	 * therefore sufficient. The planner has already checked that those voters form one cluster.
 	 */
 	bool is_forgotten = !agent_view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
 	                    step->after.live_voters >= step->after.quorum;

@@ -205,8 +205,8 @@ static char *predicted_ip(const struct cluster_state *state, const struct server
 }
 
 /*
- * Returns the creation time of a predicted pod. goal.created_before is at most one second after the state was read, so
- * a pod with this time is not selected for another restart.
+ * Returns the creation time of a predicted pod, which is one second after the state was read. goal.created_before is
+ * never later than that, so the plan does not select the new pod for another restart.
  */
 static int64_t creation_of_next_pod(const struct cluster_state *state)
 {
@@ -320,8 +320,8 @@ static void leaves_raft(struct future *future, const struct server_info *info)
 {
 	_cleanup_free_ char *address = xstrdup(info->peer->address);
 	/*
-	 * A single server keeps its previous address in the peer list, but is reported as the leader under its new
-	 * address.
+	 * The server's pod address is also compared with the leader's address. In a single-server cluster, the peer
+	 * list keeps the server's previous address, but the leader is reported under the new address.
 	 */
 	bool led = str_equal(future->leader, address) || server_has_address(info->server, future->leader);
 
@@ -372,7 +372,9 @@ static void add_server(struct cluster_state *state, struct future *future)
 	state->server_count++;
 }
 
-/* Predicts the removal of one replica. step->after shows whether the server leaves Raft. */
+/*
+ * Predicts the removal of one replica. A voter leaves Raft only if the step reduces the number of voters (step->after).
+ */
 static void predict_down(struct future *future, const struct step *step, const struct server_info *info)
 {
 	if (info && info->peer && (!info->peer->voter || step->after.voters < step->before.voters))
@@ -623,8 +625,8 @@ static void settle_servers(struct cluster_state *state, const struct diagnosis *
 }
 
 /*
- * Updates the server's own view. A server that has just started can respond before it has joined Raft and has contact
- * with a leader.
+ * Updates what the server reports about itself, so that it has caught up with the log and has contact with the leader.
+ * This is also needed for a server that already responds, because it can respond before it has joined Raft.
  */
 static void settle_self(const struct future *future, struct server *server)
 {

@@ -47,7 +47,10 @@ static void note_claims_left(const struct cluster_state *state, const struct goa
 
 		if (ordinal < 0 || cluster_state_would_want(state, ordinal, goal->replicas) || claim->deleting)
 			continue;
-		/* Kubernetes deletes only the PVCs of the servers that this scale-down removes. */
+		/*
+		 * With whenScaled: Delete (claims_go), Kubernetes deletes the PVCs of the servers that this scale-down
+		 * removes. PVCs from earlier scale-downs are kept.
+		 */
 		strv_add(set->claims_go && cluster_state_would_want(state, ordinal, set->replicas) ? &going : &kept,
 		         claim->name);
 	}
@@ -169,7 +172,10 @@ static void note_alone(const struct cluster_state *state, const struct goal *goa
 			strv_add(list, "there is only one server: writes stop while it restarts");
 }
 
-/* The note does not apply to servers created by deploy, because their tokens are in their configuration. */
+/*
+ * Adds a note that a server without data loses an agent token that was set through the API. Servers created by deploy
+ * are not affected, because their tokens are in their configuration.
+ */
 static void note_agent_token(const struct cluster_state *state, struct strv *list)
 {
 	bool has_acls = false;

@@ -244,8 +244,8 @@ static bool is_wrong_size(struct planner *planner)
 }
 
 /*
- * Returns true if the step is a restart that removes no live voter, or that restarts the only server, in which case an
- * outage is unavoidable.
+ * Returns true if the step is a restart that needs no quorum check. Either the restart removes no live voter, or it
+ * restarts the only server, so that an outage is unavoidable.
  */
 static bool costs_nothing(const struct step *step)
 {
@@ -255,9 +255,9 @@ static bool costs_nothing(const struct step *step)
 }
 
 /*
- * Refuses a step that would leave fewer live voters than the quorum (rule 1). The restart of a sole voter, restarts
- * that change no count, and steps with needs_no_quorum or has_no_vote are exempt. The figures include dead voters
- * outside this StatefulSet.
+ * Refuses a step that would leave fewer live voters than the quorum (rule 1). Dead voters outside this StatefulSet also
+ * count as voters. These steps are exempt: the restart of the only voter, a restart that changes neither the number of
+ * voters nor the number of live voters, and a step with needs_no_quorum or has_no_vote.
  */
 static void check_arithmetic(struct planner *planner)
 {
@@ -373,9 +373,9 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			continue;
 		}
 		/*
-		 * If the plan began with a wait for a server, that server's state is now only a prediction, which is no
-		 * reason to refuse. Report the wait instead. When the plan is executed, it will observe the actual
-		 * state.
+		 * If the plan began with a wait for a server, that server's state is now only a prediction. A refusal
+		 * must not be based on a prediction, so report the wait instead. The server's actual state is observed
+		 * when the plan is executed.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {
@@ -385,7 +385,7 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			ret_last->subject = TAKE(awaited);
 		}
 		/*
-		 * If the plan has restarted a server that could not store data, it is only a guess when writes are
+		 * After the restart of a server that could not store data, the plan cannot predict when writes will be
 		 * committed again. A temporary refusal after such a restart is therefore also reported as a wait.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && has_cured)

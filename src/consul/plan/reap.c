@@ -194,8 +194,8 @@ static bool clean_members(struct planner *planner)
 }
 
 /*
- * Refuses if gossip reports a removed server as alive. Gossip needs a few seconds to detect a stopped server. A member
- * that remains alive is a different server with the same name.
+ * Refuses if gossip reports a removed server as alive. The refusal is temporary, because gossip needs a few seconds to
+ * detect a stopped server. If the member remains alive, it is a different server with the same name.
  */
 static bool has_live_leftover(struct planner *planner)
 {
@@ -220,9 +220,9 @@ static bool has_live_leftover(struct planner *planner)
 }
 
 /*
- * Returns a server that might own a Raft peer without a name, or NULL if there is none. This is a server within the
- * desired replicas that does not respond or has no known peer, or any other server that still has a pod but no known
- * peer.
+ * Returns a server that might own a Raft peer without a name, or NULL if there is none. There are two such cases:
+ *  - The server is within the desired replicas, and does not respond.
+ *  - The server has no known peer, although it has a pod or is within the desired replicas.
  */
 static const struct server_info *find_peerless(const struct planner *planner)
 {
@@ -235,7 +235,8 @@ static const struct server_info *find_peerless(const struct planner *planner)
 }
 
 /*
- * Returns true if the peer belongs to no pod and no member, and either has no name or has the name of a removed server.
+ * Returns true if the Raft peer was left behind by a removed server. Such a peer matches no pod and no gossip member.
+ * If the peer has a name, it must be the name of a removed server.
  */
 static bool is_orphan(const struct planner *planner, size_t index)
 {

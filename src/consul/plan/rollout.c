@@ -48,8 +48,8 @@ static bool crashes(const struct planner *planner, const struct server_info *inf
 }
 
 /*
- * Returns true if Consul is not running in the pod and is not about to restart. A container that has exited only once
- * is excluded, because Kubernetes restarts it.
+ * Returns true if Consul is down and is not about to restart. Kubernetes is expected to restart a container soon if it
+ * has just exited and has fewer than CRASHES_MIN restarts.
  */
 static bool stays_down(const struct server_info *info)
 {
@@ -252,10 +252,10 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 }
 
 /*
- * Returns true if the servers' lack of agreement on a leader and peers might be temporary. A lost response, an
- * election, or a peer change that has not reached all servers is temporary, but a broken template is not. The rollout
- * waits as long as any server reports a leader, or a quorum is alive, because the server that was replaced last might
- * then be healthy, and the next server must not be restarted until that is clear.
+ * Returns true if the servers' lack of agreement on a leader and peers might be temporary, as it is after a lost
+ * response, an election, or a recent peer change. A broken template is not temporary. The rollout waits as long as any
+ * server reports a leader, or a quorum is alive. In both cases, the most recently replaced server might be healthy, and
+ * the next server must not restart until that is clear.
  */
 static bool may_be_passing(const struct planner *planner)
 {
@@ -335,10 +335,11 @@ static const struct server_info *find_sealed(const struct planner *planner)
 }
 
 /*
- * With the OrderedReady policy, Kubernetes does not recreate a deleted pod until all pods with lower ordinals are
- * ready, and they become ready only with a quorum that can commit writes. With this policy, a server whose write-ahead
- * log is sealed therefore gets no exception from the usual rules, which require a healthy quorum. This function refuses
- * if the other servers cannot form such a quorum.
+ * Decides what happens with the OrderedReady policy if a server's write-ahead log is sealed (it rejects all new
+ * entries). Kubernetes recreates a deleted pod only when all pods with lower ordinals are ready, and those pods are
+ * ready only if a quorum can commit writes. The sealed server can therefore be restarted only under the usual rules,
+ * which require a healthy quorum. Refuses if several servers are sealed, or if the cluster has fewer than three
+ * servers.
  */
 static bool refuses_in_order(struct planner *planner, const struct server_info *sealed)
 {

@@ -178,7 +178,10 @@ static bool prepares_claims(struct planner *planner, int64_t ordinal, const char
 	bool must_know =
 	    planner->goal->delete_claims || (!planner->goal->force && planner->state->claims_err.kind != ERR_FORBIDDEN);
 
-	/* If the user has no permission to list PVCs, continue, because plan_notes has already reported that. */
+	/*
+	 * If the user has no permission to list PVCs, continue without the list, because plan_notes has already warned
+	 * the user. With --delete-claims, however, the list is required.
+	 */
 	if ((must_know && plan_lacks_claims(planner)) || refuses_old_key(planner) || refuses_old_data(planner))
 		return true;
 	for (size_t i = 0; (claim = plan_claim(planner->state, ordinal, i)); i++) {

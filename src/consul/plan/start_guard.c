@@ -45,7 +45,10 @@ static bool starts_empty(const struct cluster_state *state, const struct goal *g
 static bool stands_in_way(const struct cluster_state *state, const struct start_blocker *blocker,
                           const struct goal *goal, const char *server)
 {
-	/* A new server that cannot join does no harm, and a single server has no other server to join. */
+	/*
+	 * A network problem matters only if an existing server must rejoin other servers. A new server that cannot join
+	 * does no harm, and a single server has no other server to join.
+	 */
 	if (blocker->kind == BLOCKER_NETWORK)
 		return server && cluster_state_size(state) > 1;
 	if (blocker->kind == BLOCKER_EMPTY)
@@ -81,9 +84,9 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 }
 
 /*
- * Returns true if the blocker is a reason not to kill a server's process. A NetworkPolicy blocker counts only while
- * there is a leader. Without a leader, no server can show that the policies are not enforced, and the policies must not
- * prevent a recovery.
+ * Returns true if the blocker is a reason not to kill a server's process. A blocking NetworkPolicy counts only while
+ * there is a leader. Without a leader, the servers cannot show whether Kubernetes enforces the policy, and a policy
+ * that may have no effect must not prevent a recovery.
  */
 static bool prevents_crash(const struct cluster_state *state, const struct start_blocker *blocker)
 {

@@ -93,7 +93,10 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 		return state->set.replicas == step->number;
 	case STEP_TRANSFER_LEADER:
 		return !info || info->server != diagnosis->assessment->leader;
-	/* The container restarts after the leave and might rejoin, so only check that the server is not a voter. */
+	/*
+	 * After the leave, the container restarts, and the server might rejoin as a non-voter. The step has therefore
+	 * taken effect as soon as the server is no longer a voter.
+	 */
 	case STEP_LEAVE:
 		return diagnosis->peers_of && !has_peer(diagnosis, step->object, true) &&
 		       !(info && info->peer && info->peer->voter);
