@@ -148,7 +148,8 @@ static void take_policies(struct kube_call *call, struct cluster_state *state)
 	if (!is_needed || err_move(&policies->foreign_err, &call->err) < 0)
 		return;
 	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
-		err_set(&policies->foreign_err, ERR_TOO_LARGE, "the Kubernetes cluster has too many of them");
+		err_set(&policies->foreign_err, ERR_TOO_LARGE,
+		        "the Kubernetes cluster has too many NetworkPolicies to list at once");
 		return;
 	}
 	policies->foreign = cJSON_CreateArray();

@@ -211,8 +211,8 @@ int agents_plan_make(const struct cluster_state *state, const struct strv *names
 		return -1;
 	if (!leader_view(state)) {
 		err_set(err, ERR_REFUSED,
-		        "no server responds as the leader with a member list, so the plugin cannot "
-		        "confirm that a restarted agent has joined");
+		        "cannot get the member list from a leader, so the plugin cannot confirm that a restarted agent "
+		        "has joined");
 		printed_hint_command(err, cluster_state_target(state), "check the servers first", "health");
 		return err_label(err, "refused");
 	}
@@ -320,7 +320,8 @@ void agents_plan_finish(struct agents_plan *plan, struct strv *notes)
 	list = list_names(&unchecked);
 	if (reason)
 		strv_addf(notes,
-		          "could not check the services and sessions on %s, so the restart does not wait for them (%s)",
+		          "could not check the services and sessions on %s, so the restart does not wait for those "
+		          "services (%s)",
 		          list, reason->message);
 }
 
