@@ -17,7 +17,7 @@
 /* This struct describes a connection between two pods in one namespace. All pointers are borrowed. */
 struct kube_connection {
 	const cJSON *namespace_labels; /* NULL if the labels are unknown. */
-	const cJSON *from, *to;        /* Pod templates. If `to` is NULL, it means any peer outside the namespace. */
+	const cJSON *from, *to;        /* Pod templates. A NULL `to` means any peer outside the namespace. */
 	const char *protocol;
 	int port;
 };
@@ -45,8 +45,9 @@ enum kube_direction { KUBE_EGRESS, KUBE_INGRESS };
 
 /*
  * Works like kube_policies_deny, but checks only one direction. For egress, pass the policies of the source's
- * namespace. For ingress, pass the policies of the destination's namespace. If the pod at the other endpoint is NULL,
- * the function returns true only if the policies deny the flow for every pod in that endpoint's namespace.
+ * namespace. For ingress, pass the policies of the destination's namespace. The peer (the destination for egress, the
+ * source for ingress) may have a NULL pod. The result is then true only if the policies deny the flow for every pod in
+ * the peer's namespace.
  */
 bool kube_policies_deny_flow(const cJSON *policies, const struct kube_flow *flow, enum kube_direction direction,
 			     struct strv *names);

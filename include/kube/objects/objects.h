@@ -137,9 +137,9 @@ struct kube_pod {
 	bool ready;    /* True if the Ready condition is True. */
 	int64_t unready_since; /* When the pod became unready or unschedulable. 0 if it is ready or the time is unknown. */
 	/*
-	 * node_lost is true if the pod's status suggests that its node is NotReady, which means that the rest of the
-	 * status is outdated. Either status.reason is "NodeLost", or the pod has no readiness gates and is not ready,
-	 * although the kubelet's last report still shows all containers as ready.
+	 * node_lost is true if the pod's node appears to be NotReady, in which case the rest of the pod's status is
+	 * outdated. There are two signs of this. One is that status.reason is "NodeLost". The other is that the pod is
+	 * not ready, although the kubelet last reported all containers as ready and the pod has no readiness gates.
 	 */
 	bool node_lost;
 	char *unscheduled_message; /* The message of the condition PodScheduled=False, or NULL. */
@@ -211,14 +211,14 @@ struct kube_claim {
 	char *growth;                    /* The resize status (since 1.31), such as "NodeResizePending", or NULL. */
 	char *volume;                    /* The PersistentVolume name, or NULL if the PVC is not bound. */
 	char *node;                      /* The node that holds the volume, or NULL if it is unknown. */
-	enum kube_node_state node_state; /* Not set by the decoder. See consul/observe/pv_node.h. */
-	char *mounted_by;                /* A pod that uses the PVC, or NULL. Set by the caller, not by the decoder. */
+	enum kube_node_state node_state; /* The state of `node`. consul/observe/pv_node.h sets it, not the decoder. */
+	char *mounted_by;                /* A pod that uses the PVC, or NULL. The decoder's caller sets this field. */
 	char *finalizer;                 /* The first finalizer other than kubernetes.io/pvc-protection, or NULL. */
 	int64_t created_at;
 	bool deleting;
 	/*
-	 * has_old_key is true if the `rotate` command changed the gossip key while no server was using this PVC. The
-	 * caller sets this field, not the decoder.
+	 * has_old_key is true if the `rotate` command changed the gossip key while no server was using this PVC, so
+	 * that the PVC still holds the old key. The decoder does not set this field; its caller does.
 	 */
 	bool has_old_key;
 };
@@ -288,8 +288,9 @@ int64_t kube_statefulset_at_once(const struct kube_statefulset *set);
 bool kube_statefulset_updates_all(const struct kube_statefulset *set);
 
 /*
- * Returns true if the pod has the newest revision. Also returns true if the revision of the pod or the StatefulSet is
- * unknown, or if Kubernetes does not update all pods automatically (OnDelete or a partition).
+ * Returns false if Kubernetes is going to replace the pod because the pod has an old revision. The result is true if
+ * either the pod's or the StatefulSet's revision is unknown. It is also true with OnDelete or a partition, because
+ * Kubernetes then does not update all pods automatically.
  */
 bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct kube_pod *pod);
 
@@ -337,9 +338,9 @@ int64_t kube_ordinal(const char *set_name, const char *pod_name);
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod);
 
 /*
- * Returns the init container that the pod is waiting for (kube_pod_blocker), or otherwise the first sidecar or
- * container that is not ready. `except` is a regular container to skip, or NULL. Returns NULL if there is no such
- * container.
+ * Returns the container that keeps the pod from being ready, or NULL if there is none. If the pod is waiting for an
+ * init container (kube_pod_blocker), that container is returned. Otherwise the result is the first sidecar or regular
+ * container that is not ready. `except` is a regular container to skip, or NULL.
  */
 const struct kube_container *kube_pod_unready_container(const struct kube_pod *pod, const struct kube_container *except);
 

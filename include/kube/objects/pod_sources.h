@@ -16,7 +16,7 @@ struct kube_source {
 	const char *kind; /* The static string "secret" or "configmap", or NULL if there is no source. */
 	char *name;
 	char *key;
-	bool is_fixed; /* True for a variable or a subPath mount, which is not updated in a running container. */
+	bool is_fixed; /* True for a variable or a subPath mount: running containers do not see updates. */
 };
 
 /* Returns a borrowed pointer to the item of the container's volumeMounts that contains `path`, or NULL. */

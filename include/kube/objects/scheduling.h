@@ -29,8 +29,8 @@ const char *kube_node_refuses(const cJSON *node, const cJSON *spec);
 bool kube_node_reaches(const cJSON *node, const cJSON *volume);
 
 /*
- * Returns true if host ports or a required podAntiAffinity forbid a pod on `node` while another pod of the template
- * runs on the node `other`.
+ * Returns true if two pods of the template cannot run on `node` and `other` at the same time, because of host ports or
+ * a required podAntiAffinity. `node` and `other` may be the same node.
  */
 bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *template);
 
@@ -50,7 +50,7 @@ struct kube_capacity {
 	int64_t pods;      /* The number of pods that the strictest rule allows, or INT64_MAX if unlimited. */
 	const char *rule;  /* The name of the strictest rule, such as "required podAntiAffinity". */
 	const char *place; /* The topology domain of that rule: "node" or the topology key. */
-	int64_t places;    /* The number of usable topology domains. */
+	int64_t places;    /* The number of that rule's topology domains that have a usable node. */
 };
 
 /*

@@ -18,7 +18,10 @@
  */
 cJSON *sync_marks_protect(void) __attribute__((warn_unused_result));
 
-/* Returns sync_marks_protect() if a Flux Kustomization has applied the live object, and NULL otherwise. */
+/*
+ * Returns the annotations of sync_marks_protect if `live`, an object from the cluster, was applied by a Flux
+ * Kustomization. Returns NULL otherwise.
+ */
 cJSON *sync_marks_protect_from_flux(const cJSON *live) __attribute__((warn_unused_result));
 
 /*

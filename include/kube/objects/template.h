@@ -27,7 +27,7 @@ struct kube_need {
 	const char *kind; /* The static string "secret", "configmap" or "serviceaccount". */
 	char *name;
 	struct strv keys;   /* The keys that the object must contain. */
-	bool for_variables; /* True if every container restart reads the object, false if only a new pod does. */
+	bool for_variables; /* True if a regular container rereads the object for variables on each restart. */
 };
 
 struct kube_needs {

@@ -33,7 +33,7 @@ struct kube_client_options {
 	int64_t request_timeout_ms;         /* --request-timeout. If 0, only the call's deadline applies. */
 	bool disable_compression;           /* If false, responses may be compressed with gzip. */
 	int verbosity;                      /* -v. Level 6 and above logs the method, URL, status and duration. */
-	struct connection_flags connection; /* The connection options for commands that are printed in hints. */
+	struct connection_flags connection; /* Options such as --context, to repeat in printed commands. */
 };
 
 /*
@@ -121,7 +121,8 @@ int kube_client_sleep(struct kube_client *client, int64_t milliseconds, int64_t 
 const struct strv *kube_client_warnings(const struct kube_client *client);
 
 /*
- * Returns a target for printed commands that connect to the same API server. The names are borrowed, and may be NULL.
+ * Returns the connection options, namespace and StatefulSet name to use in commands that are printed for the user, so
+ * that those commands reach this client's API server. The names are borrowed, and may be NULL.
  */
 struct command_target kube_client_target(const struct kube_client *client, const char *namespace_name,
 					 const char *set_name);

@@ -50,7 +50,10 @@ void libcurl_append(struct curl_slist **list, const char *line);
  */
 void *libcurl_symbol(const char *name);
 
-/* Returns true if the plugin and libcurl resolve this name to the same function. */
+/*
+ * Returns true if kubectl-consul and libcurl resolve this symbol name to the same function, which means that they use
+ * the same copy of the library that defines it.
+ */
 bool libcurl_shares(const char *name);
 
 #endif

@@ -35,9 +35,9 @@ CURL *kube_transport_easy(struct kube_transport *transport);
 
 /*
  * kube_transport_headers appends the headers for one request to *list: Authorization (only over HTTPS), Impersonate-…,
- * User-Agent, Kubectl-Command and Kubectl-Session. It appends at most KUBE_TRANSPORT_HEADERS_MAX headers, and rereads
- * the token file if the last read was at least a minute ago. The list contains secrets, so the caller must free it with
- * kube_transport_headers_free.
+ * User-Agent, Kubectl-Command and Kubectl-Session. It appends at most KUBE_TRANSPORT_HEADERS_MAX headers. If the
+ * kubeconfig specifies a tokenFile, the function rereads that file at most once a minute. The list contains secrets, so
+ * the caller must free it with kube_transport_headers_free.
  */
 #define KUBE_TRANSPORT_HEADERS_MAX (IMPERSONATION_MAX + 16)
 int kube_transport_headers(struct kube_transport *transport, struct curl_slist **list, struct err *err)
@@ -135,7 +135,10 @@ const char *kube_transport_proxy(const struct kube_transport *transport);
 int kube_transport_easy_error(const struct kube_transport *transport, CURL *easy, CURLcode code, const char *detail,
 			      struct err *err);
 
-/* Replaces the hint of a 401 if the client certificate has expired. Returns -1. */
+/*
+ * If the client certificate has expired, replaces the hint in err with one that says so. Use this function for a 401
+ * response. Returns -1.
+ */
 int kube_transport_hint(const struct kube_transport *transport, struct err *err);
 
 #endif

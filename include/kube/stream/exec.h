@@ -69,8 +69,8 @@ struct kube_exec kube_exec_in(const struct kube_pod *pod, const struct kube_cont
 typedef void kube_exec_done(void *context, struct kube_exec *exec);
 
 /*
- * Starts the command. loop_run calls `done` exactly once, at the latest at deadline_ms, which idle_ms can extend.
- * `exec` must not be moved in memory until then.
+ * Starts the command. loop_run calls `done` exactly once, no later than deadline_ms. If exec->idle_ms is set, each
+ * chunk of output can extend that deadline. `exec` must not be moved in memory until `done` is called.
  */
 void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t deadline_ms, kube_exec_done *done,
                      void *context);

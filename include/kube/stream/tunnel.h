@@ -69,9 +69,9 @@ void kube_tunnel_free(struct kube_tunnel *tunnel); /* Cancels the tunnel's reque
  * Opens `count` connections (TCP and TLS) to the API server in advance, for use by later tunnels. Only a limited number
  * of handshakes run at the same time. Never blocks or fails.
  *
- * If no connection is ready after 25 ms, the latency to the API server is high, and the total is raised to far_count
- * connections. On later calls, far_count is capped at the number of WebSockets that were opened since the previous
- * call, if there were any.
+ * If no connection is ready after 25 ms, the latency to the API server is considered high, and more connections are
+ * opened, up to a total of far_count. If any WebSockets were opened since the previous call, far_count is capped at
+ * their number.
  */
 void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
 
@@ -82,9 +82,9 @@ void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count
 bool kube_tunnel_is_far(struct kube_client *client);
 
 /*
- * Use these functions if the token is not known yet. After kube_tunnel_hold, the tunnel connects for the queued
- * requests, but does not send them or call any `done` callback. kube_tunnel_go sets options.token and releases the
- * requests.
+ * Use these functions to start connecting before the ACL token is known. After kube_tunnel_hold, the tunnel connects to
+ * the pod, but does not send the queued requests or call any `done` callback. kube_tunnel_go sets options.token and
+ * lets the tunnel send the requests.
  */
 void kube_tunnel_hold(struct kube_tunnel *tunnel);
 void kube_tunnel_go(struct kube_tunnel *tunnel, const char *token);
@@ -136,7 +136,10 @@ void kube_tunnel_call_release(struct kube_tunnel_call *call);
 typedef void kube_tunnel_done(void *context, struct kube_tunnel_call *call);
 kube_tunnel_done kube_tunnel_count_down; /* Decrements the size_t that context points to, for loop_run_all. */
 
-/* Queues the request. loop_run calls `done` exactly once, at the latest at deadline_ms, which idle_ms can extend. */
+/*
+ * Queues the request. loop_run calls `done` exactly once, no later than deadline_ms. If call->idle_ms is set, each
+ * transferred chunk can extend that deadline.
+ */
 void kube_tunnel_start(struct kube_tunnel *tunnel, struct kube_tunnel_call *call, int64_t deadline_ms,
                        kube_tunnel_done *done, void *context);
 

@@ -36,11 +36,11 @@ static bool has_port(const cJSON *ports, const struct kube_connection *connectio
 	return !json_first(ports);
 }
 
-/* This struct describes the remote peer of a connection, as seen from the pod that the policies select. */
+/* This struct describes the other end of a connection, as seen from the pod that the policies select. */
 struct other_end {
-	const cJSON *pod; /* NULL if the peer's labels are unknown. */
+	const cJSON *pod; /* The peer's pod or pod template, or NULL if its labels are unknown. */
 	const cJSON *namespace_labels;
-	const char *address; /* NULL if the peer's IP address is unknown. */
+	const char *address; /* The peer's IP address, or NULL if it is unknown. */
 	bool is_elsewhere;   /* True if the peer is outside the policies' namespace. */
 };
 

@@ -32,8 +32,9 @@ const cJSON *kube_mount_of_path(const cJSON *container, const char *path)
 }
 
 /*
- * Returns the key that a secret or configMap volume source mounts as `file`, or NULL. A source without `items` mounts
- * every key under its own name, but such a source is ignored if needs_item is true.
+ * Returns the key that a secret or configMap volume source mounts as `file`, or NULL. If needs_item is true, only the
+ * keys listed in the source's `items` are considered. If it is false, a source without `items` can also match, because
+ * such a source mounts every key under its own name.
  */
 static const char *key_of_file(const cJSON *source, const char *file, bool needs_item)
 {

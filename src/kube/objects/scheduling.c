@@ -25,8 +25,8 @@ static bool tolerates(const cJSON *toleration, const cJSON *taint)
 }
 
 /*
- * Returns true if the taint prevents scheduling. This also covers nodes that are not ready, because such nodes have a
- * taint.
+ * Returns true if the taint keeps a pod with these tolerations off the node. Node readiness needs no separate check,
+ * because Kubernetes taints the nodes that are not ready.
  */
 static bool keeps_away(const cJSON *taint, const cJSON *tolerations)
 {
@@ -97,7 +97,10 @@ bool kube_nodes_may_grow(const cJSON *nodes)
 	JSON_FOR_EACH (node, nodes) {
 		const char *id = json_string_at(node, "spec.providerID");
 
-		/* kind, k3s and RKE2 set a providerID even without a cloud provider, so their IDs do not count. */
+		/*
+		 * The distributions kind, k3s and RKE2 set a providerID even without a cloud provider, so their IDs are
+		 * ignored.
+		 */
 		if (!str_is_empty(id) && !str_starts_with(id, "kind://") && !str_starts_with(id, "k3s://") &&
 		    !str_starts_with(id, "rke2://"))
 			return true;
@@ -114,7 +117,10 @@ static const char *place_of(const cJSON *node, const char *key)
 	return !place && str_equal(key, KUBE_HOSTNAME_KEY) ? json_string_at(node, "metadata.name") : place;
 }
 
-/* Returns the topology key of a term or constraint if it selects the template's own pods, and NULL otherwise. */
+/*
+ * Returns the topologyKey of a podAntiAffinity term or a topology spread constraint. Returns NULL if its labelSelector
+ * does not select the template's own pods.
+ */
 static const char *own_key(const cJSON *term, const cJSON *template)
 {
 	bool is_own = kube_selector_matches(json_get(term, "labelSelector"), json_at(template, "metadata.labels"));

@@ -10,9 +10,9 @@
 #define FLUX "kustomize.toolkit.fluxcd.io/"
 
 /*
- * Flux normally takes over the fields of every manager whose name begins with "kubectl", and then removes the fields
- * that are not in Git. "ssa: Merge" disables this behavior, so the other annotations remain even if a user enables
- * reconciliation again.
+ * Flux normally takes over the fields of every field manager whose name begins with "kubectl", and then removes the
+ * fields that are not in Git. That would also remove these annotations if a user enabled reconciliation again.
+ * "ssa: Merge" prevents the takeover, so the annotations remain.
  */
 cJSON *sync_marks_protect(void)
 {
@@ -31,7 +31,10 @@ cJSON *sync_marks_protect_from_flux(const cJSON *live)
 	return json_at(live, "metadata.labels|" FLUX "name") ? sync_marks_protect() : NULL;
 }
 
-/* Flux replaces "${NAME}", and treats "$$" as an escaped dollar sign. */
+/*
+ * The annotation is needed only if the object contains "${" or "$$". Flux replaces "${NAME}" with a variable's value,
+ * and treats "$$" as an escaped dollar sign.
+ */
 void sync_marks_disable_substitution(cJSON *object)
 {
 	_cleanup_secret_ char *text = json_text(object);

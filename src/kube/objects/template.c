@@ -127,8 +127,8 @@ void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
 	}
 	add_variables(needs, json_get(spec, "initContainers"));
 	/*
-	 * The objects collected so far are needed only by a new pod, because init containers do not run again when a
-	 * regular container restarts.
+	 * The references collected so far matter only when a new pod starts. That includes the variables of init
+	 * containers, because init containers do not run again when a regular container restarts.
 	 */
 	for (size_t i = 0; i < needs->count; i++)
 		needs->items[i].for_variables = false;

@@ -191,8 +191,8 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 	const long status = request->call->http_status;
 
 	/*
-	 * libcurl also reports an oversized header line as CURLE_OUT_OF_MEMORY, but only after it has received the
-	 * status line. Without a status, memory has therefore really run out.
+	 * libcurl returns CURLE_OUT_OF_MEMORY in two cases: when memory runs out, and when a header line is too large.
+	 * Headers come after the status line, so if there is no HTTP status yet, memory has really run out.
 	 */
 	if (code == CURLE_OUT_OF_MEMORY && status == 0)
 		return err_set(err, ERR_FAILED, "%s %s: kubectl-consul ran out of memory",

@@ -65,12 +65,12 @@ bool libcurl_shares(const char *name)
 #else
 
 #ifdef __APPLE__
-#define LIBRARY "@rpath/libcurl.4.dylib" /* Homebrew's libcurl, which uses the same OpenSSL as the plugin. */
+#define LIBRARY "@rpath/libcurl.4.dylib" /* Homebrew's libcurl, which uses the same OpenSSL as kubectl-consul. */
 #else
 #define LIBRARY "libcurl.so.4"
 #endif
 
-static void *library; /* Never closed, because its dependencies register exit handlers. */
+static void *library; /* Never unloaded, because libcurl's dependencies register exit handlers. */
 
 static int open_library(struct err *err)
 {

@@ -17,7 +17,7 @@ struct kube_multi {
 	struct loop_timer *timer;
 	struct loop_timer *wake_timer;
 	size_t transfer_count;
-	bool finishing; /* True during `done` callbacks. kube_multi_free then defers the free to finish_transfers. */
+	bool finishing; /* True during `done` callbacks, when kube_multi_free leaves the freeing to finish_transfers. */
 };
 
 /* The CURLOPT_PRIVATE option of each added easy handle points to this struct. */

@@ -267,8 +267,8 @@ static int read_token_file(const char *path, char **ret_token, struct err *err)
 }
 
 /*
- * Rereads the token file if the cached token is too old. If the file cannot be read, the previous token is kept,
- * because the file may be in the middle of an update.
+ * Rereads the kubeconfig's tokenFile if the cached token is too old. If the file cannot be read, the previous token is
+ * kept, because the file may be in the middle of an update.
  */
 static int refresh_token(struct kube_transport *transport, struct err *err)
 {

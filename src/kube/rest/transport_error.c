@@ -16,7 +16,7 @@
 struct transport_failure {
 	CURLcode code;
 	const char *detail;
-	long os_errno;            /* This field and the following fields are 0 if unknown. */
+	long os_errno;            /* The errno value. This field and the following fields are 0 if unknown. */
 	long connect_status;      /* The HTTP status of the proxy's response to CONNECT. */
 	CURLproxycode proxy_code; /* The result code of a SOCKS proxy. */
 };

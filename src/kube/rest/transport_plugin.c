@@ -55,7 +55,10 @@ static int end_error(const struct exec_plugin *plugin, const struct process_end 
 {
 	_cleanup_free_ char *shown = str_visible(plugin->command, COMMAND_SHOWN);
 
-	/* Ctrl-C also sends SIGINT to the credential plugin. */
+	/*
+	 * Ctrl-C also sends SIGINT to the credential plugin, so its death by SIGINT counts as an interruption by the
+	 * user.
+	 */
 	if (end->signal == SIGINT)
 		return err_set(err, ERR_INTERRUPTED, "interrupted");
 	if (end->is_too_large)
@@ -134,8 +137,9 @@ static int take_answer(struct kube_transport *transport, const struct process_en
 		return label(err);
 	}
 	/*
-	 * If the credentials are already expired, possibly because of clock skew, use them until the server responds
-	 * with 401. Otherwise the credential plugin would run for every request.
+	 * The credential plugin may return credentials that already appear expired, possibly because of clock skew.
+	 * Ignore their expiry time, and use them until the server responds with 401. Honoring the expiry time would run
+	 * the credential plugin again for every request.
 	 */
 	if (credential.expires_at_s <= clock_wall_s())
 		credential.expires_at_s = INT64_MAX;

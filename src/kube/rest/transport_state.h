@@ -20,7 +20,7 @@
  */
 struct transport_tls {
 	bool is_shared;
-	X509_STORE *authorities;     /* NULL if libcurl's default CAs are used or verification is disabled. */
+	X509_STORE *authorities;     /* The trusted CAs. NULL with libcurl's default CAs or without verification. */
 	X509 *certificate;           /* The client certificate, or NULL. */
 	struct stack_st_X509 *chain; /* The remaining certificates in the client's PEM text. */
 	EVP_PKEY *key;
@@ -33,7 +33,7 @@ struct transport_plugin {
 	struct exec_credential credential;
 	bool is_there;       /* True if `credential` is set. Reset to false after a 401. */
 	unsigned generation; /* The number of credentials received so far. */
-	struct process *process; /* NULL if the credential plugin is not running. */
+	struct process *process; /* The running credential plugin, or NULL if it is not running. */
 	int64_t started_ms;
 	struct kube_transport_wait *waits;
 };
@@ -46,8 +46,8 @@ struct kube_transport {
 	char *user_agent;
 	char *command; /* The Kubectl-Command header line, or NULL. */
 	char *session;
-	char *file_token;         /* The token from the token file (secret), or NULL. */
-	int64_t file_token_at_ms; /* When the token file was last read. */
+	char *file_token;         /* The secret token read from the kubeconfig's tokenFile, or NULL. */
+	int64_t file_token_at_ms; /* When the kubeconfig's tokenFile was last read. */
 	CURLSH *tls_sessions;     /* A session cache, so that later connections skip the certificate exchange. */
 	struct transport_tls tls;
 	struct transport_plugin plugin;

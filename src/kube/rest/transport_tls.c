@@ -1,9 +1,9 @@
 /*
- * This file parses and validates certificates and keys before the first connection, because libcurl's errors are less
- * informative, and because libcurl would prompt for the password of an encrypted key.
+ * This file parses and validates certificates and keys before the first connection. Leaving that to libcurl would give
+ * less informative errors, and libcurl would prompt for the password of an encrypted key.
  *
  * Connections receive the parsed objects through CURLOPT_SSL_CTX_FUNCTION. This requires functions from libcurl's
- * libssl, which must use the same libcrypto as the plugin. If libcurl uses a different TLS library, or if the proxy
+ * libssl, which must use the same libcrypto as kubectl-consul. If libcurl uses a different TLS library, or if the proxy
  * uses TLS, libcurl receives the PEM text instead.
  */
 #include "transport_state.h"
@@ -156,7 +156,7 @@ static bool find(const char *name, void *function, size_t size)
 
 /*
  * Looks up the functions of libcurl's libssl. Returns false if they are missing, or if libcurl uses a different
- * libcrypto than the plugin.
+ * libcrypto than kubectl-consul.
  */
 static bool find_libssl(void)
 {

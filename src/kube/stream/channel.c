@@ -75,8 +75,8 @@ static int decode_end(const char *text, size_t length, struct channel_event *eve
 }
 
 /*
- * Returns true if the server may send on this channel. An empty stdin message is allowed, because servers first send an
- * empty message on the lowest channel.
+ * Returns true if the server may send a message of this length on this channel. On the stdin channel, only an empty
+ * message is valid. Servers begin by sending an empty message on the lowest channel, which can be stdin.
  */
 static bool is_known(unsigned char channel, size_t length)
 {

@@ -156,8 +156,8 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 }
 
 /*
- * Handles the end of the stream. A command normally finishes earlier, when its exit status arrives, so the result of
- * the command is unknown here.
+ * Handles the end of the stream, and fails the command. A command is normally finished as soon as its exit status
+ * arrives. Reaching this function means that no exit status arrived, so the command's result is unknown.
  */
 static void on_end(void *context, const struct err *cause)
 {

@@ -26,7 +26,7 @@
 #define PENDING_MAX (2 * KUBE_WEBSOCKET_MESSAGE_MAX)
 #define SHOWN_MAX   300
 
-/* A link consists of one local connection and its WebSocket. */
+/* This struct holds a link: one accepted local connection, and the WebSocket that forwards it to the pod. */
 struct link {
 	struct kube_local_port *forward;
 	struct link *next;

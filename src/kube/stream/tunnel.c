@@ -13,7 +13,10 @@
 /* This is the maximum number of bytes of the kubelet's text in an error. */
 #define SHOWN_MAX 500
 
-/* This is the number of connections for plain HTTP requests, unless all_at_once or in_turn is set. */
+/*
+ * This is the maximum number of connections to the pod for plain HTTP requests. The tunnel options all_at_once and
+ * in_turn override it.
+ */
 #define PLAIN_LANES 3
 
 /* Adds a prefix such as "pod consul-0 port 8500: " to the error, unless the message already contains the pod name. */
@@ -92,8 +95,8 @@ static void end_with_copy(struct tunnel_request *request, const struct err *err)
 }
 
 /*
- * The request waits until the last handshake message has been sent, because the server logs an error if the client
- * disconnects earlier.
+ * The request finishes only after its last TLS handshake message has been sent, because the server in the pod logs an
+ * error if the client disconnects earlier.
  */
 void tunnel_end_handshake(struct tunnel_request *request)
 {
@@ -236,8 +239,8 @@ static void set_port_error(const struct portforward_event *event, uint16_t port,
 }
 
 /*
- * Handles a failed connection in the pod. The waiting requests for the same port are also ended, because they would
- * fail in the same way.
+ * Handles the kubelet's report that a lane's connection to the port has failed. The waiting requests for the same port
+ * are also ended, because they would fail in the same way.
  */
 static void on_port_error(struct kube_tunnel *tunnel, struct lane *lane, const struct portforward_event *event)
 {
@@ -377,8 +380,8 @@ static bool is_idle(const struct lane *lane)
 }
 
 /*
- * Returns true if the lanes are of no further use: none is running a request, and none can take a waiting request. A
- * lane cannot take a request after the WebSocket has closed.
+ * Returns true if the lanes are of no further use: no lane is running a request, and no lane can take a waiting
+ * request. After the WebSocket has closed, no lane can take a request.
  */
 static bool is_used_up(const struct kube_tunnel *tunnel)
 {
@@ -411,7 +414,7 @@ static void on_soon(void *context)
 {
 	struct kube_tunnel *tunnel = context;
 
-	/* Start the next requests before calling the `done` callbacks. */
+	/* Start the next requests first. Dispatch again afterwards, because the `done` callbacks may add requests. */
 	dispatch(tunnel);
 	if (notify(tunnel))
 		dispatch(tunnel);

@@ -36,13 +36,13 @@ struct tunnel_request {
 	struct loop_timer *timer;
 	int64_t deadline_ms;
 	struct tunnel_request *next; /* The next request in the tunnel's `waiting` or `ended` list. */
-	struct lane *lane;           /* NULL if the request is waiting or has finished. */
-	CURL *easy;                  /* Set only while the request has a lane. */
+	struct lane *lane;           /* The lane that runs the request. NULL while waiting or when finished. */
+	CURL *easy;                  /* The libcurl handle for the request, or NULL if `lane` is NULL. */
 	struct curl_slist *headers;
 	bool has_length;          /* True if the response specifies its length. */
-	bool is_whole_when_quiet; /* True for an error response without a length, which ends after a period of silence. */
-	bool was_put_back;        /* True if the request was requeued because its lane closed before it was sent. */
-	bool is_draining;         /* True if the TLS handshake is complete but its last bytes are not yet sent. */
+	bool is_whole_when_quiet; /* True for an error response of unknown length. Silence marks its end. */
+	bool was_put_back;        /* True if the request was requeued because its lane closed before sending it. */
+	bool is_draining;         /* True while the last bytes of a completed TLS handshake wait to be sent. */
 	uint64_t uploaded;        /* The number of bytes of call->file that were uploaded. */
 	size_t header_bytes;
 	bool is_too_large;
@@ -53,7 +53,7 @@ struct tunnel_request {
 struct lane {
 	struct kube_tunnel *tunnel;
 	size_t index;
-	uint16_t handshake_port; /* 0 if the lane carries HTTP requests to the tunnel's port. */
+	uint16_t handshake_port; /* The port of a lane that only does a TLS handshake, or 0 for an HTTP lane. */
 	int listener; /* The socket that libcurl connects to, or -1 after libcurl has connected. */
 	int curl_fd;  /* The socket that libcurl connects from, or -1 after libcurl has taken ownership. */
 	struct sockaddr_in listens_at;
@@ -65,7 +65,7 @@ struct lane {
 	struct buf pending;            /* Data that is waiting to be written to libcurl. */
 	size_t written;                /* The number of bytes of `pending` that were already written. */
 	size_t taken;                  /* The number of bytes read from libcurl for the current request. */
-	struct curl_slist *connect_to; /* A unique address, so that libcurl does not mix up the lanes' connections. */
+	struct curl_slist *connect_to; /* A CURLOPT_CONNECT_TO address that keeps libcurl from mixing up lanes. */
 	struct tunnel_request *request;
 };
 
@@ -73,7 +73,7 @@ struct kube_tunnel {
 	struct kube_websocket_pool *pool;
 	struct kube_client *client;
 	struct kube_tunnel_options options;
-	struct kube_websocket *websocket; /* NULL if no WebSocket is open or being opened. */
+	struct kube_websocket *websocket; /* The open or opening WebSocket, or NULL if there is none. */
 	bool is_open;
 	bool is_held;
 	struct portforward forward;
@@ -141,7 +141,7 @@ void tunnel_end_request(struct tunnel_request *request, struct err *err);
  */
 void tunnel_end_handshake(struct tunnel_request *request);
 
-/* Puts a request that could not be sent back at the front of the queue. */
+/* Returns an unsent request to the front of the queue. */
 void tunnel_put_back(struct tunnel_request *request);
 
 /* Fails all requests with err. */
