@@ -74,7 +74,9 @@ static int connect_error(const struct kube_transport *transport, long os_errno, 
 static int lookup_error(const struct kube_transport *transport, struct err *err)
 {
 	unable(err, "dial tcp: lookup %s: no such host", transport->address.host);
-	return err_hint(err, "check the server's host name, and check the VPN if the name resolves only through a VPN");
+	return err_hint(
+	    err,
+	    "check the server's host name; if the name resolves only through a VPN, check that the VPN is connected");
 }
 
 /* --------------------------------------------------------------------------------------------- TLS */
@@ -164,7 +166,7 @@ static int alert_error(const struct kube_transport *transport, const struct word
 		err_hint(err, "the server does not accept the client certificate of user \"%s\"",
 		         transport->config->user ? transport->config->user : "");
 	else if (strstr(alert->words, "certificate"))
-		err_hint(err, "the server requires a client certificate, and this user has none");
+		err_hint(err, "the server requires a client certificate, but the kubeconfig user has none");
 	return -1;
 }
 
@@ -234,11 +236,12 @@ static int proxy_answer_error(const struct kube_proxy *proxy, long status, struc
 	unable(err, "%s", text ? text : number);
 	if (status != 407)
 		return err_hint(err, "the proxy %s refuses this connection", proxy->shown);
-	return err_hint(err,
-	                proxy->user
-	                    ? "the proxy %s does not accept the user and password in its URL"
-	                    : "the proxy %s requires a user and password: add them to its URL, USER:PASSWORD@HOST",
-	                proxy->shown);
+	return err_hint(
+	    err,
+	    proxy->user
+	        ? "the proxy %s does not accept the user and password in its URL"
+	        : "the proxy %s requires a user and password: add them to its URL in the form USER:PASSWORD@HOST",
+	    proxy->shown);
 }
 
 /* Returns Go's message for a SOCKS error, or NULL if there is no equivalent. */
@@ -332,7 +335,7 @@ static int proxy_error(const struct kube_transport *transport, const struct tran
 
 	if (proxy->kind == KUBE_PROXY_NONE || explain_proxy_failure(transport, failure, err) == 0)
 		return 0;
-	return err_hint(err, "check that the proxy %s is the right one for this cluster, and can be reached",
+	return err_hint(err, "check that the proxy %s is reachable and is the right one for this cluster",
 	                proxy->shown);
 }
 

@@ -200,7 +200,8 @@ static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 		return err_set(err, ERR_PROTOCOL, "the server switched to a protocol other than WebSocket");
 	if (!answer->accepts)
 		return err_set(err, ERR_PROTOCOL,
-		               "the server's response does not match the request (Sec-WebSocket-Accept)");
+		               "the server's response does not match the request: its Sec-WebSocket-Accept header is "
+		               "missing or wrong");
 	if (answer->extends)
 		return err_set(err, ERR_PROTOCOL, "the server uses a WebSocket extension that was not requested");
 	if (!str_equal(answer->named_protocol, answer->protocol)) {
