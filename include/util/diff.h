@@ -16,7 +16,7 @@
 /* This is the number of unchanged lines that are shown before and after each change. */
 #define DIFF_CONTEXT ((size_t)3)
 
-/* This is the approximate maximum number of line comparisons, which takes a few tenths of a second. */
+/* This is the approximate limit on line comparisons for one diff. Reaching it takes a few tenths of a second. */
 #define DIFF_EFFORT_MAX ((size_t)20 * 1000 * 1000)
 
 /*

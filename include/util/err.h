@@ -37,8 +37,8 @@ enum err_kind {
 };
 
 /*
- * A cause gives callers more detail than the kind, so that they never have to search the text of the plugin's own
- * messages.
+ * A cause identifies an error more precisely than its kind does. Callers can test the cause to recognize a specific
+ * failure, and never have to search the text of the plugin's own messages.
  */
 enum err_cause {
 	ERR_CAUSE_OTHER,
@@ -54,7 +54,7 @@ enum err_cause {
 	ERR_CAUSE_AGENT_FAILED,      /* A Consul agent failed to perform an operation, or failed to start. */
 	ERR_CAUSE_OPTION,            /* An option has an unusable value. `detail` is the option name without dashes. */
 	ERR_CAUSE_NO_SUCH_OBJECT,    /* The API server reported NotFound for an object. `detail` is like "pods/NAME". */
-	ERR_CAUSE_REVERTED,          /* Another tool overwrote the running command's change to the StatefulSet. */
+	ERR_CAUSE_REVERTED,          /* Another user or tool overwrote the plugin's change to the StatefulSet. */
 };
 
 struct err {
@@ -91,8 +91,8 @@ int err_label(struct err *err, const char *format, ...) __attribute__((nonnull, 
 int err_set_cause(struct err *err, enum err_cause cause, const char *detail);
 
 /*
- * Returns the error that has this cause. The two errors that err_join stored in err->parts are checked first, and then
- * err itself. Returns NULL if there is no match.
+ * Returns the error that has this cause, or NULL if there is none. If err_join combined two errors into err, those two
+ * are searched first, and err itself is checked last.
  */
 const struct err *err_with_cause(const struct err *err, enum err_cause cause) __attribute__((nonnull));
 
@@ -109,7 +109,10 @@ int err_move(struct err *to, struct err *from) __attribute__((nonnull));
 /* Copies the error `from` to `to`, which must be empty. */
 void err_copy(struct err *to, const struct err *from) __attribute__((nonnull));
 
-/* These definitions show the static analyzer, which reads one file at a time, that the functions always return -1. */
+/*
+ * The static analyzer reads one file at a time, so it cannot see that err_set and the similar functions always return
+ * -1. These definitions make that visible.
+ */
 #ifdef __clang_analyzer__
 void err_change(struct err *err);
 static inline int err_failed(struct err *err, ...)

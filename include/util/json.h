@@ -17,7 +17,10 @@
 #include "util/err.h"
 #include "util/mem.h"
 
-/* These macros show the static analyzer, which reads one file at a time, that the functions return false for NULL. */
+/*
+ * The static analyzer reads one file at a time, so it cannot see that cJSON's type checks return false for NULL. These
+ * macros make that visible.
+ */
 #ifdef __clang_analyzer__
 #define cJSON_IsString(item) ((item) && (cJSON_IsString)(item))
 #define cJSON_IsNumber(item) ((item) && (cJSON_IsNumber)(item))

@@ -11,10 +11,10 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-/* This is the maximum size of one item (excluding its parts), and of one part. */
+/* This is the maximum size in bytes of an item or a part (see above). An item's parts do not count toward its size. */
 #define JSON_STREAM_ITEM_MAX ((size_t)4 * 1024 * 1024)
 
-/* Receives an item or a part, which is borrowed. Returning -1 aborts the stream. */
+/* Receives a parsed item or part (see the top of this file). `json` is borrowed. Returning -1 aborts the stream. */
 typedef int json_stream_fn(void *context, const cJSON *json, struct err *err);
 
 struct json_stream {
@@ -33,7 +33,8 @@ struct json_stream {
 	  .part = { .max = JSON_STREAM_ITEM_MAX, .secret = true }, __VA_ARGS__ }
 
 /*
- * Parses the next chunk. This function is a kube_sink whose context is the stream. Error messages never quote the text.
+ * Parses the next chunk of the JSON text. `context` is the struct json_stream, so that this function can be used as a
+ * kube_sink callback. Error messages never quote the text, which may be secret.
  */
 int json_stream_feed(void *context, const void *data, size_t length, struct err *err) __attribute__((warn_unused_result));
 

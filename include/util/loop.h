@@ -22,7 +22,7 @@ typedef void loop_fd_fn(void *context, int fd, int events);
 typedef void loop_timer_fn(void *context);
 
 struct loop *loop_new(void);
-void loop_free(struct loop *loop); /* All timers and watches except the interrupt must already be removed (asserted). */
+void loop_free(struct loop *loop); /* Asserts that no timer or watch is left, apart from loop_set_interrupt's. */
 
 /*
  * Watches fd for a combination of LOOP_READ and LOOP_WRITE. If events is 0, the watch is inactive. Replaces any earlier

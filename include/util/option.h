@@ -53,19 +53,19 @@ struct option {
 	const char *value_name;    /* A name such as "FILE" for the man page and the help. NULL uses a default. */
 	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
 	const char *shown_default; /* A default that is only shown in the help, or OPTION_VARIES. */
-	const char *bare_text;     /* The value for a bare --name. If NULL, a value is required (except for flags). */
+	const char *bare_text;     /* The value if --name has no "=value". If NULL, only a flag may omit it. */
 	/*
 	 * `choices` is NULL-terminated. It lists the values of an OPTION_CHOICE, or optional suggestions for an
 	 * OPTION_STRING.
 	 */
 	const char *const *choices;
-	int first_choice;          /* The value of the first choice. Use 1 if 0 means that the option was omitted. */
-	const char *wrong_choice;  /* The error for an invalid choice, with '$' for the value. NULL uses a default. */
+	int first_choice;          /* The number stored for choices[0]. Use 1 to reserve 0 for "omitted". */
+	const char *wrong_choice;  /* The error text for an invalid choice ('$' is the value). NULL uses a default. */
 	int64_t min, max;          /* The range of an OPTION_INT. If both are 0, there is no limit. */
-	int complete;              /* The type of value for completion, from the caller's own enum. 0 if unknown. */
+	int complete;              /* What the shell completes as the value, such as COMPLETE_FILE, or 0. */
 	bool hidden;               /* If true, the option is omitted from help and completion, and needs no help text. */
 	const char *heading;       /* A heading that starts a new section of the help at this row, or NULL. */
-	const char *key;           /* The key of the equivalent setting in a file, or NULL. */
+	const char *key;           /* The option's key in a settings file, such as "keepDaily", or NULL. */
 	const char *help;          /* The help text, as one paragraph. */
 };
 
@@ -116,7 +116,10 @@ int option_give(const struct option *option, void *target, const char *value, st
 /* Returns the index of the first operand, or -1. Unknown options are assumed to take no value. */
 int option_first_operand(const struct option_set *sets, size_t set_count, char *const *words);
 
-/* Returns the option in `word` (such as "--name" or "-wn") that takes the next argument as its value, or NULL. */
+/*
+ * Returns the option that takes the next argument as its value, or NULL if the argument `word` has no such option. For
+ * example, returns the option -n for "-wn", and NULL for "-nshop".
+ */
 const struct option *option_wants_next(const struct option_set *sets, size_t set_count, const char *word);
 
 /* Returns true if --name was specified on the command line. */

@@ -23,8 +23,8 @@ struct private_file {
 #define PRIVATE_FILE_INIT { .directory = -1, .fd = -1 }
 
 /*
- * Creates the temporary file for `path`. Fails with ERR_CONFIG if the path exists and may not be replaced, or if the
- * file cannot be created.
+ * Creates the temporary file for `path`. Fails with ERR_CONFIG if the file cannot be created, or if `path` already
+ * exists. An existing regular file is allowed if file->replaces is set.
  */
 int private_file_open(struct private_file *file, const char *path, struct err *err) __attribute__((warn_unused_result));
 

@@ -42,11 +42,11 @@ struct process_end {
 typedef void process_done(void *context, const struct process_end *end);
 
 /*
- * Starts the program. Fails with ERR_NOT_FOUND if the program does not exist, if the file in PATH is not executable, or
- * if the program is found in a relative directory in PATH, from which programs are never run. Any other failure is
- * ERR_FAILED with the system's reason, such as "permission denied".
+ * Starts the program. PATH is searched in the same way as by LookPath in Go's os/exec.
  *
- * PATH is searched in the same way as by LookPath in Go's os/exec.
+ * Fails with ERR_NOT_FOUND if the program does not exist, or if the file in PATH is not executable. A program in a
+ * relative directory of PATH, such as ".", is never run, and also causes ERR_NOT_FOUND. Any other failure is ERR_FAILED
+ * with the system's reason, such as "permission denied".
  */
 int process_start(struct loop *loop, const struct process_options *options, process_done *done, void *context,
 		  struct process **ret_process, struct err *err) __attribute__((warn_unused_result));

@@ -73,9 +73,11 @@ char *str_utf8(const char *text) __attribute__((warn_unused_result, nonnull));
 
 /*
  * Makes JSON or YAML text safe to print on a terminal. DEL, C1 control characters and bidirectional overrides are
- * replaced with \uXXXX. That escape is valid only inside double quotes, so the text must not contain these characters
- * anywhere else. Invalid UTF-8 bytes are replaced with U+FFFD. Takes ownership of `text`, and returns it unchanged if
- * nothing needs escaping. Otherwise wipes and frees `text`, and returns a new string.
+ * replaced with \uXXXX. The caller must ensure that these characters occur only in double-quoted strings, where that
+ * escape is valid. Invalid UTF-8 bytes are replaced with U+FFFD.
+ *
+ * Takes ownership of `text`. Returns `text` itself if nothing needs escaping. Otherwise wipes and frees `text`, and
+ * returns a new string.
  */
 char *str_escape(char *text) __attribute__((warn_unused_result, nonnull));
 

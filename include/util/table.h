@@ -16,7 +16,7 @@
 
 struct table_column {
 	const char *title;   /* "NAME" */
-	int priority;        /* 0 is always shown. Higher numbers are omitted first, from right to left. */
+	int priority;        /* 0 is always shown. Higher numbers are omitted first; on a tie, the rightmost. */
 	size_t shortest;     /* The minimum width after truncation. 0 disables truncation. */
 	bool wide_only;      /* Show the column only with -o wide (table_set_wide). */
 };

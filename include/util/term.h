@@ -141,8 +141,9 @@ void term_live_init(struct term_live *live, int fd, const struct term *term);
 void term_live_refresh(struct term_live *live);
 
 /*
- * On a terminal that is not dumb, displays `block`, in which each line must end with a newline. Otherwise prints the
- * timestamp (such as "10:04:05") and the summary, if the summary has changed.
+ * Displays `block`, in which each line must end with a newline. If the output cannot be redrawn (a pipe, a file or a
+ * dumb terminal), prints the timestamp (such as "10:04:05") and `summary` instead, but only when the summary has
+ * changed.
  */
 void term_live_show(struct term_live *live, const char *timestamp, const char *block, const char *summary);
 
@@ -150,8 +151,8 @@ void term_live_show(struct term_live *live, const char *timestamp, const char *b
 void term_live_redraw(struct term_live *live);
 
 /*
- * Prints a permanent line above the block. If fd is not a terminal, or is a dumb terminal, prints the timestamp and the
- * line.
+ * Prints a permanent line above the block. If the output cannot be redrawn (a pipe, a file or a dumb terminal), prints
+ * the line with the timestamp in front.
  */
 void term_live_log(struct term_live *live, const char *timestamp, const char *line);
 

@@ -9,8 +9,8 @@
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /*
- * Returns the six-bit value of a base64 digit, or -1. A lookup table is avoided, because it would be indexed by
- * potentially secret data.
+ * Returns the six-bit value of a base64 digit, or -1. No lookup table is used, because the data may be secret, and the
+ * timing of table accesses could reveal it.
  */
 static int digit_value(char c)
 {

@@ -65,7 +65,10 @@ static bool read_part(const struct field *field, const char *text, uint64_t *bit
 	}
 	if (dash && !read_value(field, dash + 1, &last))
 		return false;
-	/* Any step beyond the range selects only the first value. Limiting the step prevents an overflow. */
+	/*
+	 * A step larger than the field's maximum selects only the first value, so it can be capped. The cap prevents an
+	 * overflow in the loop.
+	 */
 	step = step > field->last ? field->last + 1 : step;
 	for (int64_t value = first; value <= last; value += step)
 		*bits |= (uint64_t)1 << value;
@@ -85,7 +88,10 @@ static int read_field(const struct field *field, const char *text, uint64_t *ret
 	return 0;
 }
 
-/* Returns whether a valid field has an element "*" or "?" that has no step other than 1. */
+/*
+ * Returns whether a valid field is unrestricted, which means that its list contains "*" or "?". An element with a step
+ * counts only if the step is 1.
+ */
 static bool is_any(const char *text)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;

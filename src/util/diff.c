@@ -86,8 +86,8 @@ static bool same(const struct diff *diff, size_t a, size_t b)
 enum { NOWHERE = -1 };
 
 /*
- * Returns the largest x (number of lines of the first text consumed) that can be reached on diagonal k with one more
- * removal or addition, or NOWHERE. struct diff explains diagonals.
+ * Returns how far a path can get on diagonal k with one more removal or addition, as the number of lines consumed from
+ * the first text. Returns NOWHERE if no path reaches k. struct diff explains paths and diagonals.
  */
 static ptrdiff_t step(const ptrdiff_t *reached, ptrdiff_t k, ptrdiff_t edits, ptrdiff_t a_count, ptrdiff_t b_count)
 {
@@ -155,7 +155,7 @@ static void mark(struct lines *lines, size_t from, size_t to)
 }
 
 /*
- * Marks the changed lines in the box. The box is split recursively until it has no lines of one of the two texts. Each
+ * Marks the changed lines in the box. The box is split recursively until its line range in either text is empty. Each
  * split halves the number of edits, so the recursion is shallow.
  */
 static void compare(struct diff *diff, struct box box)

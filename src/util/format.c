@@ -123,8 +123,9 @@ const char *format_nearest(const char *word, const struct strv *candidates)
 		size_t distance = format_edit_distance(word, candidate);
 
 		/*
-		 * A word that contains the other is a match, such as "extraVolumes" and "volumes". Otherwise the
-		 * distance must be small, because long words can share many letters by chance.
+		 * Two words are similar if one contains the other, such as "extraVolumes" and "volumes". Other words
+		 * are similar only if their edit distance is small, because long words can share many letters by
+		 * chance.
 		 */
 		if (distance > NEAR_ENOUGH && (is_inside(candidate, word) || is_inside(word, candidate)))
 			distance = NEAR_ENOUGH;

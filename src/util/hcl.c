@@ -82,8 +82,8 @@ static int skip_comment(struct reader *reader)
 }
 
 /*
- * Updates reader->bare after a comment has been read. `comment` points to the start of the comment. The text before the
- * comment is copied, but only the line breaks of the comment itself are copied.
+ * Updates reader->bare, the copy of the text without comments, after reading the comment that starts at `comment`.
+ * Appends the text before the comment, and then only the comment's line breaks, so that line numbers stay the same.
  */
 static void leave_out(struct reader *reader, const char *comment)
 {

@@ -226,7 +226,7 @@ static void add_scalar(struct buf *out, const cJSON *json)
 {
 	_cleanup_free_ char *text = NULL;
 
-	if (cJSON_IsNumber(json) && json->valuestring) { /* The number has its exact digits (json_number). */
+	if (cJSON_IsNumber(json) && json->valuestring) { /* json_number has stored the exact digits. */
 		buf_adds(out, json->valuestring);
 		return;
 	}
@@ -328,7 +328,10 @@ static const char *skip_space(const char *text, const char *end)
 	return text;
 }
 
-/* Returns the comma in ",}" or ",]" if the parser stopped at that bracket or just after it. Otherwise returns NULL. */
+/*
+ * Detects a trailing comma as the cause of a parse error. If the parser stopped at or just after the bracket of ",}" or
+ * ",]", returns a pointer to that comma. Otherwise returns NULL.
+ */
 static const char *trailing_comma(const char *text, size_t length, size_t offset)
 {
 	for (size_t back = 0; back < 2 && back <= offset; back++) {

@@ -3,8 +3,9 @@
 #include <string.h>
 
 /*
- * These constants give the number of brackets that are open just before an item of the array, a member of an item, and
- * a part begin. util/json_stream.h explains items and parts.
+ * These constants give the number of brackets that are open where each kind of value begins. For example, take the text
+ * [{"a":[{…}]}]. The outer object is an item, "a" is a member of that item, and the inner object is a part.
+ * util/json_stream.h explains items and parts.
  */
 enum { DEPTH_OF_ITEM = 1, DEPTH_OF_MEMBER = 2, DEPTH_OF_PART = 3 };
 

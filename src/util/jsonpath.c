@@ -455,7 +455,7 @@ struct printer {
 	size_t section_count;
 	bool allow_missing;
 	size_t left; /* The number of values that may still be visited (JSONPATH_VALUES_MAX). */
-	bool begins; /* True if the last evaluated section started a range. */
+	bool begins; /* True if the "{…}" that was just evaluated started a range. */
 	struct buf *out;
 };
 
@@ -619,7 +619,7 @@ static int walk_union(struct printer *printer, const struct jsonpath_node *node,
 
 /*
  * Sets *ret_order to a negative number, 0 or a positive number if `left` is less than, equal to or greater than
- * `right`.
+ * `right`. Sets *ret_ordered to false for booleans, which can only be tested for equality.
  */
 static int compare(const cJSON *left, const cJSON *right, int *ret_order, bool *ret_ordered, struct err *err)
 {
@@ -710,7 +710,7 @@ static int walk_filter(struct printer *printer, const struct jsonpath_node *node
 static int walk_identifier(struct printer *printer, const struct jsonpath_node *node, const struct values *in,
                            struct values *out, struct err *err)
 {
-	/* The "end" that closes a range is never evaluated, so an "end" that arrives here has no matching range. */
+	/* print_range skips the "end" that closes a range, so an "end" that arrives here has no matching range. */
 	if (str_equal(node->text, "end"))
 		return err_set(err, ERR_INVALID, "not in range, nothing to end");
 	if (!str_equal(node->text, "range"))

@@ -5,8 +5,9 @@
 #include "util/mem.h"
 
 /*
- * Each row describes the formats whose first byte is in the range from `first` to `last`. Within a row, each successive
- * first byte doubles the size of the length field or of the fixed payload.
+ * Each row describes the formats whose first byte is in the range from `first` to `last`. `length_bytes` and `fixed`
+ * apply to the byte `first`, and double with each following byte. For example, 0xcc to 0xcf are integers of 1, 2, 4 and
+ * 8 bytes.
  */
 static const struct format {
 	enum msgpack_kind kind;

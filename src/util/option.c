@@ -256,8 +256,8 @@ static int parse_option(struct parser *parser, const char *word, struct err *err
 }
 
 /*
- * Parses one argument. An error gets the label "Error", as kubectl's flag errors do, unless it already has a label. For
- * example, wrong_choice sets the lowercase label "error".
+ * Parses one argument. As in kubectl, errors about flags are printed with the prefix "Error". An error that already has
+ * a prefix (err->label) keeps it, such as the lowercase "error" that wrong_choice sets.
  */
 static int parse_word(struct parser *parser, const char *word, struct err *err)
 {

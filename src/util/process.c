@@ -181,7 +181,7 @@ static void finish(struct process *process, int status)
 
 /*
  * Polls for the child's exit after the pipe for its standard output is closed. The child usually exits soon afterwards.
- * With shares_output, the child does not write to the pipe, so polling may last as long as the child runs.
+ * With shares_output, the child does not hold the pipe open, so polling starts at once and lasts until the child exits.
  */
 static void reap(void *context)
 {

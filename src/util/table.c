@@ -148,7 +148,8 @@ static void fit_layout(const struct table *table, size_t width, struct layout *l
 			layout[index].shown = false;
 	}
 	/*
-	 * If the table is still too wide, all optional columns have been omitted. Truncate the rest from right to left.
+	 * If the table is still too wide, only the columns that cannot be omitted remain. Truncate them from right to
+	 * left.
 	 */
 	for (size_t i = table->column_count; i-- > 0;) {
 		total = total_width(layout, table->column_count);

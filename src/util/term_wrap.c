@@ -8,7 +8,7 @@
 
 #define CONTINUATION " \\"
 
-/* The continuation lines of a command in prose are indented this much more than the command. */
+/* When a command inside prose is wrapped, its continuation lines are indented by this many additional columns. */
 #define COMMAND_INDENT 2
 
 static const char *own_program;
@@ -183,7 +183,10 @@ void term_add_script(struct buf *out, const char *script, size_t width)
 
 /* --------------------------------------------------------------------------------- commands in prose */
 
-/* Returns whether a command starts at `text`. In "kubectl does not find it", kubectl is only the subject. */
+/*
+ * Returns whether a shell command starts at `text`. A program's name is not enough: "kubectl get pods" is a command,
+ * but "kubectl does not find it" is prose.
+ */
 static bool is_invocation(const char *text, bool starts_clause)
 {
 	static const char *const kubectl_verbs[] = {
@@ -261,7 +264,10 @@ static const char *command_end(const char *text)
 	}
 }
 
-/* Returns the end of the word in which the quotation at `open` ends, or NULL if the quotation is not closed. */
+/*
+ * Finds the quote that closes the one at `open`, and returns the end of the word that contains it, including any
+ * punctuation after the quote. Returns NULL if there is no closing quote.
+ */
 static const char *quotation_end(const char *open)
 {
 	const char *close = strchr(open + 1, *open);

@@ -205,8 +205,9 @@ static const char *explain(const struct reader *reader)
 }
 
 /*
- * Converts libyaml's error. libyaml counts lines from 0. Like kubectl, this function adds 1 for a scanner error but not
- * for a parser error, which therefore reports the line before the problem.
+ * Sets reader->err from libyaml's error, with the same line number that kubectl would report. libyaml counts lines from
+ * 0, and kubectl adds 1 only for scanner errors. The message for a parser error therefore names the line before the
+ * problem.
  */
 static int fail_parser(struct reader *reader)
 {
@@ -275,8 +276,8 @@ struct size {
 };
 
 /*
- * Adds the size of a tree that starts at the given depth. The recursion is bounded, because a tree is at most
- * YAML_DEPTH_MAX levels deep.
+ * Adds the size of the tree `node`, which starts at the given depth, to *size. The recursion is bounded, because a tree
+ * is at most YAML_DEPTH_MAX levels deep.
  */
 static void measure(const cJSON *node, size_t depth, struct size *size)
 {
@@ -372,8 +373,8 @@ static bool is_merge_key(const yaml_event_t *event)
 }
 
 /*
- * Moves the pairs of `source` to the front of `map`. For duplicate keys, the last value wins, so the existing pairs
- * take precedence.
+ * Moves the key-value pairs of `source` to the front of `map`. If both contain a key, the value that was already in
+ * `map` takes precedence, because it comes last and the last duplicate wins.
  */
 static void put_first(cJSON *map, cJSON *source)
 {
@@ -603,7 +604,10 @@ static int parse(const char *text, size_t length, size_t max_documents, cJSON **
 	return read_text(&reader, max_documents, ret_documents);
 }
 
-/* Unlike in yaml_parse, JSON text also goes through libyaml here, because the error needs the keys' line numbers. */
+/*
+ * yaml_parse uses the JSON parser for JSON text. This function uses libyaml for JSON too, because its error message
+ * needs the line numbers of the keys.
+ */
 int yaml_check_keys(const char *text, size_t length, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -781,7 +785,7 @@ static void emit_number(yaml_emitter_t *emitter, const cJSON *json)
 	double number = json->valuedouble;
 	char text[64];
 
-	if (json->valuestring && isfinite(number)) { /* The number has its exact digits (json_number). */
+	if (json->valuestring && isfinite(number)) { /* json_number has stored the exact digits. */
 		emit_scalar(emitter, json->valuestring, YAML_PLAIN_SCALAR_STYLE);
 		return;
 	}

@@ -49,10 +49,12 @@ struct kube_websocket_events {
 void kube_websocket_cool(struct kube_client *client);
 
 /*
- * Opens a connection, or uses one from kube_tunnel_warm, and requests an upgrade for `path` with the first entry of the
- * NULL-terminated list `protocols`. If the server responds with 400 or 403 without a Status, the next protocol is tried
- * on a new connection. Nothing is retried after a 101 response. If the upgrade is rejected, on_end receives the error
- * from kube_status_upgrade_error. path and events are copied. protocols is borrowed, and must outlive the WebSocket.
+ * Opens a connection, or uses one from kube_tunnel_warm, and requests a WebSocket upgrade for `path`. `path` and
+ * `events` are copied. If the upgrade is rejected, on_end receives the error from kube_status_upgrade_error.
+ *
+ * `protocols` is a NULL-terminated list of subprotocols to try in order. It is borrowed, and must outlive the
+ * WebSocket. The next subprotocol is tried on a new connection after a 400 or 403 response whose body is not a Status
+ * object. Nothing is retried after a 101 response.
  */
 struct kube_websocket *kube_websocket_open(struct kube_client *client, const char *path, const char *const *protocols,
                                            const struct kube_websocket_events *events, void *context);

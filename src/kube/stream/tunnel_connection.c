@@ -15,15 +15,15 @@
  * kube_websocket_pause took effect.
  */
 #define PENDING_MAX (2 * KUBE_WEBSOCKET_MESSAGE_MAX)
-/* Reading from libcurl pauses while this many bytes are waiting to be sent. */
+/* Reading from libcurl pauses while at least this many bytes are in the WebSocket's send queue. */
 #define QUEUED_ENOUGH ((size_t)128 * 1024)
 
 /* --------------------------------------------------------------------------------------- new, free */
 
 /*
- * Returns a CURLOPT_CONNECT_TO list with a unique placeholder address for a lane. libcurl keeps the connections of all
- * tunnels in one cache that is keyed by address, so each lane needs a different address. lane_open_socket substitutes
- * the real address.
+ * Returns a CURLOPT_CONNECT_TO list with a unique placeholder address for a lane (one connection to the pod). libcurl
+ * keeps the connections of all tunnels in one cache, and reuses them by address. The unique address prevents it from
+ * sending a request over another lane. lane_open_socket substitutes the real address.
  */
 static struct curl_slist *own_address(struct kube_tunnel *tunnel)
 {
@@ -146,8 +146,8 @@ void lane_free(struct lane *lane)
 }
 
 /*
- * Makes close() reset the connection to avoid TIME_WAIT, which would occupy the port for a minute. Does nothing if
- * libcurl still has to receive data that was already written.
+ * Makes close() reset the connection to avoid TIME_WAIT, which would occupy the port for a minute. A reset can discard
+ * unread data, so this function does nothing if libcurl still has to receive data that was already written.
  */
 static void forget_quickly(const struct lane *lane)
 {
@@ -173,9 +173,11 @@ void lane_spend(struct lane *lane)
 }
 
 /*
+ * Gives libcurl the lane's socket, and replaces libcurl's destination with the address on which the lane listens.
+ * libcurl documents that this callback may change the address.
+ *
  * A socket pair with CURL_SOCKOPT_ALREADY_CONNECTED would be simpler. However, libcurl 7.88 tries to connect such a
- * socket anyway, and does not reuse connections to unnamed or abstract Unix sockets. Changing the address in this
- * callback is a documented feature.
+ * socket anyway, and does not reuse connections to unnamed or abstract Unix sockets.
  */
 curl_socket_t lane_open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {

@@ -135,8 +135,8 @@ static int curl_error(struct tunnel_request *request, CURLcode code, struct err 
 }
 
 /*
- * Returns true if the request failed before any of it was sent, and can be retried. This happens if libcurl tried to
- * reconnect, which a lane does not support, or found its socket closed.
+ * Returns true if the request can be retried because none of it was sent. Such a failure occurs if libcurl finds its
+ * socket closed. It also occurs if libcurl tries to reconnect, because a lane accepts only one connection.
  */
 static bool was_not_sent(const struct tunnel_request *request, CURLcode code)
 {
@@ -256,7 +256,7 @@ static void set_url(struct tunnel_request *request)
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);
 	curl->easy_setopt(request->easy, CURLOPT_CONNECT_TO, request->lane->connect_to);
-	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* Each lane has a new address. */
+	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* Do not cache lane addresses: each is new. */
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETFUNCTION, lane_open_socket);
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETDATA, request->lane);
 	curl->easy_setopt(request->easy, CURLOPT_PROXY, "");

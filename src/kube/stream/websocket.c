@@ -33,12 +33,12 @@ struct kube_websocket {
 	struct loop_timer *soon; /* Schedules on_soon for the next iteration of the event loop. */
 	struct loop_timer *ping;
 	int watched;         /* The LOOP_ events that are being watched. */
-	unsigned generation; /* The generation of the credentials in the upgrade request. */
+	unsigned generation; /* The version (kube_transport_generation) of the upgrade request's credentials. */
 	bool was_renewed;    /* True after the single retry with new credentials. */
 	bool was_replaced;   /* True after the single retry for a connection that broke before sending. */
 	bool has_sent;
 	bool paused;
-	int depth;   /* The number of active functions that may invoke callbacks. */
+	int depth;   /* The number of nested calls in progress that may invoke the owner's callbacks. */
 	bool doomed; /* True if freed during a callback. leave() then frees the memory. */
 	struct handshake_key key;
 	struct handshake_answer answer;
@@ -282,9 +282,9 @@ static void connect_anew(struct kube_websocket *websocket)
 }
 
 /*
- * Returns true if the server rejected the subprotocol, which Kubernetes signals with 400 or 403 without a Status. The
- * caller then retries with another subprotocol. A 101 or a gateway's 5xx must never lead to that retry, because the
- * command may already be running.
+ * Returns true if the server rejected the subprotocol. Kubernetes signals this with a 400 or 403 response whose body is
+ * not a Status object. The caller then retries with another subprotocol. A 101 response or a gateway's 5xx must never
+ * lead to that retry, because the exec command may already be running in the pod.
  */
 static bool is_about_protocol(const struct handshake_answer *answer)
 {
@@ -459,8 +459,8 @@ static void on_io(void *context, int fd, int events)
 }
 
 /*
- * Handles a connection that was already established when the WebSocket was opened, or that has buffered data that
- * polling the descriptor would not report.
+ * Does work that no descriptor event would trigger. It starts the upgrade on a connection that was already established
+ * when the WebSocket was opened, or reads data that TLS has already buffered.
  */
 static void on_soon(void *context)
 {

@@ -15,15 +15,16 @@
 #define CONNECTIONS_MAX 100000L
 
 /*
- * This is the maximum number of concurrent TLS handshakes. With a limit, the first connections can be used while the
- * others are still being established. Without it, all connections would use the CPU at the same time, and then all
- * would wait for responses.
+ * This is the maximum number of concurrent TLS handshakes. Without a limit, all handshakes would compete for the CPU
+ * and finish at about the same time, and the CPU would then be idle while all requests wait for responses. With the
+ * limit, the first connections are already in use while the others are being established.
  */
 #define CONNECTING_MAX 16
 
 /*
- * A TLS connection takes two round trips. If the first connection takes longer than this, the latency is considered
- * high, which means that extra round trips cost more than the CPU time for extra connections.
+ * This is the threshold for high latency. It is compared with the time to establish the first TLS connection, which
+ * takes two round trips. If latency is high, the pool opens additional connections in advance, because the CPU time for
+ * their handshakes costs less than waiting for more round trips later.
  */
 #define FAR_MS ((int64_t)25)
 
@@ -37,7 +38,7 @@ struct connection {
 	connection_ready_fn *on_ready; /* NULL while the connection is unused. */
 	void *context;
 	struct kube_transport_wait credentials; /* Used in the state IS_UNIDENTIFIED, while waiting for credentials. */
-	unsigned generation;                    /* The generation of the connection's credentials. */
+	unsigned generation;                    /* The version (kube_transport_generation) of its credentials. */
 	bool was_tried_again;
 	struct err err;
 	char detail[CURL_ERROR_SIZE];
@@ -354,8 +355,8 @@ void kube_websocket_cool(struct kube_client *client)
 }
 
 /*
- * Returns true if a warm connection is still usable. The server closes idle connections, and the connection's client
- * certificate may be outdated if the credential plugin has run again.
+ * Returns true if a warm connection is still usable. It becomes unusable if the server closes it for being idle, or if
+ * the credential plugin provides new credentials, which may include a new client certificate.
  */
 static bool is_alive(struct connection *connection)
 {

@@ -27,7 +27,7 @@ struct kube_websocket_pool {
 	struct kube_transport *transport;
 	struct kube_multi *multi;        /* Runs the connections to the API server. */
 	struct kube_multi *tunnel_multi; /* Runs the requests inside tunnels. NULL until it is first needed. */
-	uint32_t lane_count;             /* Counts all lanes ever created, to give each a unique address. */
+	uint32_t lane_count;             /* Counts all tunnel connections ever created, to give each a unique address. */
 	struct connection *warm;         /* The connections that were opened in advance and are unused. */
 	struct connection *queue;        /* The queue of connections that have not been started. */
 	size_t connecting_count;         /* The number of connections that are started but not ready. */
