@@ -471,7 +471,7 @@ static int read_item(struct reader *reader, cJSON *object)
 	if (!is_block) {
 		next(reader);
 		if (keys.count > 1)
-			return fail(reader, "an attribute must have exactly one name");
+			return fail(reader, "only one name may come before =");
 		if (skip_space(reader) < 0)
 			return -1;
 	}

@@ -357,7 +357,8 @@ static int read_key(struct reader *reader, const yaml_event_t *event, char **ret
 	_cleanup_json_ cJSON *value = NULL;
 
 	if (event->type != YAML_SCALAR_EVENT)
-		return fail_at(reader, &event->start_mark, "a map key must be a plain value", "");
+		return fail_at(reader, &event->start_mark, "a map key must be a scalar, such as a string or a number",
+		               "");
 	if (read_scalar(reader, event, &value) < 0)
 		return -1;
 	if (cJSON_IsNull(value))
