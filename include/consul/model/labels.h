@@ -11,9 +11,9 @@
 #include <cjson/cJSON.h>
 
 /*
- * This is both the value of the plugin's managed-by label and the field manager that applies the objects. Flux takes
- * over the fields of every manager whose name begins with "kubectl". That is intended here, because a value that is
- * removed from Git must also be removed from the cluster.
+ * This is both the value of the plugin's managed-by label and the name of the field manager that applies the objects.
+ * Because the name begins with "kubectl", Flux takes over the manager's fields. That is intended, so that Flux removes
+ * a field from the cluster when the user removes it from Git.
  */
 #define MANIFEST_MANAGED_BY "kubectl-consul"
 
@@ -63,8 +63,8 @@
 #define MANIFEST_ANNOTATION_BACK "kubectl-consul/going-back-to"
 
 /*
- * This annotation exists while the servers are being replaced. It records that autopilot's upgrade migration was
- * enabled before, and must be enabled again afterwards.
+ * The plugin disables autopilot's upgrade migration while it replaces the servers. This annotation records that the
+ * feature was enabled before, and must be enabled again afterward.
  */
 #define MANIFEST_ANNOTATION_MIGRATION "kubectl-consul/upgrade-migration"
 
@@ -111,8 +111,9 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 #define SCHEDULE_UPLOAD   "upload"
 
 /*
- * This annotation on the CronJob's pod template records which held snapshots a user has released. See
- * schedule_release_until in consul/backup/schedule.h.
+ * Snapshot jobs keep older snapshots from being deleted after a data loss. This annotation on the CronJob's pod
+ * template records which of these snapshots a user has released for deletion. See schedule_release_until in
+ * consul/backup/schedule.h.
  */
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 
@@ -129,8 +130,8 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 const char *manifest_remote_of(const cJSON *template);
 
 /*
- * Snapshot jobs hold older snapshots back from deletion when they detect a data loss. This environment variable limits
- * the number of losses for which they do so.
+ * When a snapshot job detects a data loss, it keeps older snapshots that it would normally delete. This environment
+ * variable limits the number of losses for which snapshots are kept in this way.
  */
 #define SCHEDULE_MAX_HOLDS_VARIABLE "MAX_HOLDS"
 #define SCHEDULE_HOLDS_UNLIMITED    (-1)

@@ -60,8 +60,8 @@ static bool ends_in(const char *name, size_t length, const char *const *words)
 }
 
 /*
- * Returns true if the name ends in a word that indicates a secret, as in "acl_token". Names are compared without case,
- * "_" and "-".
+ * Returns true if the name ends in a word that indicates a secret, as in "acl_token". The comparison ignores case,
+ * underscores and hyphens.
  */
 static bool name_ends_in_secret(const char *name, size_t length)
 {
@@ -165,8 +165,8 @@ static bool value_is_harmless(const char *name, const char *value)
 	if (value_is_plain(value))
 		return true;
 	/*
-	 * The character set excludes values such as "provider=aws secret_access_key=…". URLs with a user, a path or a
-	 * query are excluded too.
+	 * The list of allowed characters rules out values such as "provider=aws secret_access_key=…", and URLs with a
+	 * user or a query. URLs with a path are ruled out separately.
 	 */
 	return ends_in(name, strlen(name), harmless_words) && !is_url_with_path(value) &&
 	       is_made_of(value, LOWER UPPER DIGITS ".:/_-$(){}[]");
@@ -219,7 +219,7 @@ enum {
 	SECRET_MIN = 6,
 	BEGINNING_MIN = 12, /* The shortest prefix by which a truncated secret is recognized. */
 	UUID_LENGTH = 36,
-	UNKNOWN_MAX = 1000, /* Further UUIDs are hidden without a number. */
+	UNKNOWN_MAX = 1000, /* The maximum N in "<id-N>". Further UUIDs are hidden without a number. */
 };
 
 void redactor_release(struct redactor *redactor)
@@ -366,10 +366,9 @@ static bool is_no_secret(const char *value, size_t length)
 	_cleanup_secret_ char *copy = xstrndup(value, length);
 
 	/*
-	 * In Consul's messages, the text after "key:" or "token:" is not always a secret. Consul logs `Invalid key: key
-	 * size must be …` and `Error resolving token: error="…"`.
+	 * The text after "key:" or "token:" in Consul's messages is not always a secret. Examples are `Invalid key: key
+	 * size must be …`, `Error resolving token: error="…"` and the permission 'key:write'.
 	 */
-	/* Consul also writes a permission as 'key:write'. */
 	if (str_starts_with(value, "read'") || str_starts_with(value, "write'") || str_starts_with(value, "list'"))
 		return true;
 	return value_is_harmless("secret", copy) || str_equal(copy, "key") || str_equal(copy, "error=");
@@ -405,8 +404,8 @@ static bool is_uuid(const char *at)
 }
 
 /*
- * Appends a UUID or its placeholder to out. Equal UUIDs get the same number, so that a reader can still trace a server
- * that no longer exists.
+ * Appends a UUID or its placeholder "<id-N>" to out. Equal UUIDs get the same N, so that a reader can still follow a
+ * hidden ID through the output, such as the node ID of a server that no longer exists.
  */
 static void add_uuid(struct redactor *redactor, const char *at, struct buf *out)
 {
@@ -502,8 +501,8 @@ void redact_in_strings(struct redactor *redactor, cJSON *json)
 #define WORD LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "+/=_-"
 
 enum {
-	VALUE_MIN = 8,   /* Shorter values of unknown meaning are too common to be hidden everywhere. */
-	WORD_MIN = 12,   /* The same minimum length, for the single words of a longer text. */
+	VALUE_MIN = 8,   /* A shorter value of unknown meaning is too common to be remembered as a secret. */
+	WORD_MIN = 12,   /* The minimum length of a word that remember_words treats as a secret. */
 	WORDS_MAX = 200, /* The maximum number of words remembered from one text. */
 	NESTING_MAX = 4, /* The maximum depth of configurations nested inside strings. */
 };
@@ -528,7 +527,10 @@ static bool is_unusual(const char *word)
 	       !value_is_plain(word);
 }
 
-/* Remembers the words of a hidden text that could be secrets, because a log may quote only a part of that text. */
+/*
+ * Splits a hidden text into words, and remembers each word that could be a secret. Remembering the whole text is not
+ * enough, because a log may quote only a part of it.
+ */
 static void remember_words(struct redactor *redactor, const char *text)
 {
 	for (size_t count = 0; *text && count < WORDS_MAX;) {
@@ -656,8 +658,8 @@ static char *shown_word(struct redactor *redactor, const char *before, const cha
 }
 
 /*
- * Returns the redacted form of a word in a script, as a new string. This function is for the words that precede the
- * agent's options.
+ * Returns the redacted form of a word in a script, as a new string. This function handles the script up to the word
+ * "agent". The words after that are passed directly to shown_word.
  */
 static char *shown_script_word(struct redactor *redactor, const char *before, const char *word)
 {
@@ -729,8 +731,8 @@ static void redact_secret_labels(struct redactor *redactor, cJSON *labels)
 }
 
 /*
- * Hides the last-applied-configuration annotation, which contains an older copy of the whole object. The secrets in
- * that copy are remembered first.
+ * Hides the last-applied-configuration annotation, which contains an older copy of the whole object. The redactor first
+ * remembers the secrets in that copy, so that it can hide them in other text too.
  */
 static void drop_last_applied(struct redactor *redactor, cJSON *annotations)
 {

@@ -22,15 +22,15 @@ bool permission_error_is_in_output(const char *text);
 const struct err *permission_error_first(const struct agent_view *view);
 
 /*
- * Returns the message of err as a new string. If both the tunnel and exec failed, the message is shortened where
- * possible. It then states only which Kubernetes permissions the user lacks, or why Consul denied the request through
- * the tunnel.
+ * Returns the message of err as a new string. If a request failed through both port forwarding and exec, the combined
+ * message is reduced to its cause where possible: the Kubernetes permissions that the user lacks, or the ACL error that
+ * Consul returned through port forwarding.
  */
 char *permission_error_message(const struct err *err);
 
 /*
- * Returns true if the server rejected the token as unknown, but responded to a request with its recovery token or
- * without a token (consul/agent/query.h). The view is then complete.
+ * Returns true if the view is complete even though the server rejected the user's token as unknown. In that case, the
+ * plugin got the data with the server's agent recovery token or without a token (consul/agent/query.h).
  */
 bool permission_error_was_bypassed(const struct agent_view *view);
 

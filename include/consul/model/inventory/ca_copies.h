@@ -27,7 +27,7 @@ struct ca_copy {
 	char *namespace_name;
 	struct kube_source source;
 	char *pem;          /* The certificates in that key of the object, without any other text. */
-	int64_t written_at; /* The key was last written at or before this time. 0 if unknown. */
+	int64_t written_at; /* An upper bound for the time of the key's last write, or 0 if unknown. */
 };
 
 /*

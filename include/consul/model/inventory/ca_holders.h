@@ -41,7 +41,9 @@ struct ca_holders {
 	 */
 	const cJSON **secrets; /* The outdated Secrets that `client` created. */
 	size_t secret_count;
-	/* For each other outdated Secret or ConfigMap, the first workload that uses it. */
+	/*
+	 * This array represents the remaining outdated Secrets and ConfigMaps, each by the first workload that uses it.
+	 */
 	const struct inventory_workload **copies;
 	size_t copy_count;
 };
@@ -55,7 +57,9 @@ struct ca_holders ca_holders_find(const struct cluster_state *state, enum ca_goa
 /* Returns the result for one of the inventory's workloads. */
 const struct ca_holder *ca_holder_of(const struct ca_holders *holders, const struct inventory_workload *workload);
 
-/* Returns whether the CA is a literal value in the workload's own template, so that a restart does not replace it. */
+/*
+ * Returns whether the CA is a literal value in the workload's own pod template. A restart then does not update the CA.
+ */
 bool ca_holder_has_literal(const struct inventory_workload *workload);
 
 /* Adds the names of the alive client members that are neither known pods nor recorded machines. */

@@ -24,7 +24,10 @@ struct client_pod {
 	struct recent_log log;              /* The log of the agent's container, if that container is running. */
 	struct container_quote quote;       /* An excerpt from the log of the container that keeps the pod from being ready. */
 	bool wants_log;                     /* Read the pod's log even though it runs no agent. */
-	/* The log that `wants_log` requests, if the pod is ready. For a pod that is not ready, see `quote`. */
+	/*
+	 * The lines that repeat in the pod's log. They are read if `wants_log` is set and the pod is ready. For a pod
+	 * that is not ready, see `quote`.
+	 */
 	struct controller_log controller;
 };
 

@@ -2,8 +2,8 @@
  * consul/model/inventory/client_secrets.h - interprets the Secrets that `client app`, `client prometheus` and `ui
  * --create-token` write, in any namespace. Pure.
  *
- * These Secrets are recognized by their labels, which any user who can write a Secret can set. If the plugin knows a
- * Secret only by its labels, it therefore writes nothing but the public CA to that Secret.
+ * These Secrets are recognized by their labels, but anyone who can write a Secret can forge those labels. If the labels
+ * are the only evidence, the plugin therefore writes only the public CA to the Secret.
  */
 #ifndef CONSUL_MODEL_CLIENT_SECRETS_H
 #define CONSUL_MODEL_CLIENT_SECRETS_H
@@ -43,12 +43,15 @@ char *client_secret_command(struct command_target target, const cJSON *secret) _
 bool client_secret_is_edited(const cJSON *secret, const char *key);
 
 /*
- * Returns whether the Secret's users need the servers' CA. That is the case if the Secret has a copy of the CA, and the
- * Consul address in the Secret is not known to lead to a client agent.
+ * Returns whether the applications that use the Secret need the servers' CA. Returns false if the Secret has no copy of
+ * the CA, or if its Consul address is known to lead to a client agent instead of the servers.
  */
 bool client_secret_needs_ca(const cJSON *secret);
 
-/* Adds to known the keys of the Secret that contain a token, and the key with the CA if the Secret's users need it. */
+/*
+ * Adds the Secret's keys that contain a token to `known`. Also adds the key with the CA if client_secret_needs_ca
+ * returns true.
+ */
 void client_secret_add_sources(const cJSON *secret, struct known_sources *known);
 
 #endif

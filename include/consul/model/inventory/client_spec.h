@@ -36,14 +36,14 @@ void client_flag_values(const cJSON *container, const char *const *flags, struct
 void client_server_addresses(const cJSON *spec, struct strv *addresses);
 
 enum address_match {
-	ADDRESS_UNKNOWN, /* there is no address, or an address is an IP address or depends on a variable */
+	ADDRESS_UNKNOWN, /* There is no address, or one is an IP address or localhost, or contains a variable. */
 	ADDRESS_HERE,    /* at least one address is a name of one of the Services */
 	ADDRESS_ELSEWHERE,
 };
 
 /*
- * Checks whether the addresses that a pod in `pod_namespace` uses refer to one of the given Services. `home` is the
- * namespace of those Services.
+ * Checks whether a pod's server addresses refer to one of the given Services. The pod is in `pod_namespace`, and the
+ * Services are in the namespace `home`.
  */
 enum address_match client_addresses_match(const struct strv *addresses, const char *pod_namespace,
 					  const struct strv *services, const char *home);

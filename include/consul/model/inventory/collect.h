@@ -22,7 +22,10 @@ struct collector {
 	struct known_sources known; /* the objects that contain the cluster's CA or tokens */
 };
 
-/* Initializes the collector from the Secrets that are in the inventory at the time of the call. */
+/*
+ * Initializes the collector. Only the Secrets that are already in inventory.secrets are recognized as client Secrets
+ * later.
+ */
 void collector_init(struct collector *collector, struct cluster_state *state);
 
 /* Sorts the inventory's workloads, which invalidates pointers to them. */
@@ -66,9 +69,9 @@ struct webhook_input {
 void collect_webhooks(struct cluster_state *state, const struct webhook_input *input);
 
 /*
- * Chooses the pods for inventory.inspected from a list: a sample of the agents, additional agents that are not ready or
- * are not members, and a limited number of pods of the injector and of catalog sync. It may be called again once the
- * members are known.
+ * Chooses the pods to inspect in detail from a list, and adds them to inventory.inspected. It chooses a sample of the
+ * agents, a few more agents that are not ready or are missing from the member list, and some pods of the injector and
+ * of catalog sync. This function may be called again once the member list is known.
  */
 void collect_inspected(const cJSON *list, bool is_deep, struct cluster_state *state);
 

@@ -50,9 +50,9 @@ void known_sources_add(struct known_sources *known, const char *namespace_name, 
 void known_sources_release(struct known_sources *known);
 
 /*
- * Returns the credentials that a pod spec shows, including its init containers. If no variable or flag specifies a
- * credential, but the pod references the object of a known source in any way, that source is assumed. The caller
- * releases the result.
+ * Returns where a pod gets its CA and its token, according to the variables and flags of all its containers, including
+ * init containers. If these do not specify a credential, any Secret or ConfigMap in `known` that the pod references is
+ * assumed to be its source. The caller releases the result.
  */
 struct held_credentials credentials_read(const cJSON *spec, const char *namespace_name, const struct known_sources *known)
 	__attribute__((warn_unused_result));

@@ -5,8 +5,8 @@
 #include "consul/model/inventory/inventory.h"
 
 /*
- * A controller retries at least every 17 minutes, so an event that is older than this limit does not describe a current
- * problem.
+ * Events older than this are ignored. A controller retries at least every 17 minutes, so a problem that still exists
+ * would have a newer event.
  */
 #define EVENT_AGE_MAX_S ((int64_t)20 * 60)
 

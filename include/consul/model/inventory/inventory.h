@@ -49,7 +49,10 @@ struct inventory_pod {
 	char *node;         /* NULL if the pod is not scheduled */
 	char *ip, *host_ip; /* NULL if the pod has none yet */
 	char *member_name;  /* The Consul node name of the pod's client agent, or NULL if there is none or it is unknown. */
-	/* Why the pod is not scheduled, or a container cannot start or was OOM-killed, or NULL. Safe to print. */
+	/*
+	 * The pod's problem in words that are safe to print, or NULL. It says why the pod is not scheduled, why a
+	 * container cannot start, or that a container was OOM-killed.
+	 */
 	char *problem;
 	const char *ca_pem; /* The CA in the pod's spec, or NULL. Borrowed from inventory.copied_cas. */
 	int64_t created_at;
@@ -80,8 +83,8 @@ struct inventory_workload {
 	enum address_match servers; /* whether the server addresses in its spec lead to this cluster */
 
 	/*
-	 * If the controller was not read, desired and ready are counted from the pods, and uid, selector, failure and
-	 * created_at are NULL or 0.
+	 * These are the numbers of desired and ready pods. If the controller object, such as the Deployment, was not
+	 * read, both are counted from the pods. In that case, uid, selector, failure and created_at are NULL or 0.
 	 */
 	int64_t desired, ready;
 	char *uid;
@@ -109,8 +112,8 @@ struct inventory_webhook {
 	bool lacks_injector;      /* No pod serves the webhook, and the servers' namespace has no injector Deployment. */
 
 	/*
-	 * inventory_investigate sets the following fields to the workloads whose pods the webhook rejected recently,
-	 * and to the newest such event.
+	 * `rejected` lists the workloads whose pods the webhook rejected recently, and `event` is the newest rejection.
+	 * inventory_investigate sets these fields.
 	 */
 	struct strv rejected;
 	struct inventory_event event;
@@ -118,8 +121,8 @@ struct inventory_webhook {
 };
 
 /*
- * This struct describes the newest pod of a Job of HashiCorp's chart that has failed, or has run for minutes without
- * succeeding.
+ * This struct describes a Job of HashiCorp's chart that has failed, or has run for minutes without succeeding. `pod` is
+ * the Job's newest pod in that state.
  */
 struct chart_job {
 	char *name; /* "job/consul-server-acl-init"; NULL if there is no such Job */
@@ -147,12 +150,12 @@ struct inventory {
 	struct machines machines;     /* The machines that `client machine` has recorded. */
 
 	/*
-	 * This flag is true if inventory_read_holders has run. Otherwise the inventory has only the mesh pods in the
-	 * servers' namespace, and no applications or Secrets.
+	 * This flag is true if inventory_read_holders has added the clients from all namespaces. Until then, the
+	 * inventory has no applications and no Secrets, and its mesh pods are only those in the servers' namespace.
 	 */
 	bool has_holders;
 	bool misses_mesh_pods;  /* The list of mesh pods could not be read completely. */
-	cJSON *secrets;         /* An array of the Secrets that client_secrets.h describes. Contains secrets. */
+	cJSON *secrets;         /* An array of the client Secrets (client_secrets.h), including their secret data. */
 	struct strv copied_cas; /* The distinct CAs found in pod specs, as PEM. */
 
 	struct ca_copies ca; /* Read only with OBSERVE_DIAGNOSTICS. */
@@ -184,7 +187,8 @@ const struct inventory_pod *inventory_unready_pod(const struct inventory_workloa
 
 /*
  * Returns whether a workload is not fully ready for a reason that may involve Consul. An application can be unready for
- * its own reasons, so its pods are considered only while they wait for the injector's init container.
+ * reasons of its own, so an application's pod counts as unready only while it waits for the init container that the
+ * injector added.
  */
 bool inventory_is_unready(const struct inventory_workload *workload);
 

@@ -15,8 +15,8 @@
 
 struct login_token {
 	char *accessor;
-	char *owner;     /* "NAMESPACE/POD", or "NAMESPACE/" or "/" if the metadata is incomplete. */
-	char *component; /* the component of HashiCorp's chart in the metadata, or NULL */
+	char *owner;     /* "NAMESPACE/POD" of the pod that logged in. Unknown parts are empty, as in "shop/" or "/". */
+	char *component; /* The "component" field of the login's metadata, which names a part of the chart, or NULL. */
 	int64_t created_at; /* 0 if it is not known */
 	bool is_lost;       /* the token works now, but a planned change removes it */
 };
@@ -41,9 +41,9 @@ void login_tokens_take(struct login_tokens *tokens, const cJSON *json);
 void login_tokens_sort(struct login_tokens *tokens);
 
 /*
- * Returns the number of the workload's ready pods that get their token from a login, but for which no token was found.
- * Tokens that a planned change removes (`is_lost`) are treated as already gone. Pods that have only just become ready
- * are not counted, nor are the pods of a workload that uses other servers.
+ * Counts the workload's ready pods that should have a token from a login but have none. Tokens that a planned change
+ * removes (`is_lost`) are treated as already gone. Pods that have only just become ready are skipped. Returns 0 for a
+ * workload that uses other Consul servers.
  */
 size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struct inventory_workload *workload,
 				  int64_t now_s);
@@ -52,8 +52,8 @@ size_t login_tokens_count_lacking(const struct login_tokens *tokens, const struc
 bool login_tokens_may_lose(const struct login_tokens *tokens, const struct inventory_workload *workload);
 
 /*
- * Finds the tokens that a planned change removes (`is_lost`) and that match no pod of the inventory. For each token,
- * adds "NAMESPACE/POD" to `names`, or the accessor ID if the token identifies no pod.
+ * Adds to `names` the tokens that a planned change removes (`is_lost`) and that match no pod of the inventory. Each
+ * token is listed as "NAMESPACE/POD", or by its accessor ID if its metadata names no pod.
  */
 void login_tokens_find_unowned(const struct login_tokens *tokens, const struct inventory *inventory, struct strv *names);
 

@@ -68,7 +68,10 @@ void machines_decode(const cJSON *config_map, struct machines *machines);
 /* Returns the value for the machine's key in the ConfigMap, as a new string. */
 char *machine_encode(const struct machine *machine) __attribute__((warn_unused_result));
 
-/* Sets the CAs and the certificate from PEM texts. certificate_pem may be NULL. Fails if a text is not PEM. */
+/*
+ * Stores the fingerprints of the CAs in bundle_pem, and the issuer and validity period of certificate_pem, which may be
+ * NULL. Fails if either text is not valid PEM.
+ */
 int machine_set_certificates(struct machine *machine, const char *bundle_pem, const char *certificate_pem, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -19,14 +19,14 @@ bool data_too_new(enum startup_error startup_error);
 char *data_too_new_text(const struct server *server, enum startup_error startup_error) __attribute__((warn_unused_result));
 
 /*
- * Returns the shell command that returns the servers to their previous image, as a new string. server->container must
- * not be NULL.
- *
- * If the pod template already has the required image, the command deletes the pod, or is `restart --force` if a
- * partition is set or the data might not survive the deletion. If deploy created the cluster, the command restores the
- * previous pod template. If Helm, Argo CD or Flux owns the cluster, the command comes from owner_advice_back. Otherwise
- * the command sets the image of the newest other server, or restores the previous template if no server has another
- * image.
+ * Returns the shell command that gives the server an image that can read its data, as a new string. server->container
+ * must not be NULL. The first case that applies determines the command:
+ * - The pod template already has the required image: delete the pod. If a partition is set or the data might not
+ *   survive the deletion, run `restart --force` instead.
+ * - deploy created the cluster: restore the previous pod template.
+ * - Helm, Argo CD or Flux owns the cluster: use the command from owner_advice_back.
+ * - Other servers have a different image: set the newest of those images.
+ * - Otherwise, restore the previous pod template.
  */
 char *data_too_new_command(const struct cluster_state *state, const struct server *server)
 	__attribute__((warn_unused_result));

@@ -24,7 +24,7 @@ struct failed_request {
 	char *endpoint; /* For example "PUT /v1/kv", without the object's name and the query string. */
 	char *target;   /* "PUT /v1/kv/a?cas=1" */
 	char *error;    /* The error, without the prefix that forwarding to the leader adds. */
-	char *error_pattern; /* Equal for errors that have the same cause and differ only in numbers and quoted names. */
+	char *error_pattern; /* A key for grouping: the error without numbers and quoted names, plus its cause. */
 	const char *cause;   /* A static explanation of the error, or NULL if none is known. */
 };
 

@@ -43,7 +43,7 @@ struct log_error_count {
 
 enum log_meaning {
 	LOG_FAULT,       /* A fault of the agent. This is also the default for unrecognized lines. */
-	LOG_CONSEQUENCE, /* A consequence of a missing leader or server, which has its own cause. */
+	LOG_CONSEQUENCE, /* An effect of a missing leader or server. The real fault is elsewhere. */
 	LOG_OF_CLIENT,   /* A client request, a health check or a connection from a non-agent failed. */
 	LOG_ROUTINE,
 };
@@ -54,7 +54,7 @@ struct log_times {
 	int64_t last_at;
 	int64_t bursts;   /* Lines within two seconds are counted as one burst. */
 	int64_t burst_at; /* When the last burst began. */
-	int64_t longest_gap_s, second_gap_s, last_gap_s; /* The pauses between bursts. */
+	int64_t longest_gap_s, second_gap_s, last_gap_s; /* The longest, second-longest and last pause between bursts. */
 };
 
 struct log_sender {
@@ -111,7 +111,8 @@ struct recent_log {
 struct log_context {
 	int64_t settled_at;             /* Until this time, errors are expected because servers were stopping or starting. */
 	/*
-	 * The agents' addresses. Errors caused by other addresses are not faults. If NULL, every address is an agent.
+	 * The addresses of all agents. An error that another address causes is blamed on that client, and not on
+	 * Consul. If this list is NULL, every address is assumed to belong to an agent.
 	 */
 	const struct strv *agents;
 	const char *primary_datacenter; /* NULL if unknown. */

@@ -31,8 +31,8 @@ struct log_pattern {
 	enum startup_error startup_error; /* The meaning if Consul fails to start. */
 	enum log_error_kind log_error;    /* The meaning if Consul is running. */
 	enum log_meaning meaning;
-	bool may_be_of_stranger;          /* The line means LOG_OF_CLIENT if its source address is not an agent. */
-	bool is_of_any_agent;             /* The cause also applies in the log of a client agent. */
+	bool may_be_of_stranger;          /* If the line's source address belongs to no agent, its meaning is LOG_OF_CLIENT. */
+	bool is_of_any_agent;             /* The cause is valid for client agents as well as for servers. */
 	const char *cause;                /* The cause of the error, or NULL if the line itself is all that is known. */
 	enum log_credential_fault credential_fault;
 	bool is_guess;                    /* The line suggests the cause but does not prove it. */
@@ -49,8 +49,8 @@ const struct log_pattern *log_pattern_of(const char *line);
 bool log_pattern_stops_clients(const struct log_pattern *sign);
 
 /*
- * If the line reports a success, returns a NULL-terminated list of strings that identify the earlier errors which the
- * success resolves. Otherwise returns NULL.
+ * If the line reports a success, returns a NULL-terminated list of strings. An earlier error that contains one of these
+ * strings is resolved by that success. Returns NULL for any other line.
  */
 const char *const *log_pattern_ended_by(const char *line);
 

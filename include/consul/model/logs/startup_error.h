@@ -1,6 +1,6 @@
 /*
- * consul/model/logs/startup_error.h - the reasons, found in its log, why Consul does not start with a server's data.
- * See consul/observe/data_dir.h.
+ * consul/model/logs/startup_error.h - the reasons why Consul cannot start with a server's existing data, as reported in
+ * the server's log. See consul/observe/data_dir.h.
  */
 #ifndef CONSUL_MODEL_STARTUP_ERROR_H
 #define CONSUL_MODEL_STARTUP_ERROR_H
@@ -18,7 +18,7 @@ enum startup_error {
 
 /*
  * Returns the static text that completes the message "consul-2 does not start: …". Returns NULL for STARTUP_FINE and
- * STARTUP_OTHER, and if the server only needs another image (consul/model/logs/data_too_new.h).
+ * STARTUP_OTHER, and for the errors that consul/model/logs/data_too_new.h describes.
  */
 const char *startup_error_text(enum startup_error startup_error);
 

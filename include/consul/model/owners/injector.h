@@ -30,9 +30,9 @@ bool injector_is_webhook(const char *name);
 bool injector_skips(const cJSON *pod);
 
 /*
- * Returns true if the cluster's other pods should also get the label app=consul. That is the case if the servers' pod
- * template has the label, and deploy or HashiCorp's chart created the servers. The Services of other installations may
- * select pods by that label alone. set may be NULL.
+ * Returns true if the cluster's other pods should get the label app=consul because its servers have it. This applies
+ * only to servers that deploy or HashiCorp's chart created. With other servers, a Service may select pods by that label
+ * alone, and would then select the other pods too. set may be NULL.
  */
 bool injector_shares_label(const cJSON *set);
 
@@ -53,8 +53,8 @@ struct webhook_advice {
 };
 
 /*
- * Returns the advice for a rejection, which must include the webhook's name. is_ours is true if the StatefulSet of
- * target exists and deploy created it.
+ * Returns the advice for a pod that a webhook has rejected. rejection->name must not be NULL. is_ours is true if the
+ * StatefulSet of target exists and deploy created it.
  */
 struct webhook_advice webhook_advice_for(const struct kube_webhook_rejection *rejection, struct command_target target,
 					 bool is_ours) __attribute__((warn_unused_result));

@@ -18,8 +18,8 @@
 #include <cjson/cJSON.h>
 
 /*
- * This annotation is on the StatefulSet while `restart` rolls out an update that a partition held back. It records the
- * setting to restore afterwards.
+ * This annotation is on the StatefulSet while `restart` rolls out an update that a partition held back. `restart`
+ * changes the updateStrategy for that time, and the annotation records what to restore afterward.
  */
 #define OWNER_ANNOTATION_HELD "kubectl-consul/held-update"
 
@@ -45,7 +45,10 @@ struct owner {
 	 * knows. It can be true even with OWNER_NONE, for example after `helm template`.
 	 */
 	bool is_chart;
-	/* The chart's Secret for the management token, even if ACLs are disabled. NULL without the chart. */
+	/*
+	 * The name of the chart's Secret for the management token. It is set whenever is_chart is true, even if ACLs
+	 * are disabled, and is NULL otherwise.
+	 */
 	char *token_secret;
 	char *token_key;
 

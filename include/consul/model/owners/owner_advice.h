@@ -42,8 +42,8 @@ char *owner_advice(const struct cluster_state *state, const char *values, const 
 	__attribute__((warn_unused_result));
 
 /*
- * Returns the chart values that set the number of servers to replicas. The values include a partition, so that
- * Kubernetes does not restart the first `running` servers.
+ * Returns the chart values that set the number of servers to replicas. The values also set server.updatePartition to
+ * `running`, so that Kubernetes does not restart the servers with lower ordinals.
  */
 char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 
@@ -72,7 +72,8 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 void owner_advice_restart(const struct cluster_state *state, struct strv *lines);
 
 /*
- * Adds the steps that remain after `restart` has restored the partition. This function may be called without an owner.
+ * Adds the steps that the user must still take after `restart` has restored the StatefulSet's update partition. This
+ * function may be called without an owner.
  */
 void owner_advice_after_restart(const struct cluster_state *state, struct strv *lines);
 
@@ -89,15 +90,16 @@ void owner_advice_upgrade(const struct cluster_state *state, const char *image, 
 void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines);
 
 /*
- * Returns true if the owner is a Helm release, and helm has equivalents for the user's connection options. Only then
- * can the advice be a helm command. Otherwise the advice is an instruction in words.
+ * Returns true if the advice can be a helm command instead of an instruction in words. The owner must be a Helm
+ * release, and helm must have equivalents for the user's connection options, such as --kube-context for --context.
  */
 bool owner_takes_helm(const struct cluster_state *state);
 
 /*
- * Returns the `helm upgrade` command that rolls the servers back to image. If image is NULL or owner_advice_command has
- * no such command, returns `helm rollback` instead. If owner_takes_helm returns false, returns a command that only
- * shows instructions.
+ * Returns a command that rolls the servers back to image, which may be NULL. The first available command is chosen:
+ * - `helm upgrade` with that image, from owner_advice_command
+ * - `helm rollback`, if owner_takes_helm returns true
+ * - `kubectl consul explain helm`, which only shows instructions
  */
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
@@ -118,8 +120,8 @@ void owner_advice_pause(const struct owner *owner, struct strv *lines);
 int owner_hint_pause(const struct owner *owner, struct err *err);
 
 /*
- * Sets err to ERR_CONFLICT, for a command that finds that a field of the StatefulSet, such as "pod template", no longer
- * has the value that the command set. The error identifies the owner, whose kind may be OWNER_NONE. Returns -1.
+ * Reports that someone else has changed a field of the StatefulSet after the running command set it. `field` is a
+ * description such as "pod template". The error is ERR_CONFLICT and names the owner, if there is one. Returns -1.
  */
 int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err);
 

@@ -1,6 +1,6 @@
 /*
- * consul/model/settings/agent_files.h - finds the configuration files that an agent reads in its container, if they
- * come from ConfigMaps. Pure.
+ * consul/model/settings/agent_files.h - finds the configuration files that ConfigMaps provide to an agent's container.
+ * Pure.
  *
  * Source: Consul's agent/config. Consul reads the files of a directory in name order, reads only files that end in
  * .json or .hcl, and ignores subdirectories.

@@ -270,7 +270,8 @@ static tells *choose_events(const struct server *server, const struct not_ready 
 }
 
 /*
- * Returns the newest recent event that is about the object with this UID and that the callback `fits` accepts, or NULL.
+ * Returns the newest event about the object with this UID, or NULL. Only recent events for which `fits` returns true
+ * are considered.
  */
 static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
 {

@@ -11,10 +11,13 @@ struct judge {
 	struct ca_holders *holders;
 	const struct cluster_state *state;
 	const struct ca_copies *copies;
-	/* The time at which certificates are verified: now, unless the servers' certificate has expired. */
+	/*
+	 * The time at which certificates are verified. This is the current time, or CERTIFICATE_ANY_TIME if the
+	 * servers' certificate has expired.
+	 */
 	int64_t verifies_at;
 	int64_t issued_at; /* When the servers' CA was issued. */
-	bool is_recorded;  /* copies->changed_at refers to the CA that the holders need. */
+	bool is_recorded;  /* CA_CHANGE_ANNOTATION describes the CA that the clients need, and not some other CA. */
 
 	/*
 	 * These lists cache the verification results, because thousands of pods share a few PEM texts and each
@@ -185,8 +188,8 @@ static void judge_certificate(const struct judge *judge, const struct inventory_
 	const char *authorities = goal == CA_GOAL_NEXT ? judge->copies->new_ca : judge->copies->authorities;
 
 	/*
-	 * The certificate of agents created by `client agent` is not checked against a coming CA, because the rotation
-	 * renews that certificate.
+	 * The agents created by `client agent` are checked only against the current CA, because a rotation to a new CA
+	 * renews their certificate.
 	 */
 	if (!needs_certificates(judge->state) || (workload->is_ours && goal != CA_GOAL_CURRENT))
 		return;
@@ -204,7 +207,7 @@ static void judge_certificate(const struct judge *judge, const struct inventory_
 	}
 }
 
-/* Returns when the newest pod with an outdated CA in its spec was created, or 0. */
+/* Returns the creation time of the newest pod that has an outdated CA in its spec, or 0. */
 static int64_t newest_outdated_pod(struct judge *judge, const struct inventory_workload *workload)
 {
 	int64_t newest = 0;
@@ -216,8 +219,8 @@ static int64_t newest_outdated_pod(struct judge *judge, const struct inventory_w
 }
 
 /*
- * Checks the workload's CA copies and certificates that could be read. Returns when the newest mesh pod with an
- * outdated CA was created, or 0.
+ * Checks those CA copies and certificates of the workload that could be read. For a mesh workload, returns the creation
+ * time of the newest pod with an outdated CA. Returns 0 if there is no such mesh pod.
  */
 static int64_t judge_contents(struct judge *judge, const struct inventory_workload *workload, struct ca_holder *holder)
 {
@@ -247,9 +250,11 @@ static bool started_before(const struct inventory_workload *workload, int64_t ti
 }
 
 /*
- * Returns a time before which the workload's Secret or ConfigMap did not contain the CA. If another tool issues the
- * certificates, the CA's issue time may be used instead of the recorded time. Such a tool changes the servers' Secret
- * before the plugin records the change, and rewrites that Secret at each renewal.
+ * Returns the earliest time at which the workload's Secret or ConfigMap could have contained the CA.
+ *
+ * If another tool issues the certificates, the result may be the CA's issue time, because the other two known times can
+ * be too late. The time in CA_CHANGE_ANNOTATION is too late because the tool changes the servers' Secret before the
+ * plugin records the change. The Secret's write time is too late because the tool rewrites the Secret at each renewal.
  */
 static int64_t available_since(const struct judge *judge, const struct inventory_workload *workload)
 {
@@ -263,9 +268,9 @@ static int64_t available_since(const struct judge *judge, const struct inventory
 }
 
 /*
- * Estimates from start times whether the workload's processes still use an old CA. The plugin's own agents are skipped,
- * because the plugin makes them reload their files. Pods with the CA in their spec are skipped too, because that CA can
- * be checked directly.
+ * Estimates from start times whether the workload's processes still use an old CA. Agents created by `client agent` are
+ * skipped, because the plugin makes them reload their files. Pods with the CA in their spec are skipped too, because
+ * that CA can be checked directly.
  */
 static void judge_process(const struct judge *judge, const struct inventory_workload *workload, int64_t injected_at,
                           struct ca_holder *holder)
@@ -308,8 +313,8 @@ static void judge_workloads(struct judge *judge)
 /* ------------------------------------------------------------------------------------------------- all */
 
 /*
- * Reads the servers' CA. Returns false if the servers' certificate or CA is unknown, or if they do not match. No copy
- * can be checked in that case.
+ * Reads the servers' CA. Returns false if the servers' certificate or CA is unknown, or if the CA does not verify the
+ * certificate. The clients' copies of the CA cannot be checked in that case.
  */
 static bool read_servers_ca(struct judge *judge)
 {
@@ -333,8 +338,8 @@ static bool read_servers_ca(struct judge *judge)
 }
 
 /*
- * Returns true if CA_CHANGE_ANNOTATION records the new CA of a paused rotation. An annotation that is left over from an
- * earlier rotation contains the CA that is already in use.
+ * Returns true if CA_CHANGE_ANNOTATION records the new CA of a paused rotation. Returns false if the annotation is left
+ * over from an earlier rotation, in which case it contains the CA that the servers already use.
  */
 static bool knows_next_ca(const struct judge *judge)
 {

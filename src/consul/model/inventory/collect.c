@@ -142,8 +142,8 @@ static bool belongs(const struct collector *collector, const cJSON *pod, const c
 	if (match == ADDRESS_HERE || component == COMPONENT_APPLICATION)
 		return true;
 	/*
-	 * Before consul-k8s 1.0, the spec of a mesh pod refers only to the agent on its node, and contains no server
-	 * address.
+	 * Before consul-k8s 1.0, the spec of a mesh pod contains no server address, because the pod uses the agent on
+	 * its node. Such a pod is assumed to belong to this installation if the installation has an injector.
 	 */
 	if (component == COMPONENT_MESH)
 		return match == ADDRESS_UNKNOWN && inventory_first(&state->inventory, COMPONENT_INJECTOR);

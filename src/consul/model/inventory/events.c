@@ -17,8 +17,8 @@ int64_t event_time(const cJSON *event)
 }
 
 /*
- * Shortening a long message removes its middle, where a controller's event has the webhook's name. Only the part about
- * the webhook is therefore quoted.
+ * redact_quote shortens a long message by removing its middle, which is where a controller's event names the rejecting
+ * webhook. To keep that name, this function quotes only the part of the message that is about the webhook.
  */
 char *event_quote(const char *message)
 {

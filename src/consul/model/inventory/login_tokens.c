@@ -10,7 +10,8 @@
 /* This is the allowed clock skew between Consul's leader and the API server. */
 #define CLOCK_SKEW_S ((int64_t)120)
 /*
- * A ready pod gets this much time to log in, because a pod without a readiness probe is ready before it has logged in.
+ * A pod is expected to have a token once it has been ready for this long. The delay is needed because a pod without a
+ * readiness probe becomes ready before it has logged in.
  */
 #define LOGIN_S ((int64_t)30)
 
@@ -165,8 +166,9 @@ static bool may_own(const struct login_token *token, const struct inventory_work
 }
 
 /*
- * Returns whether the pod may own a token whose `is_lost` member equals the argument `is_lost`. If the array `owned` is
- * not NULL, the function also sets owned[i] for the index i of every such token.
+ * Returns whether any token may belong to the pod. If is_lost is true, only the tokens that a planned change removes
+ * are searched, and otherwise only the remaining tokens. If `owned` is not NULL, sets owned[i] for each matching token
+ * i, and skips tokens whose flag is already set.
  */
 static bool find_tokens(const struct login_tokens *tokens, const struct inventory_workload *workload,
                         const struct inventory_pod *pod, bool is_lost, bool *owned)

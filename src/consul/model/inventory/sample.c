@@ -7,7 +7,10 @@
 #define SAMPLE_DEEP ((size_t)15)
 /* In addition to the sample, up to this many agents are inspected if they appear to be broken. */
 #define SUSPECTS ((size_t)5)
-/* Controller pods are added to the sample until it has this many pods that run no agent. */
+/*
+ * At most this many pods of the injector and of catalog sync are inspected. Any other inspected pod that runs no agent
+ * also counts toward the limit.
+ */
 #define CONTROLLERS ((size_t)8)
 
 struct sampler {

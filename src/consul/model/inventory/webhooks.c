@@ -16,8 +16,9 @@ static bool has_injector(const cJSON *deployments, const char *namespace_name)
 }
 
 /*
- * Returns true if the webhook's Service is known to be missing or to select no pod. A missing injector Deployment alone
- * proves nothing, because a fork of the chart can use other labels.
+ * Returns true if it is certain that no pod serves the webhook, because its Service is missing or selects no pod.
+ * Looking for the injector's Deployment is not enough, because a fork of the chart can give that Deployment other
+ * labels.
  */
 static bool is_unserved(const struct webhook_input *input, const char *service_name)
 {

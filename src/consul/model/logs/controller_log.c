@@ -5,8 +5,8 @@
 #include "util/clock.h"
 
 /*
- * A line is ignored if it last occurred longer ago than this. By default, catalog sync writes to Consul every 30
- * seconds, so an ongoing conflict is logged again within three such periods.
+ * A line is ignored if its last occurrence is older than this. The limit is three times the default interval at which
+ * catalog sync writes to Consul (30 seconds), so an ongoing conflict is logged again in time.
  */
 #define RECENT_S     ((int64_t)90)
 #define REPEATS_MIN  3
@@ -88,7 +88,7 @@ static bool is_rejection(const char *words)
 		"ACL not found", "Permission denied", "PermissionDenied", "x509: ", "tls: ", "is forbidden: ", NULL
 	};
 
-	/* A failed handshake on the webhook's own port is caused by the caller, and not by Consul. */
+	/* "TLS handshake error from" is about an incoming connection, so it does not show a problem with Consul. */
 	return str_has_any(words, signs) && !strstr(words, "TLS handshake error from");
 }
 

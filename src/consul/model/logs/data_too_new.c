@@ -49,7 +49,7 @@ static const char *newest_image(const struct cluster_state *state, const struct 
 
 /*
  * Returns true if the pod template already has the required image and only the pod is outdated. This happens during an
- * upgrade, when a newer leader writes the data before the pod is replaced.
+ * upgrade, when an already upgraded leader replicates data to this server before the server's pod is replaced.
  */
 static bool awaits_template(const struct cluster_state *state, const struct server *server, const char *newest)
 {

@@ -7,7 +7,7 @@
 #define FORWARDED "rpc error making call: "
 #define NO_TOKEN  "these requests have no token, and the anonymous token lacks that permission"
 
-/* An error is classified by the first row whose words it contains, ignoring case. */
+/* An error is classified by the first row whose `words` string occurs in the error message, ignoring case. */
 static const struct {
 	const char *words;
 	enum request_failure failure;
@@ -82,8 +82,9 @@ static void classify(const char *url, struct failed_request *request)
 }
 
 /*
- * Returns true for a read of an object that does not exist. This includes "not found" from /v1/acl/, because after a
- * login consul-k8s polls for its token until the token has been replicated to a follower.
+ * Returns true for a read of an object that does not exist. "Not found" from /v1/acl/ also counts as such a read,
+ * because it is normal after a login: consul-k8s polls for its new token until the token has been replicated to a
+ * follower.
  */
 static bool is_absent(const char *url, const struct failed_request *request)
 {

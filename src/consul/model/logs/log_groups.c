@@ -19,13 +19,13 @@
 #define REPEATS        3
 #define REPEATS_OVER_S ((int64_t)20)
 /*
- * An error with this many lines is considered recurring even if the lines span only a short time. Only the end of the
- * log is read, and so many lines push the earlier occurrences out of that part.
+ * An error with this many lines is considered recurring even if the lines span only a short time. The plugin reads only
+ * the end of the log, so a flood of lines can hide how long ago the error began.
  */
 #define FLOOD 100
 /*
- * A repeating line is considered to have stopped if it does not recur in time. The time to wait depends on the earlier
- * pauses between its occurrences, and is kept within these limits.
+ * An error is considered to have stopped if its next log line is overdue. The time to wait for that line depends on the
+ * earlier pauses between the lines, and is kept within these limits.
  */
 #define OVERDUE_MIN_S ((int64_t)10)
 #define OVERDUE_MAX_S ((int64_t)150)
@@ -39,7 +39,7 @@
 
 /*
  * Returns true if the line is about a client's request, connection or health check. Such a line can quote arbitrary
- * text, so the known patterns do not apply to it.
+ * text from the client, which could match a known log pattern by accident.
  */
 static bool is_about_client(const char *words)
 {
@@ -63,8 +63,8 @@ static bool is_about_stranger(const char *words, const struct strv *agents)
 }
 
 /*
- * Returns true for the warnings about settings that Consul's auto_config repeats at each reload. Real failures of
- * auto_config are excluded.
+ * Returns true for a configuration warning that Consul's auto_config logs again at each reload. Returns false if the
+ * line reports a real failure of auto_config.
  */
 static bool is_of_reload(const char *line, const char *words)
 {
@@ -182,8 +182,9 @@ static void drop_oldest_of_clients(struct recent_log *log)
 }
 
 /*
- * Returns the group for a line, creating it if necessary, or NULL if there are too many groups. Takes ownership of
- * words. Groups of client errors are evicted first, because clients can cause any number of them.
+ * Returns the group for a line, creating it if necessary. Takes ownership of words. If the list is full, a group of
+ * client errors is removed to make room, because clients can cause any number of such groups. Returns NULL if there is
+ * still no room.
  */
 static struct log_group *group_of(struct recent_log *log, char *words, enum log_meaning meaning)
 {
@@ -300,7 +301,8 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 
 /*
  * Records a line that reports a gossip problem with a machine outside Kubernetes. Returns false for any other line.
- * Lines up to context->settled_at are dropped, because a server that is starting causes the same lines.
+ * Lines logged up to context->settled_at are not recorded, because a starting server causes the same lines even if the
+ * machine is healthy.
  */
 static bool read_machine_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
 {
@@ -328,8 +330,8 @@ static bool read_machine_line(const char *line, int64_t at, const struct log_con
 }
 
 /*
- * Makes the group's text safe to print. For a failed request, only the request and its error are kept, so that
- * shortening a long line does not cut the error.
+ * Makes the group's text safe to print, which may shorten it. For a failed request, the text is first reduced to the
+ * request and its error, so that the error survives the shortening.
  */
 static void make_fit(struct log_group *group)
 {
@@ -393,8 +395,8 @@ void recent_log_release(struct recent_log *log)
 
 /*
  * The time to wait for the next line is based on the last pause or the second-longest pause, whichever is longer. The
- * last pause matters because Consul doubles the delay between some retries. The longest pause is not used as such,
- * because one long pause in the past does not predict the next line.
+ * last pause matters because Consul doubles the delay between some retries. The second-longest pause is used instead of
+ * the longest, because one long pause in the past does not predict the next line.
  */
 bool log_times_are_over(const struct log_times *times, int64_t now_s)
 {

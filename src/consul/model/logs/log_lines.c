@@ -12,8 +12,8 @@
 #define ENTRY_BYTES ((size_t)2048) /* Continuation lines beyond this length are dropped. */
 
 /*
- * Returns the rest of the line after the log level, which follows Consul's own timestamp. Returns NULL unless the line
- * is a warning or error in the text format.
+ * Returns the text after the log level in a line of the form "TIME [WARN] text". Returns NULL if the line is not a
+ * warning or error in Consul's text format.
  */
 static const char *after_level(const char *line)
 {
@@ -109,8 +109,8 @@ char *log_line_words(const char *line)
 }
 
 /*
- * Returns true if the word contains a digit, or consists of hexadecimal letters and seems to be part of an ID or an
- * IPv6 address.
+ * Returns true if the word should be replaced by "#" in a pattern. That applies to a word with a digit, and to a word
+ * of hexadecimal letters that seems to be part of an ID or an IPv6 address.
  */
 static bool is_number(const char *word, size_t length, bool follows_number)
 {
@@ -122,7 +122,8 @@ static bool is_number(const char *word, size_t length, bool follows_number)
 char *log_words_pattern(const char *words)
 {
 	char *pattern = xcalloc(strlen(words) + 1, 1), *end = pattern;
-	char *number_end = NULL; /* The end of the last "#" in pattern, if only separators follow it. */
+	/* Adjacent numbers, as in 10.0.0.7:8300, share one "#". This points just past that "#", or is NULL. */
+	char *number_end = NULL;
 
 	while (*words) {
 		size_t length = strspn(words, LETTERS);
@@ -173,7 +174,7 @@ char *log_words_field(const char *words, const char *key)
 	if (!at)
 		return NULL;
 	at += strlen(mark);
-	if (*at == ' ') /* The value was on continuation lines. */
+	if (*at == ' ') /* The value spanned several lines, which log_unfold has joined. */
 		return xstrdup(at + 1);
 	if (*at != '"')
 		return xstrndup(at, strcspn(at, " "));

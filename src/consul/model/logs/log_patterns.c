@@ -116,7 +116,8 @@ static const struct log_pattern signs[] = {
 	ROUTINE("agent.http: Request ", "context canceled"),
 	ROUTINE("Retrying RPC to server", ""),
 	/*
-	 * A server returned an error to a client agent. This line is ignored, because the caller logs that error too.
+	 * A server returned an error to a client agent. This line is ignored, because the part of the agent that made
+	 * the RPC logs the same error in its own line.
 	 */
 	ROUTINE("RPC failed to server", "rpc error making call"),
 

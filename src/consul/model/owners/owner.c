@@ -22,7 +22,7 @@ static const struct {
 static const struct {
 	enum owner_kind kind;
 	const char *path;
-	bool needs_manager; /* The field manager must match too, because charts also set this label. */
+	bool needs_manager; /* Also require the tool's field manager, because Helm charts set the same label. */
 } marks[] = {
 	{ OWNER_FLUX_RELEASE, "metadata.labels|helm.toolkit.fluxcd.io/name", false },
 	{ OWNER_FLUX_KUSTOMIZATION, "metadata.labels|kustomize.toolkit.fluxcd.io/name", false },

@@ -139,8 +139,8 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 }
 
 /*
- * Returns true if the agents' template lists each server. If the Helm value client.join is set, the template does not
- * depend on the number of servers.
+ * Returns true if the agents' pod template lists each server by name, and therefore changes with the number of servers.
+ * The chart omits that list if the Helm value client.join is set.
  */
 static bool joins_each_server(const struct inventory_workload *workload)
 {
@@ -311,8 +311,8 @@ static void add_client_steps(const struct cluster_state *state, struct strv *lin
 }
 
 /*
- * Adds the steps that rotate the CA. The chart signs with the first certificate in caCert, and its agents get their
- * certificates when they start.
+ * Adds the steps that rotate the CA. The chart signs with the first certificate in caCert, so step 4 moves the new CA
+ * to the front. The chart's agents get their certificates when they start, so step 5 restarts them.
  */
 static void rotate_authority(const struct cluster_state *state, struct strv *lines)
 {

@@ -192,8 +192,8 @@ static bool is_about_consul(const struct kube_container *container)
 }
 
 /*
- * Returns true if `words` contains a flag that is typical of `consul agent`. Other programs also have an `agent`
- * command.
+ * Returns true if `words` contains a flag that is typical of `consul agent`. The word "agent" alone does not identify
+ * Consul, because other programs also have an `agent` command.
  */
 static bool has_flag_of_consul(char *const *words)
 {
@@ -254,8 +254,8 @@ static const char *variable_or(const struct agent_command *command, const char *
 }
 
 /*
- * Emulates the entrypoint of the official image, which adds its directories as flags if the words begin with "agent" or
- * with a flag. Returns false otherwise.
+ * Emulates the entrypoint of the official image. If the first word is "agent" or a flag, the entrypoint starts an agent
+ * with -data-dir and -config-dir added. Returns whether an agent starts.
  */
 static bool read_entrypoint(char *const *words, struct agent_command *command)
 {
@@ -372,8 +372,9 @@ static bool has_server_flag(char *const *words)
 }
 
 /*
- * Returns a server command that is passed as arguments to a wrapper, as in `with-secrets -- consul agent -server`, or
- * NULL. The -server flag is required. Without it the kind of agent is unknown, because the wrapper may add settings.
+ * Finds a server command in the arguments of a wrapper, as in `with-secrets -- consul agent -server`. Returns the words
+ * from that command onward, or NULL. A command without -server is ignored, because the wrapper may add settings, so the
+ * agent could be either a client or a server.
  */
 static char *const *find_wrapped(char *const *words)
 {
@@ -389,10 +390,7 @@ static char *const *find_wrapped(char *const *words)
 	return NULL;
 }
 
-/*
- * Interprets one command. The recorded flags do not change if the words start no agent, or if an agent was already
- * found.
- */
+/* Interprets one command, and records its flags if it is the first command that starts an agent. */
 static void read_words(char *const *words, int depth, struct agent_command *command)
 {
 	static const char *const shells[] = { "sh", "bash", "ash", "dash", NULL };
