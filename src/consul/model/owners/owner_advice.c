@@ -191,7 +191,7 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 	owner_advice_pause(owner, lines);
 	if (agents)
 		strv_add(lines, agents);
-	add_way(lines, "to make the new number permanent, after this command:", state, values, field);
+	add_way(lines, "to make the new number permanent, do this after the current command:", state, values, field);
 	if (owner->is_chart)
 		strv_take(lines, printed_text(cluster_state_target(state),
 		                              "the new number also changes the chart's pod template; to roll it out: "
@@ -292,7 +292,7 @@ static void rotate_gossip_key(const struct cluster_state *state, struct strv *li
 	    printed_text(target, "2. install it on all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
 	strv_take(lines, printed_text(target,
 	                              "3. make it the primary key: kubectl consul exec {set} -- keyring -use NEW-KEY"));
-	strv_addf(lines, "4. for new pods, store it in the Secret specified by %s",
+	strv_addf(lines, "4. store the new key in the Secret specified by %s, so that new pods use it",
 	          state->owner.is_chart ? "the value global.gossipEncryption" : state->owner.title);
 	strv_take(lines,
 	          printed_text(target, "5. remove the old key: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
@@ -329,8 +329,8 @@ static void rotate_authority(const struct cluster_state *state, struct strv *lin
 	add_client_steps(state, lines);
 	if (owner->is_chart)
 		strv_add(lines,
-		         "4. put the new CA first in that Secret, and its key into the Secret of global.tls.caKey; "
-		         "then upgrade the release, which issues a server certificate");
+		         "4. put the new CA first in the chart's CA Secret, and store its key in the Secret named by "
+		         "global.tls.caKey; then upgrade the release, which issues a server certificate");
 	else
 		strv_add(lines, "4. give the servers a certificate that the new CA has signed");
 	if (upgrade)
