@@ -82,7 +82,7 @@ typedef int snapshot_visit_fn(void *context, struct msgpack record, struct err *
 
 struct snapshot_record {
 	int type;                /* A value of Consul's structs.MessageType, or SNAPSHOT_TYPE_HEADER. */
-	enum snapshot_kind kind; /* SNAPSHOT_KINDS if records of this type are not counted. */
+	enum snapshot_kind kind; /* The kind of data, or SNAPSHOT_KINDS if this record type is not counted. */
 	uint64_t bytes;          /* The size of the record, including its type byte. */
 	struct msgpack value;    /* Borrowed and secret. Valid only for keys, nodes, services, checks and tokens. */
 };

@@ -51,12 +51,12 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, b
  */
 
 /*
- * The list of nodes is limited because Node objects are large. A cluster with more nodes is unlikely to lack a suitable
- * one.
+ * At most this many nodes are listed, because Node objects are large. A cluster with more nodes very likely has one
+ * that can run a server.
  */
 #define START_NODES_MAX 500
 
-/* The pods of all namespaces are listed only to find conflicts of host ports. */
+/* This limits the list of pods in all namespaces, which is read only to find host port conflicts. */
 #define START_ALL_PODS_MAX 2000
 
 enum start_fact {

@@ -60,10 +60,15 @@ char *startcheck_quota_hint(const struct cluster_state *state, const char *quota
 
 /*
  * Checks that the servers can get new volumes before the PVCs named in claims are deleted (rule 8 in
- * src/manual/safety.md). Fails with ERR_REFUSED if the servers would get no new volume that matches spec, if a
- * ResourceQuota does not allow the new PVCs, if a new PVC would be smaller than the old one, or if the user lacks
- * permission to delete the servers' pods. If spec is NULL, the StatefulSet's PVC template is used. The function blocks.
- * It replaces state->blockers, which then lists the skipped checks that the plan must show (goal.new_volumes).
+ * src/manual/safety.md). spec describes the new PVCs. If it is NULL, the StatefulSet's PVC template is used. The
+ * function blocks, and fails with ERR_REFUSED in these cases:
+ * - The servers would get no new volume that matches spec.
+ * - A ResourceQuota does not allow the new PVCs.
+ * - A new PVC would be smaller than the old one.
+ * - The user lacks permission to delete the servers' pods.
+ *
+ * The function replaces state->blockers. After success, state->blockers records the checks that had to be skipped. Pass
+ * it as goal.new_volumes, so that the plan shows them.
  */
 int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state,
 			   const struct strv *claims, const struct volume_spec *spec, struct err *err)

@@ -63,9 +63,11 @@ struct prefix_rows {
 
 /*
  * Fills ret_rows with the longest prefixes that have more than PREFIX_ALWAYS_PERCENT of the bytes, and a row for the
- * remaining keys. If two snapshots are compared, the percentage refers to the largest growth of any prefix. The
- * threshold is lowered to as little as 1% if the result still has at most `wanted` rows. The lower threshold does not
- * apply to names that look generated, such as UUIDs.
+ * remaining keys. If two snapshots are compared, a prefix's growth is measured instead, as a percentage of the largest
+ * growth of any prefix.
+ *
+ * To show more detail, the threshold is then lowered in steps to as little as 1%, as long as the result has at most
+ * `wanted` rows. Names that look generated, such as UUIDs, must still exceed PREFIX_ALWAYS_PERCENT.
  */
 void prefix_tree_rows(const struct prefix_tree *tree, size_t wanted, struct prefix_rows *ret_rows);
 

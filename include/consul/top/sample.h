@@ -16,9 +16,9 @@
 #define SAMPLE_AGENTS_MAX ((size_t)100)
 
 struct sample_request {
-	const struct server *server; /* reports the Raft index, the metrics and the catalog's checks */
+	const struct server *server; /* the server to ask for the Raft index, metrics and catalog checks */
 	int64_t duration_ms;
-	bool lists_checks; /* the catalog has so few checks that listing them is harmless */
+	bool lists_checks; /* whether to list all checks in the catalog, which is safe only if there are few */
 };
 
 /*

@@ -11,14 +11,14 @@
 #include "consul/top/raft_files.h"
 
 /*
- * Returns the Raft files of the server that has the newest snapshot, or NULL if no server has one. The leader is chosen
- * only if no other server has a snapshot.
+ * Returns the Raft files of the server with the newest snapshot, not counting the leader. If only the leader has a
+ * snapshot, returns the leader's files. Returns NULL if no server has a snapshot.
  */
 struct raft_files *source_on_volume(const struct raft_volumes *volumes);
 
 /*
- * Returns whether the snapshot on a volume probably differs much from the current data, because it is old, or because it is far
- * too small to explain the server's memory usage. Also returns true if files is NULL.
+ * Returns whether the snapshot on a volume is probably outdated. This is the case if the snapshot is old, or if it is
+ * far too small to explain the server's memory usage. Also returns true if files is NULL.
  */
 bool source_is_outdated(const struct raft_files *files, int64_t now_s);
 
@@ -29,8 +29,8 @@ bool source_is_outdated(const struct raft_files *files, int64_t now_s);
 const struct raft_files *source_least_loaded(const struct raft_volumes *volumes);
 
 /*
- * Returns the reason why the server of `files` must not take a new snapshot unless the user requests it. Returns NULL
- * if a new snapshot is safe. The reason is a constant string. `files` may be NULL.
+ * Returns why taking a new snapshot on the server of `files` is risky, as a constant string, or NULL if it is safe. A
+ * risky snapshot is taken only at the user's request. `files` may be NULL.
  */
 const char *source_risk(const struct cluster_state *state, const struct raft_files *files);
 

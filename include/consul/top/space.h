@@ -33,7 +33,7 @@ struct space {
 	struct tally services;      /* instances and their bytes, by service name */
 	struct tally check_outputs; /* the bytes of the output alone, by "NODE/CHECK" */
 	struct tally auth_methods;  /* tokens and their bytes, by auth method; "" for tokens that no login created */
-	struct measure vault_leases, vault_tokens; /* keys that are named as in Vault's storage */
+	struct measure vault_leases, vault_tokens; /* the keys of Vault's leases and tokens, recognized by their paths */
 	bool has_first;             /* the first snapshot has ended, so further records belong to the earlier snapshot */
 };
 

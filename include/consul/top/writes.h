@@ -19,9 +19,9 @@
 
 /* This struct describes one source of write requests, as one agent saw it. */
 struct write_sender {
-	char *address;  /* the IP address; NULL if the agent itself wrote its services and checks to the catalog */
+	char *address;  /* the sender's IP address; NULL if the sender is the agent, syncing its own services and checks */
 	char *agent;    /* the Consul node name of the server or client agent that received the requests */
-	bool is_direct; /* that agent is a server */
+	bool is_direct; /* whether `agent` is a server rather than a client agent */
 	char *workload; /* "deployment/shop" or "pod/shop"; NULL if the address is not known to belong to one pod */
 	char *namespace_name; /* the workload's namespace */
 	uint64_t requests;
@@ -41,8 +41,9 @@ struct writes {
 	struct strv keys;      /* the keys of those requests, or of the first ones if there are very many */
 	uint64_t transactions; /* requests to /v1/txn, whose keys are not logged */
 	struct tally checks;   /* by "NODE/CHECK": how often an agent wrote the check to the catalog */
-	struct strv modified_checks; /* checks that are not in `checks`, but were written at least once */
-	struct strv changing_checks; /* further checks whose output changed; the agent writes it after a delay */
+	struct strv modified_checks; /* checks that changed in the catalog during the sample, other than those in `checks` */
+	/* other checks whose output changed, which their agents write to the catalog after a delay */
+	struct strv changing_checks;
 	struct write_sender *senders;
 	size_t sender_count;
 	bool has_more_senders, has_more_checks; /* a list reached its size limit, so entries were dropped */

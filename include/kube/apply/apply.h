@@ -25,12 +25,12 @@ enum apply_change { APPLY_NOT_DONE, APPLY_CREATED, APPLY_CONFIGURED, APPLY_UNCHA
 
 struct apply_object {
 	cJSON *json;      /* The desired object. This struct owns it. */
-	char *source;     /* For example "consul.yaml, document 2". NULL if the plugin rendered the object. */
+	char *source;     /* Where the object came from, such as "consul.yaml, document 2". NULL if the plugin rendered it. */
 	bool create_only; /* If true, an existing object is never modified. */
 	bool must_be_new; /* With create_only: fail if another run created the object after apply_read. */
 	/*
-	 * is_part is true if json is a partial object from a file, which has no pod template. The omitted fields are
-	 * kept, even if the same manager applied them earlier.
+	 * is_part is true if json is a partial object from a file, which means that it has no pod template. Applying it
+	 * keeps the fields that it omits, even if the plugin applied them earlier.
 	 */
 	bool is_part;
 	bool takes_strategy; /* True for a StatefulSet whose updateStrategy is taken over from other managers. */
@@ -128,15 +128,16 @@ int apply_send(struct kube_client *client, struct apply_object *object, const st
 
 /*
  * Runs a server-side dry run for each object that does not exist yet, so that a command does not fail after it has
- * created only some of the objects. An object from a file may depend on an earlier object, such as its ServiceAccount.
- * Therefore an object from a file fails here only if it is invalid.
+ * created only some of the objects. For an object from a file, all rejections except ERR_INVALID are ignored, because
+ * the object may depend on another one that has not been created yet, such as its ServiceAccount.
  */
 int apply_try_new(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
 /*
  * Returns true if takes_strategy is set and another field manager owns part of the StatefulSet's updateStrategy. An
- * apply would keep that part, and Kubernetes rejects a rollingUpdate field combined with the type OnDelete (HTTP 422).
+ * apply would keep that part. If the part is rollingUpdate and the apply sets the type OnDelete, Kubernetes rejects the
+ * combination (HTTP 422).
  */
 bool apply_is_shared(const struct apply_object *object);
 

@@ -21,10 +21,11 @@ struct kube_authorities_inputs {
 #define KUBE_SYSTEM_CA_MAX ((size_t)4 * 1024 * 1024)
 
 /*
- * Returns the concatenated PEM certificates as a new string, or NULL if none were found. The certificates come from the
- * first file that contains any. If env_dir is set, the certificates in all of its directories are added. Otherwise, if
- * no file contains certificates, they come from the first default directory that contains any. Unreadable files and
- * directories are skipped.
+ * Returns the concatenated PEM certificates as a new string, or NULL if none were found. They are collected in two
+ * steps, which skip unreadable files and directories:
+ * 1. Read env_file if it is set. Otherwise, read the first default file that contains certificates.
+ * 2. Add all directories in env_dir if it is set. Otherwise, if step 1 found nothing, read the first default directory
+ *    that contains certificates.
  */
 char *kube_system_ca_read(const struct kube_authorities_inputs *inputs) __attribute__((warn_unused_result, nonnull));
 

@@ -29,7 +29,7 @@ struct kube_pod_test {
 };
 
 /*
- * This struct holds what the dry runs in one namespace share. The caller sets `batch` and namespace_name, and
+ * This struct holds the state that all dry runs in one namespace share. The caller sets `batch` and namespace_name, and
  * initializes `review` to NULL.
  */
 struct kube_dry_run {

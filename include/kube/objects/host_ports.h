@@ -23,9 +23,9 @@ void kube_host_ports_of(const cJSON *pod, struct strv *ports);
 bool kube_has_host_ports(const cJSON *pod);
 
 /*
- * Returns a new JSON object with a key for each node on which any of `pods` uses any of `ports`. The value describes
- * the conflict, for example "pod kube-system/proxy-x7 uses host port 8301/TCP". Terminated pods are ignored. Pods in
- * namespace_name that match the selector are also ignored.
+ * Finds the nodes on which one of `pods` already uses one of `ports`. Returns a new JSON object that maps the name of
+ * each such node to a description, for example "pod kube-system/proxy-x7 uses host port 8301/TCP". Terminated pods are
+ * ignored. Pods in namespace_name that match the selector are also ignored.
  */
 cJSON *kube_host_port_conflicts(const cJSON *pods, const struct strv *ports, const char *namespace_name,
 				const cJSON *selector) __attribute__((warn_unused_result));

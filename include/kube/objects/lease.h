@@ -47,7 +47,8 @@ int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_ho
 
 /*
  * kube_lease_take calls this function periodically while someone else holds the Lease. `holder` is the escaped name of
- * that holder. quiet_ms is how long the holder has not renewed the Lease, and left_ms is the time until it expires.
+ * that holder. quiet_ms is how long the holder has gone without renewing the Lease, and left_ms is the time until the
+ * Lease expires.
  */
 typedef void kube_lease_waiting(void *context, const char *holder, int64_t quiet_ms, int64_t left_ms);
 

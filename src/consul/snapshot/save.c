@@ -103,9 +103,8 @@ static int fail_as_denied(const struct server *server, const char *words, struct
 }
 
 /*
- * Returns true if the server is known not to be the leader. Such a server is used only if no leader responds. It may
- * still consider a dead server to be the leader, so a stale read is needed to keep it from forwarding the request
- * there.
+ * Returns true if the server is known not to be the leader. A snapshot is taken from such a server only if no leader
+ * responds. The server may still try to forward the request to a dead leader, and a stale read prevents that.
  */
 static bool needs_stale_read(const struct server *server)
 {
@@ -225,8 +224,8 @@ static bool exec_may_do_better(const struct save_run *run, const struct err *err
 }
 
 /*
- * Downloads the snapshot using the selected transport. With --via auto, a server that was observed through exec is
- * known to have no working tunnel.
+ * Downloads the snapshot using the selected transport. With --via auto, the tunnel is skipped if the server's state was
+ * read through exec, because that means that no tunnel to the server works.
  */
 static int fetch(struct save_run *run, struct err *err)
 {
@@ -252,7 +251,10 @@ static int fetch(struct save_run *run, struct err *err)
 	return agent_errors_join_after_tunnel(err, &tunnel_err);
 }
 
-/* Returns the default value of http_config.write_timeout that is close to elapsed_ms, or NULL if there is none. */
+/*
+ * Returns "30s" or "15m" if elapsed_ms is close to that duration, and NULL otherwise. These are the defaults of
+ * http_config.write_timeout in different Consul versions.
+ */
 static const char *write_timeout(int64_t elapsed_ms)
 {
 	static const struct {

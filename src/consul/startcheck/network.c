@@ -31,9 +31,9 @@ cJSON *startcheck_policies_after(const cJSON *live, const struct apply_list *app
 }
 
 /*
- * Returns a server that joined although the policies deny its connections, which suggests that they are not enforced.
- * Returns NULL if there is none. A running server proves nothing if the policies deny only the connections of the next
- * pods, whose labels may differ.
+ * Returns a server that joined although the policies deny its connections, which suggests that the policies are not
+ * enforced. Returns NULL if there is none. The connections are checked again with the labels of the server's running
+ * pod, because the policies may deny only the next pods, whose labels can differ.
  */
 static const struct server *find_witness(const struct network_check *check, const struct cluster_state *state,
                                          const struct denied_traffic *denied)
@@ -88,8 +88,9 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	text = denied_traffic_text(&denied);
 	names = shell_quote_all(&denied.policies);
 	/*
-	 * If deploy's own NetworkPolicy is missing, the servers may have started while it still existed, so they prove
-	 * nothing about enforcement.
+	 * The blocker is only a warning if a server has joined despite the policies, because they may then not be
+	 * enforced. This reasoning fails if the NetworkPolicy that `deploy` creates is missing: the servers may have
+	 * joined while that policy still allowed their connections.
 	 */
 	witness = lacks_own ? NULL : find_witness(check, state, &denied);
 	if (witness)
@@ -101,8 +102,8 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	else
 		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK, "%s; " TRAFFIC_NOT_CHECKED, text);
 	/*
-	 * The blocker is not permanent if only UDP or DNS is denied. Without UDP, gossip falls back to TCP. Without
-	 * DNS, a server still knows the addresses of its former peers.
+	 * The blocker is only a warning if the policies may not be enforced, or if they deny only UDP or DNS. Without
+	 * UDP, gossip falls back to TCP. Without DNS, a server still knows the addresses of its former peers.
 	 */
 	blocker->is_transient = witness || !denied.has_tcp;
 	if (lacks_own)

@@ -334,13 +334,16 @@ static void check_admission(const struct start_input *input, struct cluster_stat
 	if (admission == KUBE_ADMISSION_UNKNOWN)
 		pod_references_note_unchecked(&state->blockers, "create pods", &input->test.call->err);
 	/*
-	 * For a planned template, a missing ServiceAccount or an exhausted quota is not a blocker. The deploy creates
-	 * the ServiceAccount, and its new pods may use less of the quota.
+	 * If the template comes from a deploy's plan, a missing ServiceAccount or an exhausted quota is not a blocker.
+	 * The deploy creates the ServiceAccount, and its new pods may use less of the quota.
 	 */
 	if (admission != KUBE_ADMISSION_REFUSED &&
 	    (input->is_planned || (admission != KUBE_ADMISSION_NO_ACCOUNT && admission != KUBE_ADMISSION_NO_ROOM)))
 		return;
-	/* An exhausted quota blocks only new servers, because a pod that is replaced releases its share first. */
+	/*
+	 * An exhausted quota blocks only additional servers. When a pod is replaced, the old pod frees its part of the
+	 * quota before the new pod is created.
+	 */
 	blocker =
 	    start_blockers_add(&state->blockers, admission == KUBE_ADMISSION_NO_ROOM ? BLOCKER_GROWTH : BLOCKER_POD,
 	                       "the namespace refuses a new pod: %s", input->test.reason);
@@ -430,8 +433,8 @@ static void check_policies(const struct kube_call *call, const struct start_inpu
 }
 
 /*
- * Fails if a request had a transient error, which must not be treated like a missing permission. The request for the
- * nodes is exempt, because in a large cluster it might time out on every attempt.
+ * Fails if a request had a transient error, because skipping the check, as for a missing permission, could hide a
+ * blocker. The request for the nodes is exempt, because in a large cluster it might time out on every attempt.
  */
 static int check_answered(const struct start_facts *facts, const struct kube_call *policies,
                           const struct kube_pod_test *test, const struct pod_references *needs, struct err *err)

@@ -63,7 +63,7 @@ struct volume_supply startcheck_supply(const struct start_facts *facts, const ch
 		supply.kind = SUPPLY_UNKNOWN_CLASS;
 	else if (supply.class && !kube_class_is_manual(supply.class))
 		supply.kind = SUPPLY_CREATED;
-	else if (supply.free_count >= count) /* Volumes can have a class name for which no StorageClass exists. */
+	else if (supply.free_count >= count) /* Manually created volumes can name a class that has no StorageClass. */
 		supply.kind = SUPPLY_FREE;
 	else if (lacks_class)
 		supply.kind = SUPPLY_NO_CLASS;

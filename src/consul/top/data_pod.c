@@ -16,7 +16,10 @@ struct data_place {
 	const char *node; /* NULL if the server has no scheduled pod */
 };
 
-/* Returns NULL on success. Otherwise, returns the reason as a constant text. */
+/*
+ * Fills `place` with the location of the server's data. Returns NULL on success, or the reason for the failure as a
+ * constant string.
+ */
 static const char *find_place(const struct cluster_state *state, const char *server_name, const char *data_dir,
                               struct data_place *place)
 {

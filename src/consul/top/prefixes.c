@@ -7,13 +7,19 @@
 #include "util/buf.h"
 #include "util/mem.h"
 
-/* Prefixes are distinguished up to this length and this number of segments. */
+/* A prefix in the tree has at most this many bytes and this many segments. */
 enum { PATH_BYTES_MAX = 1024, DEPTH_MAX = 64 };
 
-/* A node is kept if it has at least 1/prefix_tree.parts of the bytes. These are the usual and the largest divisor. */
+/*
+ * A node is kept if it holds at least 1/N of the bytes, where N is prefix_tree.parts. These are the usual and the
+ * largest value of N.
+ */
 enum { PARTS_USUAL = 1000, PARTS_MAX = 100000 };
 
-/* If pruning leaves more nodes than this, prefix_tree.parts is halved, down to PARTS_USUAL, to keep fewer nodes. */
+/*
+ * If more nodes than this remain after pruning, the minimum size of a node is doubled by halving prefix_tree.parts (but
+ * not below PARTS_USUAL).
+ */
 enum { NODES_WANTED = 60000 };
 
 /* The tree is not pruned while it has fewer nodes than this. */
@@ -150,7 +156,10 @@ static bool is_worth_keeping(const struct prefix_tree *tree, const struct node *
 	return node->measure.now.bytes * tree->parts >= tree->bytes;
 }
 
-/* Drops the descendants that have become too small since they were kept. Returns how many descendants remain. */
+/*
+ * Drops the descendants whose share of the bytes has become too small as more keys were added. Returns how many
+ * descendants remain.
+ */
 static size_t prune(const struct prefix_tree *tree, struct node *node)
 {
 	size_t kept = 0, descendants = 0;
@@ -233,7 +242,10 @@ void prefix_tree_add(struct prefix_tree *tree, const void *text, size_t length, 
 	tree->bytes += bytes;
 }
 
-/* Sorts the children by name, and merges children with the same name, which only unsorted keys produce. */
+/*
+ * Sorts the children by name, and merges children with the same name. Such duplicates occur only if the keys did not
+ * arrive in sorted order.
+ */
 static void sort_children(struct node *node)
 {
 	size_t last = 0;
@@ -321,8 +333,10 @@ static int64_t largest_growth(const struct node *node)
 }
 
 struct selection {
-	int64_t row_above;       /* a prefix becomes a row if its remaining keys have grown by more than this */
-	int64_t generated_above; /* a segment that looks generated is skipped unless it grew by more than this */
+	/* a prefix becomes a row if its keys that are in no other row grew by more than this many bytes */
+	int64_t row_above;
+	/* a segment that looks generated, such as a UUID, must grow by more than this to appear in a row */
+	int64_t generated_above;
 	struct buf path;
 	struct prefix_rows *rows;
 };

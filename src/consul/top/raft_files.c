@@ -98,8 +98,8 @@ static const struct server *reader_of(const struct raft_files *files)
 }
 
 /*
- * Returns whether the files can be read in the server's own container. A container that has restarted and does not
- * respond may be about to crash again, which would end the exec.
+ * Returns whether the files can be read in the server's own container. Returns false for an unready container that has
+ * restarted and does not respond, because it may crash again during the exec.
  */
 static bool is_stable(const struct server *server)
 {
@@ -130,8 +130,8 @@ static void list_servers(const struct cluster_state *state, struct raft_volumes 
 }
 
 /*
- * Starts a temporary pod for reading the files. If that fails and the server's own container cannot be used either,
- * sets files->err. Returns -1 only if interrupted.
+ * Starts a temporary pod for reading the files. If that fails, the server's own container is the fallback, and
+ * files->err is set only if that container is unusable too. Returns -1 only if interrupted.
  */
 static int open_reader(struct consul_cluster *cluster, const struct cluster_state *state, struct raft_files *files,
                        struct err *err)

@@ -25,11 +25,11 @@ struct sampler;
 struct watched {
 	struct sampler *sampler;
 	struct writes_agent agent;
-	struct server target; /* a shallow copy, or a minimal description of a client agent's pod; never released */
+	struct server target; /* a shallow copy of a server, or a stub for a client agent's pod; never released */
 	struct agent_endpoint endpoint; /* if the port is 0, the server's own settings are used */
 	const char *token;              /* the ACL token; "" sends none, and NULL sends the usual token */
 	cJSON *checks;                  /* the agent's checks at the start of the sample */
-	struct buf line;                /* the incomplete line of the log */
+	struct buf line;                /* the part of the current log line that has arrived so far */
 	struct err err;                 /* why the agent is not sampled */
 };
 
@@ -157,7 +157,9 @@ static int run_round(struct sampler *sampler, const struct agent_call *like, int
 	return status;
 }
 
-/* A client agent without an HTTP port is tried again on the HTTPS port. */
+/*
+ * Handles the result of probing an agent. If a client agent's HTTP port is closed, later requests use its HTTPS port.
+ */
 static void take_probe(struct watched *watched, struct agent_call *call)
 {
 	if (!watched->agent.is_server && err_with_cause(&call->err, ERR_CAUSE_PORT_CLOSED))
@@ -205,7 +207,10 @@ static int take_log(void *context, const void *data, size_t length, struct err *
 	return 0;
 }
 
-/* The stream has no end, so a timeout is its normal result, provided that the response has started. */
+/*
+ * Records why an agent's log stream ended. The stream is endless, so a timeout after the response has started is the
+ * normal result and is not an error.
+ */
 static void take_log_end(struct watched *watched, struct agent_call *call)
 {
 	if ((call->err.kind == ERR_TIMEOUT && call->answered_at > 0) || err_move(&watched->err, &call->err) < 0)
@@ -294,7 +299,10 @@ static int take_catalog_check(void *context, const cJSON *check, struct err *err
 	return 0;
 }
 
-/* Programs such as catalog sync write checks directly to the catalog, so no agent's log names those checks. */
+/*
+ * Finds the checks that changed in the catalog during the sample. The agents' logs do not name all of them, because
+ * programs such as catalog sync write checks directly to the catalog.
+ */
 static int read_catalog_checks(struct sampler *sampler, struct err *err)
 {
 	struct consul_cluster *cluster = sampler->cluster;

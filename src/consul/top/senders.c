@@ -16,7 +16,10 @@ static char *pods_at(const char *namespace_name, const char *address)
 	return kube_list_path(KUBE_PODS, namespace_name, buf_text(&query));
 }
 
-/* A pod with hostNetwork shares its address with everything else on its node, so it does not identify a sender. */
+/*
+ * Sets the sender's workload if exactly one pod has the sender's address. A pod with hostNetwork is ignored, because it
+ * shares its address with everything else on its node.
+ */
 static void take_pods(const cJSON *list, struct write_sender *sender)
 {
 	const cJSON *pods = json_get(list, "items"), *pod = json_first(pods);

@@ -3,16 +3,16 @@
 #define MIB ((uint64_t)1024 * 1024)
 
 /*
- * If a server has no memory limit, its free memory is unknown. It is then assumed to have enough memory for taking a
- * snapshot only if it uses at most this much.
+ * If a server has no memory limit, its free memory is unknown. Taking a snapshot on such a server is considered safe
+ * only while the server uses at most this much memory.
  */
 #define UNLIMITED_MEMORY_MAX (1024 * MIB)
 
 #define RECENT_S ((int64_t)15 * 60)
 
 /*
- * A server is expected to use at most BASE_MEMORY plus MEMORY_PER_BYTE times the size of its snapshot. Higher usage
- * suggests that the snapshot is outdated.
+ * A server is expected to use at most BASE_MEMORY + MEMORY_PER_BYTE * (the size of its snapshot) of memory. If it uses
+ * more, the data has probably grown since the snapshot was taken.
  */
 #define BASE_MEMORY (128 * MIB)
 enum { MEMORY_PER_BYTE = 8 };
@@ -82,8 +82,8 @@ static bool tolerates_a_failure(const struct cluster_state *state)
 }
 
 /*
- * The free disk space must be twice the memory usage, because a snapshot is written twice: by Raft, and as a temporary
- * archive. The memory usage is an upper bound for the snapshot's size.
+ * The server's memory usage serves as an upper bound for the snapshot's size. The volume needs twice that much free
+ * space, because a snapshot is written twice: by Raft, and as a temporary archive.
  */
 const char *source_risk(const struct cluster_state *state, const struct raft_files *files)
 {

@@ -298,9 +298,9 @@ int apply_read(struct kube_client *client, struct apply_list *list, int64_t dead
 /*
  * The functions in this section make the plugin the only field manager of a StatefulSet's updateStrategy.
  *
- * An apply removes the fields that its manager owns but no longer sends. Therefore the other managers' fields are
- * reassigned to the plugin in managedFields, as client-go's csaupgrade does. The rest of the object does not change,
- * and the next apply removes the reassigned fields.
+ * An apply can remove a field by omitting it, but only if its own manager owns that field. Therefore the other
+ * managers' fields are first reassigned to the plugin in managedFields, as client-go's csaupgrade does. This step
+ * changes nothing else in the object. The next apply can then remove the reassigned fields.
  */
 
 static bool is_ours(const cJSON *entry, const char *manager)
@@ -513,8 +513,9 @@ static bool is_same(const cJSON *a, const cJSON *b)
 }
 
 /*
- * Returns the element of the array `live` that has the same name as `item`, or `at` if there is no such element.
- * Matching by name is needed because the API server decides the order of ports, containers and volumes.
+ * Returns the element of the array `live` that has the same name as `item`. If there is none, returns `at`, which is
+ * the element at the same position as `item`. Matching by name is needed because the API server decides the order of
+ * ports, containers and volumes.
  */
 static const cJSON *counterpart(const cJSON *item, const cJSON *live, const cJSON *at)
 {
@@ -552,9 +553,9 @@ bool apply_is_part(const cJSON *wanted, const cJSON *live)
 }
 
 /*
- * Returns true for fields that server-side apply treats as a single value ("structType: atomic" or "listType: atomic"
- * in the Kubernetes API reference) and inside which the API server adds defaults. The key alone identifies such a
- * field, because no other field of a workload has one of these names.
+ * Returns true if `key` names an atomic field inside which the API server adds defaults. Server-side apply treats an
+ * atomic field as a single value ("structType: atomic" or "listType: atomic" in the Kubernetes API reference). The key
+ * alone identifies such a field, because no other field of a workload has one of these names.
  */
 static bool is_single_value(const char *key)
 {
@@ -699,8 +700,8 @@ static int patch_object(struct kube_client *client, struct apply_object *object,
 }
 
 /*
- * Runs a server-side dry run without the updateStrategy, because a dry run cannot first take that field over from other
- * field managers. Adds the strategy to the result afterwards.
+ * Runs a server-side dry run without the updateStrategy, and adds the strategy to the result afterwards. A real apply
+ * first takes that field over from other field managers, but a dry run must not make that change.
  */
 static int try_without_strategy(struct kube_client *client, struct apply_object *object,
                                 const struct apply_options *options, cJSON **ret_after, struct err *err)

@@ -254,8 +254,8 @@ static int decode_status(const cJSON *json, struct exec_credential *credential, 
 }
 
 /*
- * Returns true if the text contains a NUL character, literal or escaped, which would truncate a C string. Quotes need
- * not be tracked, because backslashes occur only inside strings.
+ * Returns true if the text contains a NUL character, literal or escaped, which would truncate a C string. The search
+ * does not need to know where strings start and end, because backslashes occur only inside strings.
  */
 static bool has_nul(const char *text, size_t length)
 {

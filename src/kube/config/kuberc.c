@@ -29,8 +29,8 @@ static char *find_file(const struct kuberc_inputs *inputs, const char *home)
 }
 
 /*
- * Reads the first Preference document in the file. *ret_preference is not set if the file is empty, or if the
- * document's API version does not support the policy.
+ * Reads the first Preference document in the file. Leaves *ret_preference unchanged if the file is empty, or if the
+ * document has version v1alpha1, which has no credentialPluginPolicy.
  */
 static int read_preference(const char *path, cJSON **ret_preference, struct err *err)
 {

@@ -21,7 +21,10 @@ static const struct {
 	{ "socks5h", KUBE_PROXY_SOCKS5, 1080 },
 };
 
-/* These constants specify how many rows of `schemes` are allowed. proxy-url does not support socks5h. */
+/*
+ * These constants specify how many of the first rows of `schemes` each source of a proxy URL accepts. The kubeconfig's
+ * proxy-url does not support the last row, socks5h.
+ */
 #define SCHEMES_OF_PROXY_URL   3
 #define SCHEMES_OF_ENVIRONMENT ARRAY_SIZE(schemes)
 

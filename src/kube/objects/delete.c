@@ -34,7 +34,8 @@ int kube_delete_alone(struct kube_client *client, const char *path, const char *
 	int status = kube_client_do(client, &call, deadline_ms, err);
 
 	/*
-	 * The object remains until the garbage collector has removed the owner reference from each of its dependents.
+	 * Wait until the object is gone. Kubernetes keeps it until the garbage collector has removed the owner
+	 * reference from each of its dependents.
 	 */
 	while (status == 0) {
 		_cleanup_json_ cJSON *live = NULL;

@@ -292,7 +292,8 @@ int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_ho
 
 /* This struct tracks the renewals of a Lease that someone else holds. */
 struct watch {
-	char *seen; /* Identifies the last renewal. "" if there is no holder, NULL before the first read. */
+	/* Identifies the holder's renewal at the first read. "" if there was no holder, NULL before that read. */
+	char *seen;
 	int64_t since_ms;
 	int64_t quiet_ms;
 	int64_t left_ms;
@@ -316,7 +317,7 @@ static int refuse(const struct kube_lease *lease, struct err *err)
 }
 
 /*
- * Updates `watch` with the time for which the other holder has not renewed the Lease. Fails if that holder has renewed
+ * Updates `watch` with how long the other holder has gone without renewing the Lease. Fails if that holder has renewed
  * it since the first read, which shows that the holder is still active. asked_ms is the time at which the request for
  * lease->object was sent.
  */
@@ -358,8 +359,8 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 	if (claim(lease, deadline_ms, err) < 0)
 		return -1;
 	/*
-	 * If the Lease was just created, write it again. This tests the update permission that renewals need, so that
-	 * its absence is reported before the command changes anything.
+	 * If the Lease was just created, write it again to test the update permission, which renewals need. A missing
+	 * permission is then reported before the command changes anything.
 	 */
 	if (is_new && claim(lease, deadline_ms, err) < 0)
 		return -1;
@@ -542,8 +543,8 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	assert(lease->acquired);
 	/*
 	 * A background renewal may already be in progress, and may time out because it had to wait for the user to log
-	 * in. In that case, a second attempt follows. loop_run needs no deadline, because each request has its own
-	 * timeout.
+	 * in. Therefore, wait for that renewal first, and then start another if one is still due. loop_run needs no
+	 * deadline, because each request has its own timeout.
 	 */
 	for (int tries = lease->is_renewing ? 2 : 1; tries > 0; tries--) {
 		renew_if_due(lease, deadline_ms);
