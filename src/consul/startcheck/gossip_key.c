@@ -69,7 +69,7 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 		    cluster_state_target(state),
 		    is_ours
 		        ? "to put the same key in the Secret and the keyring: kubectl consul rotate gossip-key {set}"
-		        : "put the key that is in use into the Secret; to see it: kubectl consul "
+		        : "copy the gossip key that the servers use into the Secret; to see that key: kubectl consul "
 		          "exec {set} -- keyring -list");
 	return 0;
 }

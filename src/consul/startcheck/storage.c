@@ -165,9 +165,10 @@ static void check_size(const struct strv *claims, const char *size, struct clust
 		const struct kube_claim *claim = cluster_state_claim_by_name(state, claims->items[i]);
 
 		if (kube_quantity(size) >= 0 && kube_quantity(claim->requested) > kube_quantity(size))
-			start_blockers_add(&state->blockers, BLOCKER_VOLUME,
-			                   "PVC %s has %s, but the PVC template has only %s: the data may not fit",
-			                   claim->name, claim->requested, size)
+			start_blockers_add(
+			    &state->blockers, BLOCKER_VOLUME,
+			    "PVC %s requests %s, but the PVC template requests only %s: the data may not fit",
+			    claim->name, claim->requested, size)
 			    ->hint = xstrdup("change the template first: kubectl consul explain volumes");
 	}
 }

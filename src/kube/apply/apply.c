@@ -759,7 +759,7 @@ int apply_send(struct kube_client *client, struct apply_object *object, const st
 	if (status == 0)
 		return 0;
 	if (err->kind == ERR_NOT_FOUND && str_starts_with(err->message, "namespaces "))
-		err_hint(err, "create it with `kubectl create namespace`, or choose another with -n");
+		err_hint(err, "create the namespace with `kubectl create namespace`, or choose another with -n");
 	return object->source ? err_wrap(err, "%s: %s", object->source, object->resource)
 	                      : err_wrap(err, "%s", object->resource);
 }
