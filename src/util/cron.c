@@ -89,8 +89,8 @@ static int read_field(const struct field *field, const char *text, uint64_t *ret
 }
 
 /*
- * Returns whether a valid field is unrestricted, which means that its list contains "*" or "?". An element with a step
- * counts only if the step is 1.
+ * Returns whether a valid field is unrestricted, which means that its list contains "*" or "?", either without a step
+ * or with a step of 1.
  */
 static bool is_any(const char *text)
 {

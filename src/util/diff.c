@@ -155,8 +155,8 @@ static void mark(struct lines *lines, size_t from, size_t to)
 }
 
 /*
- * Marks the changed lines in the box. The box is split recursively until its line range in either text is empty. Each
- * split halves the number of edits, so the recursion is shallow.
+ * Marks the changed lines in the box. The box is split recursively until its line range in either text is empty, or the
+ * effort limit is reached. Each split halves the number of edits, so the recursion is shallow.
  */
 static void compare(struct diff *diff, struct box box)
 {

@@ -226,7 +226,7 @@ static void add_scalar(struct buf *out, const cJSON *json)
 {
 	_cleanup_free_ char *text = NULL;
 
-	if (cJSON_IsNumber(json) && json->valuestring) { /* json_number has stored the exact digits. */
+	if (cJSON_IsNumber(json) && json->valuestring) { /* valuestring holds the exact digits. */
 		buf_adds(out, json->valuestring);
 		return;
 	}

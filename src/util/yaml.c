@@ -357,8 +357,7 @@ static int read_key(struct reader *reader, const yaml_event_t *event, char **ret
 	_cleanup_json_ cJSON *value = NULL;
 
 	if (event->type != YAML_SCALAR_EVENT)
-		return fail_at(reader, &event->start_mark, "a map key must be a scalar, such as a string or a number",
-		               "");
+		return fail_at(reader, &event->start_mark, "a map key must not be a list, a map or an alias", "");
 	if (read_scalar(reader, event, &value) < 0)
 		return -1;
 	if (cJSON_IsNull(value))
@@ -786,7 +785,7 @@ static void emit_number(yaml_emitter_t *emitter, const cJSON *json)
 	double number = json->valuedouble;
 	char text[64];
 
-	if (json->valuestring && isfinite(number)) { /* json_number has stored the exact digits. */
+	if (json->valuestring && isfinite(number)) { /* valuestring holds the exact digits. */
 		emit_scalar(emitter, json->valuestring, YAML_PLAIN_SCALAR_STYLE);
 		return;
 	}

@@ -137,7 +137,7 @@ int kube_transport_easy_error(const struct kube_transport *transport, CURL *easy
 
 /*
  * If the client certificate has expired, replaces the hint in err with one that says so. Use this function for a 401
- * response. Returns -1.
+ * response or a TLS alert. Returns -1.
  */
 int kube_transport_hint(const struct kube_transport *transport, struct err *err);
 

@@ -70,7 +70,7 @@ typedef void kube_exec_done(void *context, struct kube_exec *exec);
 
 /*
  * Starts the command. loop_run calls `done` exactly once, no later than deadline_ms. If exec->idle_ms is set, each
- * chunk of output can extend that deadline. `exec` must not be moved in memory until `done` is called.
+ * chunk that exec->sink receives can extend that deadline. `exec` must not be moved in memory until `done` is called.
  */
 void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t deadline_ms, kube_exec_done *done,
                      void *context);

@@ -83,8 +83,8 @@ bool kube_tunnel_is_far(struct kube_client *client);
 
 /*
  * Use these functions to start connecting before the ACL token is known. After kube_tunnel_hold, the tunnel connects to
- * the pod, but does not send the queued requests or call any `done` callback. kube_tunnel_go sets options.token and
- * lets the tunnel send the requests.
+ * the pod once requests are queued, but does not send them or call any `done` callback. kube_tunnel_go sets
+ * options.token and lets the tunnel send the requests.
  */
 void kube_tunnel_hold(struct kube_tunnel *tunnel);
 void kube_tunnel_go(struct kube_tunnel *tunnel, const char *token);
@@ -138,7 +138,7 @@ kube_tunnel_done kube_tunnel_count_down; /* Decrements the size_t that context p
 
 /*
  * Queues the request. loop_run calls `done` exactly once, no later than deadline_ms. If call->idle_ms is set, each
- * transferred chunk can extend that deadline.
+ * chunk that is read from call->file or passed to call->sink can extend that deadline.
  */
 void kube_tunnel_start(struct kube_tunnel *tunnel, struct kube_tunnel_call *call, int64_t deadline_ms,
                        kube_tunnel_done *done, void *context);

@@ -460,7 +460,7 @@ static void on_io(void *context, int fd, int events)
 
 /*
  * Does work that no descriptor event would trigger. It starts the upgrade on a connection that was already established
- * when the WebSocket was opened, or reads data that TLS has already buffered.
+ * when the WebSocket was opened, or resumes reading, because TLS may have buffered data.
  */
 static void on_soon(void *context)
 {

@@ -180,7 +180,7 @@ Test(yaml, errors_are_kubectls)
 		{ "---\na: &x 1\n---\nb: *x", "yaml: line 4: unknown anchor referenced: x" },
 		{ "a:\n\tb: 2\n", "yaml: line 2: found character that cannot start any token (the line is indented "
 		                  "with a tab: use spaces)" },
-		{ "{[a]: b}", "yaml: line 1: a map key must be a scalar, such as a string or a number" },
+		{ "{[a]: b}", "yaml: line 1: a map key must not be a list, a map or an alias" },
 		{ "~: b", "yaml: line 1: a map key must not be null" },
 		{ "<<: 3", "yaml: line 1: map merge requires map or sequence of maps as the value" },
 		{ "// comment\na: 1\n", "yaml: line 2: mapping values are not allowed in this context" },
