@@ -28,7 +28,7 @@ struct volumes_plan {
 	bool template_changes;
 	/*
 	 * True if Raft still lists a peer that has no server, for example because a volume replacement was interrupted
-	 * in its last step. It is computed only if the rest of the plan is empty.
+	 * in its last step. It is computed only if no template, PVC or sealed server needs a change.
 	 */
 	bool has_former_id;
 	bool has_registrations; /* an interrupted volume replacement has yet to restore services and checks */

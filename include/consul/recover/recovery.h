@@ -154,8 +154,8 @@ bool recovery_loses_file(const struct recovery *recovery, const struct recovery_
 bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_server *b);
 
 /*
- * Returns whether the server may have the newest data. This is true for the best server, and for a surviving server
- * whose log is unknown and that is allowed to stand for election.
+ * Returns whether the server may have the newest data. This is true for the best server. It is also true for another
+ * surviving server whose log is unknown, if that server is a voter or is the only such server.
  */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row);
 

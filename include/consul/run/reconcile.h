@@ -66,8 +66,8 @@ struct reconcile_options {
 #define RECONCILE_INTERVAL_MS ((int64_t)500)       /* The pause between observations. */
 /*
  * At the start of a run, a temporary refusal or a failing observation is retried for this long. Once the first step has
- * started, refusals are retried for the timeout of a step instead. The same longer limit applies to failing
- * observations once an observation has succeeded.
+ * started, refusals are normally retried for the timeout of a step instead. The timeout of a step also applies to
+ * failing observations once an observation has succeeded.
  */
 #define RECONCILE_GRACE_MS ((int64_t)20 * 1000)
 

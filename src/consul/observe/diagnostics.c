@@ -131,8 +131,8 @@ static void retry_by_exec(struct exec_retry *retry)
 
 	if (retry->view.self_known) {
 		/*
-		 * The retry from another client address succeeded. If the first query had failed, this shows that the
-		 * cause was the connection limit.
+		 * The retry from another client address succeeded. If Consul closed the first connection without a
+		 * response, this shows that the cause was the connection limit.
 		 */
 		at_connection_limit = at_connection_limit || !view->self_known;
 		agent_view_release(view);

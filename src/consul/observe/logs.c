@@ -8,8 +8,8 @@
 /* After a server starts or stops, elections and lost gossip messages are normal for this long. */
 #define SETTLE_S ((int64_t)15)
 /*
- * The log lines from this many seconds after the container's start are skipped. They are slow to read, because Consul
- * logs a few hundred lines in that time, and the kubelet sends each line separately.
+ * The first seconds of a container's log are skipped if enough time has passed since then. They are slow to read,
+ * because Consul logs a few hundred lines in that time, and the kubelet sends each line separately.
  */
 #define START_S ((int64_t)10)
 /*

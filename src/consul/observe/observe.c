@@ -794,8 +794,9 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 }
 
 /*
- * Starts reading the inventory. `health` searches for clients only if something suggests that a client exists, such as
- * a Service for agents. Such evidence can be missing, so commands that plan a change always search.
+ * Starts reading the inventory. `health` lists the Services, and may skip the search for clients if nothing suggests
+ * that a client exists, such as a Service for agents. Such evidence can be missing, so commands that plan a change
+ * always search.
  */
 static void begin_inventory(struct observe_run *run, struct cluster_state *state)
 {

@@ -373,9 +373,9 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			continue;
 		}
 		/*
-		 * If the plan began with a wait for a server, that server's state is now only a prediction. A refusal
-		 * must not be based on a prediction, so report the wait instead. The server's actual state is observed
-		 * when the plan is executed.
+		 * If the plan began with a wait for a server, that server's state is now only a prediction. This does
+		 * not justify a temporary refusal because of that server, so report the wait instead. The server's
+		 * actual state is observed when the plan is executed.
 		 */
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {

@@ -235,8 +235,8 @@ static const struct server_info *find_peerless(const struct planner *planner)
 }
 
 /*
- * Returns true if the Raft peer was left behind by a removed server. Such a peer matches no pod and no gossip member.
- * If the peer has a name, it must be the name of a removed server.
+ * Returns true if the Raft peer matches no pod and no gossip member, and either has the name of a removed server or has
+ * no name. A peer without a name might still belong to an existing server (see find_peerless).
  */
 static bool is_orphan(const struct planner *planner, size_t index)
 {

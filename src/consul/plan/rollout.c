@@ -253,9 +253,9 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 
 /*
  * Returns true if the servers' lack of agreement on a leader and peers might be temporary, as it is after a lost
- * response, an election, or a recent peer change. A broken template is not temporary. The rollout waits as long as any
- * server reports a leader, or a quorum is alive. In both cases, the most recently replaced server might be healthy, and
- * the next server must not restart until that is clear.
+ * response, an election, or a recent peer change. A broken template is not temporary. The rollout waits as long as a
+ * running server reports a leader or does not respond, or a quorum is alive. In these cases, the most recently replaced
+ * server might be healthy, and the next server must not restart until that is clear.
  */
 static bool may_be_passing(const struct planner *planner)
 {

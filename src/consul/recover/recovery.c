@@ -249,8 +249,8 @@ static bool is_being_replaced(const struct recovery_planner *planner, const stru
 	if (!server || !cluster_state_wants(state, server))
 		return false;
 	/*
-	 * This server has no pod. With OrderedReady, missing pods start one at a time after the recovery, so the server
-	 * would start alone. It could then elect itself only if it is the only voter.
+	 * With OrderedReady, missing pods start one at a time after the recovery, so a server without a pod would start
+	 * alone. It could then elect itself only if it is the only voter.
 	 */
 	if (!server->has_pod)
 		return planner->recovery->quorum.voters == 1 && state->claims_known &&

@@ -52,8 +52,8 @@ static int observe_with(struct agents_restart *restart, unsigned wants, struct e
 }
 
 /*
- * If the first observation finds no client agent in gossip, it is repeated with OBSERVE_HOLDERS, which is slower but
- * also finds agents in other namespaces.
+ * If the first observation finds no workload of client agents, it is repeated with OBSERVE_HOLDERS, which is slower but
+ * searches other namespaces more thoroughly.
  */
 int agents_restart_observe(struct agents_restart *restart, struct err *err)
 {
