@@ -117,8 +117,8 @@ typedef int rotate_one(struct rotate_run *run, struct cluster_state *state, stru
 
 /*
  * Calls the function `rotate`, and marks the rotation as in progress with an annotation on the StatefulSet. The
- * annotation is removed when the rotation finishes, or when it is refused before its first change. After any other
- * failure, the annotation stays. If a CA rotation pauses, the annotation records the pause.
+ * annotation is removed when the rotation finishes, or when a new rotation is refused before its first change. After
+ * any other failure, the annotation stays. If a CA rotation pauses, the annotation records the pause.
  */
 static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
 {

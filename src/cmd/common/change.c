@@ -521,7 +521,7 @@ static int check_agreed(struct change_run *run, void *context, struct err *err)
 	run->has_changed |= now.last.kind == DECISION_REFUSE || run->copied.count < copied;
 	/*
 	 * A plan that ends in a wait cannot show the steps after that wait. Confirming such a plan therefore also
-	 * approves new steps. Only the deletion of a PVC needs a new confirmation.
+	 * approves new steps, except for steps that delete a PVC.
 	 */
 	for (size_t i = 0; i < now.steps.count; i++)
 		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)

@@ -14,8 +14,8 @@ void deploy_print_warnings(struct deploy_run *run, const struct deploy_round *ro
 void deploy_print_losses(struct deploy_run *run, const struct strv *losses);
 
 /*
- * Prints the warnings, and runs the checks for all stages. A refused plan does not by itself make this function fail,
- * so the caller must report the refusal.
+ * Prints the warnings, and runs the checks for all stages. The function can succeed even if the plan contains a
+ * refusal, so the caller must report that refusal.
  */
 int deploy_review(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 

@@ -387,8 +387,8 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 
 	*ret_options = *(const struct deploy_options *)context->options;
 	/*
-	 * --wait defaults to true. `upgrade` and `diff` also wait, but their option tables have no --wait that could
-	 * supply the default, so it is set here.
+	 * --wait defaults to true. The default is set here so that it also applies to `upgrade` and `diff`, whose
+	 * option tables have no --wait.
 	 */
 	ret_options->wait |= !option_was_given(context->words, "wait");
 	/*

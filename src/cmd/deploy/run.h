@@ -28,14 +28,14 @@ struct deploy_run {
 	struct strv written;   /* The objects that some stage writes. They are never reported as unchanged. */
 	size_t stage_count;    /* The number of stages shown to the user, or 0 if no list was shown. */
 	size_t created, unchanged; /* The counts of objects for the next summary line on a terminal. */
-	bool is_predicted;        /* Whether a diff was computed locally, because the user may not send a dry run. */
+	bool is_predicted;        /* Whether a diff has untested changes, because the API server forbade a dry run. */
 	bool has_applied;         /* Whether objects were applied. Later applies do not list unchanged objects. */
 	bool is_staged;           /* The run has started the first of several stages that change the cluster. */
 	bool has_tried_lock;      /* The run has tried to take the Lease. An optional Lease is tried only once. */
 	bool has_renewed;         /* The run has renewed the server certificate, or made the servers load it. */
-	bool has_new_ca;          /* Whether the run replaced a CA that had expired or had a different key. */
+	bool has_new_ca;          /* Whether the clients' CA had expired, or had a different key than the servers' CA. */
 	bool overwrites_schedule; /* Whether to overwrite others' edits when applying the snapshot schedule. */
-	char *asked_secret;       /* The Secret that a cert-manager Certificate created by this run writes to. */
+	char *asked_secret;       /* If this run created a cert-manager Certificate, the name of its Secret. */
 
 	/* The following members record the changes that the run has made to an existing StatefulSet. */
 	cJSON *sent_set;       /* The API server's response to the last apply of the StatefulSet, or NULL. */

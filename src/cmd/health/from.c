@@ -86,8 +86,9 @@ static int suggest_clusters(const struct consul_cluster *cluster, const struct f
 
 /*
  * Finds and observes the servers. If the selected namespace has no servers, searches all namespaces, because users
- * often omit -n or pass the application's namespace. If the user has supplied an ACL token, the function fails and
- * suggests the cluster that it found. This keeps the token from being sent to a cluster that the user did not select.
+ * often omit -n or pass the application's namespace. If that search finds a cluster and the user has supplied an ACL
+ * token, the function fails and only suggests the cluster. This keeps the token from being sent to a cluster that the
+ * user did not select.
  */
 static int observe_servers(const struct cmd_context *context, struct consul_cluster *cluster, const struct app *app,
                            struct found_clusters *found, struct consul_cluster *other, struct cluster_state *state,

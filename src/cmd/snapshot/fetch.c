@@ -104,7 +104,7 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 
 /*
  * Fails if the jobs have detected a data loss and hold snapshots because of it. The user must then select a snapshot,
- * because the default (the newest one) is most likely not the one that they need: a snapshot from before the loss.
+ * because they most likely need one from before the loss, and the default is the newest one.
  */
 static int check_no_loss(const struct fetch_options *options, const struct places *places,
                          const struct stored_snapshot *newest, struct err *err)
