@@ -101,7 +101,7 @@ struct uninstall {
 	cJSON *set, *record; /* The StatefulSet and the ConfigMap that records its settings, or NULL. */
 	cJSON *schedule;     /* The CronJob for snapshots, or NULL. */
 	struct machines machines;
-	bool is_recorded;     /* Whether the record ConfigMap has the StatefulSet's latest settings. */
+	bool is_recorded;     /* Whether the record ConfigMap is known to have the StatefulSet's latest settings. */
 	bool owns_claims;     /* Whether deleting the StatefulSet would also delete PVCs. */
 	struct strv doomed;   /* Server PVCs that Kubernetes deletes with their pods, regardless of the options. */
 	struct strv retained; /* PersistentVolumes that remain after their PVCs are deleted. */
@@ -549,8 +549,8 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
  * Deletes the orphaned ControllerRevisions, because a later cluster with the same name would adopt them as its own
  * history. It is not an error if the user's RBAC role does not allow deleting them.
  *
- * The caller skips this step if the data is kept but the cluster's settings could not be saved in the record ConfigMap.
- * The revisions are then the best remaining description of those settings.
+ * The caller skips this step if the data is kept but the record ConfigMap is not known to be current. The revisions
+ * may then be the best remaining description of the cluster's settings.
  */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {

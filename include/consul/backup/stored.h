@@ -40,8 +40,8 @@ struct stored_snapshot {
 	char *cluster_id;                /* NULL if it is unknown. */
 	char *held_because;              /* The reason for the hold, such as "keys went from 100 to 0", or NULL. */
 	/*
-	 * The description of a data loss that would justify holding this snapshot, if --max-holds had not been reached.
-	 * Otherwise NULL.
+	 * The data loss for which this snapshot would be held if --max-holds had not been reached, or NULL if there is
+	 * no such loss.
 	 */
 	char *unheld_loss;
 	bool is_verified;
@@ -63,8 +63,9 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 void stored_list_release(struct stored_list *list);
 
 /*
- * Returns true if a data loss was still in progress when `earlier` was saved. That is assumed if both snapshots are
- * held for the same reason, and `later` has over 10% fewer keys, service instances or tokens than `earlier`.
+ * Returns true if `later` was saved after the data loss for which `earlier` is held had begun. That is assumed if both
+ * snapshots are held for the same reason, and `later` has over 10% fewer keys, service instances or tokens than
+ * `earlier`.
  */
 bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct stored_snapshot *later);
 

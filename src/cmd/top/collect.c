@@ -14,8 +14,8 @@
 #define REDRAW_MS ((int64_t)200)
 
 /*
- * Writes are sampled only until SAMPLE_OVERHEAD_MS before the --timeout deadline, which leaves time for the requests
- * before and after the sample. A sample that would be shorter than SAMPLE_SHORTEST_MS is skipped.
+ * A sample of writes lasts at most the time left until the --timeout deadline, minus SAMPLE_OVERHEAD_MS for the
+ * requests before and after it. A sample that would be shorter than SAMPLE_SHORTEST_MS is skipped.
  */
 #define SAMPLE_OVERHEAD_MS ((int64_t)2000)
 #define SAMPLE_SHORTEST_MS ((int64_t)500)

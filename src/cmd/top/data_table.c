@@ -145,8 +145,8 @@ static bool has_clear_winner(const struct tally *tally)
 }
 
 /*
- * Adds the row for a kind of data, followed by rows for its largest items. A small kind gets only one row, whose label
- * names the largest item if there is a clear winner: "KIND (top: NAME)".
+ * Adds the row for a kind of data, followed by rows for its largest items. Except for the keys, a small kind gets only
+ * one row, whose label names the largest item if there is a clear winner: "KIND (top: NAME)".
  */
 static void add_kind(const struct data_table *data, int kind)
 {

@@ -22,10 +22,10 @@ struct top_report {
 	enum top_source source;
 	char *source_name; /* the name of the file or server that the snapshot came from */
 	struct snapshot_info info;
-	char *old_name; /* the name of the older file if two snapshots are compared, or NULL */
+	char *old_name; /* the name of the first file (normally the older one) if two files are compared, or NULL */
 	struct snapshot_info old_info;
 	struct space space;
-	const char *risk; /* why taking a new snapshot was judged unsafe; a string constant, or NULL */
+	const char *risk; /* why a new snapshot, although needed, was judged unsafe to take; a string constant, or NULL */
 
 	bool is_outdated; /* a new snapshot was needed, but was not taken */
 

@@ -174,7 +174,7 @@ enum {
 	LOST_TICKS = 5,
 	ALL_LOST_TICKS = 30, /* Replaces LOST_TICKS if no server has responded, because Kubernetes may be wrong. */
 	FAILED_TICKS = 15,   /* The wait for a server that most other servers report as failed. */
-	OLD_TICKS = 20,      /* After this long without a response, finished servers are queried again. */
+	OLD_TICKS = 20,      /* If no query finishes for this long, servers that have responded are queried again. */
 	/* Each wait above is extended to at least SLOW_TIMES times the slowest response time. */
 	SLOW_TIMES = 4,
 	ROOM_TICKS = 10,

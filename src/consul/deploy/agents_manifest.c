@@ -96,8 +96,8 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 
 /*
  * Decides whether the agents get the label app=consul, which exempts them from the injector's webhook. New agents get
- * it if the servers have it (see injector_shares_label). Existing agents keep their labels, because a change would
- * restart them.
+ * it if the servers have it and come from `deploy` or the Helm chart. Existing agents keep their labels, because a
+ * change would restart them.
  */
 static void choose_label(const cJSON *set, const struct kube_call *live, cJSON *daemon_set)
 {

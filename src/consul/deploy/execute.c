@@ -136,7 +136,7 @@ static int finish_volumes(const struct deploy_ops *ops, const struct deploy_roun
 
 /*
  * Sets *ret_rolls to true if the plugin can replace the servers one at a time. If it cannot, the check is repeated for
- * LEADER_GRACE_MS. Otherwise, a brief outage would be enough to let Kubernetes replace running servers.
+ * up to LEADER_GRACE_MS, so that a brief outage is not enough to let Kubernetes replace running servers.
  */
 static int find_whether_to_roll(const struct deploy_ops *ops, bool *ret_rolls, struct err *err)
 {

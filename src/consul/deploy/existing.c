@@ -328,8 +328,8 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;
 	/*
-	 * Problems with the ConfigMap NAME-ca are not errors, and deploy just does not write it. Users of earlier
-	 * releases may have created that ConfigMap themselves, or may have a Role that does not grant access to it.
+	 * Users of earlier releases may have created the ConfigMap NAME-ca themselves, or may have a Role that does not
+	 * grant access to it. Neither case is an error: deploy just does not write that ConfigMap.
 	 */
 	if (calls[READ_PUBLISHED].err.kind == ERR_FORBIDDEN)
 		existing->unpublished = "permission denied (verb \"get\")";

@@ -107,8 +107,8 @@ void deploy_render(const struct deploy_request *request, const struct deploy_exi
 /* ----------------------------------------------------------------------------------------- changeover.c */
 
 /*
- * Reads the cluster's pods into existing->pods. They are needed only if the cluster has host ports, is about to get
- * them, or still has ports from before a change.
+ * Reads the cluster's pods into existing->pods, but only if the cluster has host ports, is about to get them, or still
+ * has ports from before a change.
  */
 int deploy_read_members(const struct deploy_source *source, const struct deploy_request *request,
 			struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
