@@ -207,8 +207,8 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 
 /*
  * Returns the call that reads the ConfigMap in which the CA is published for clients. Returns NULL unless `deploy`
- * created the servers with TLS. The ConfigMap matters when another tool renews the TLS Secret. It is requested in any
- * case, because reading the Secret first to find that out would add a round trip.
+ * created the servers with TLS. The ConfigMap is requested whether or not another tool renews the TLS Secret, because
+ * reading the Secret first to find that out would add a round trip.
  */
 static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
 {

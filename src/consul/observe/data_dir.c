@@ -190,8 +190,8 @@ static void start_log(struct inspection *inspection, bool previous)
 
 /*
  * Parses the log. If the server is running but does not respond, only a recognized error is kept, and STARTUP_OTHER is
- * discarded. A running server can have such an error: STARTUP_TOO_OLD appears in the log while the server keeps running
- * for another minute.
+ * discarded. The log of a running server matters because STARTUP_TOO_OLD appears in it a minute before the server
+ * exits.
  */
 static void take_log(struct inspection *inspection, const char *text)
 {

@@ -150,7 +150,7 @@ struct inventory {
 	struct machines machines;     /* The machines that `client machine` has recorded. */
 
 	/*
-	 * This flag is true if inventory_read_holders has added the clients from all namespaces. Until then, the
+	 * This flag is true if inventory_read_holders has searched the other namespaces for clients. Until then, the
 	 * inventory has no applications and no Secrets, and its mesh pods are only those in the servers' namespace.
 	 */
 	bool has_holders;

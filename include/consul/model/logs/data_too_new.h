@@ -25,7 +25,7 @@ char *data_too_new_text(const struct server *server, enum startup_error startup_
  *   survive the deletion, run `restart --force` instead.
  * - deploy created the cluster: restore the previous pod template.
  * - Helm, Argo CD or Flux owns the cluster: use the command from owner_advice_back.
- * - Other servers have a different image: set the newest of those images.
+ * - Other servers have a different image and report their version: set the newest of those images.
  * - Otherwise, restore the previous pod template.
  */
 char *data_too_new_command(const struct cluster_state *state, const struct server *server)

@@ -92,7 +92,8 @@ void certificate_chain_release(struct certificate_chain *chain);
 
 /*
  * Returns in *ret_pem, as a new PEM text, the chain that a peer must present. It consists of the first certificate of
- * leaf_pem, followed in order by the issuers from leaf_pem that link it to a CA in bundle_pem.
+ * leaf_pem, followed in order by its issuers from leaf_pem. The chain ends at the first certificate that a CA in
+ * bundle_pem has issued, or earlier if an issuer is missing.
  */
 int certificate_chain_pem(const char *leaf_pem, const char *bundle_pem, char **ret_pem, struct err *err)
     __attribute__((warn_unused_result));

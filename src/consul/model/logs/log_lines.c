@@ -122,7 +122,10 @@ static bool is_number(const char *word, size_t length, bool follows_number)
 char *log_words_pattern(const char *words)
 {
 	char *pattern = xcalloc(strlen(words) + 1, 1), *end = pattern;
-	/* Adjacent numbers, as in 10.0.0.7:8300, share one "#". This points just past that "#", or is NULL. */
+	/*
+	 * Adjacent numbers, as in 10.0.0.7:8300, share one "#". This points just past the last "#" while only
+	 * separators follow it, and is NULL otherwise.
+	 */
 	char *number_end = NULL;
 
 	while (*words) {

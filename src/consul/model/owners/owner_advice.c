@@ -329,8 +329,8 @@ static void rotate_authority(const struct cluster_state *state, struct strv *lin
 	add_client_steps(state, lines);
 	if (owner->is_chart)
 		strv_add(lines,
-		         "4. put the new CA first in the chart's CA Secret, and store its key in the Secret named by "
-		         "global.tls.caKey; then upgrade the release, which issues a server certificate");
+		         "4. put the new CA first in the chart's CA Secret, and store the new CA's key in the Secret "
+		         "named by global.tls.caKey; then upgrade the release, which issues a server certificate");
 	else
 		strv_add(lines, "4. give the servers a certificate that the new CA has signed");
 	if (upgrade)

@@ -255,7 +255,7 @@ static const char *variable_or(const struct agent_command *command, const char *
 
 /*
  * Emulates the entrypoint of the official image. If the first word is "agent" or a flag, the entrypoint starts an agent
- * with -data-dir and -config-dir added. Returns whether an agent starts.
+ * with -data-dir and -config-dir added. Returns false, and records nothing, for any other first word.
  */
 static bool read_entrypoint(char *const *words, struct agent_command *command)
 {
