@@ -117,8 +117,8 @@ struct certificates {
 	bool is_own_ca;
 	/*
 	 * The CA of the RPC certificate, if the CA expires before that certificate. The expiry is checked only if
-	 * another tool is known to renew the certificate. Both must also be stored in one Kubernetes object,
-	 * because a renewal does not update a CA that is stored elsewhere.
+	 * another tool is known to renew the certificate. The certificate and the CA must also be stored in the same
+	 * Kubernetes object, because a renewal does not update a CA that is stored elsewhere.
 	 */
 	struct early_expiry early_expiry;
 	struct err mesh_err;

@@ -10,7 +10,7 @@ enum { REPOSITORY_MAX = 255, TAG_MAX = 128, DIGEST_HEX_MIN = 32, SHA256_HEX = 64
 
 /*
  * These macros define the grammar. The first component of a reference is a registry only if it has a dot or a port, or
- * is "localhost". Otherwise it is part of the path.
+ * is "localhost" or an IPv6 address in brackets. Otherwise it is part of the path.
  */
 #define LABEL     "[a-zA-Z0-9]+(-+[a-zA-Z0-9]+)*"
 #define PORT      ":[0-9]{1,5}"

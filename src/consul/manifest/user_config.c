@@ -14,8 +14,8 @@
 /* --------------------------------------------------------------------------------------- the two forms */
 
 /*
- * Returns true if the text is YAML. HCL such as `a = "b: c"` also parses as YAML, with the key `a = "b`, so the first
- * key must also look like a name.
+ * Returns true if the text is a YAML mapping. Text that starts with a brace, such as JSON, does not count. HCL such as
+ * `a = "b: c"` also parses as YAML, with the key `a = "b`, so the first key must also look like a name.
  */
 static bool is_yaml(const char *text)
 {
@@ -307,8 +307,9 @@ static char *backend_of(const cJSON *extra)
 
 /*
  * Consul's default log store may be BoltDB or the WAL, depending on the version that first wrote each server's data. A
- * change between the default and either explicit backend is therefore refused too. Sources: setupRaft in Consul's
- * agent/consul/server.go; its documentation, "Revert storage backend to BoltDB from WAL".
+ * change between the default and either explicit backend is therefore refused, like a change between the two backends.
+ * Sources: setupRaft in Consul's agent/consul/server.go; its documentation, "Revert storage backend to BoltDB from
+ * WAL".
  */
 int user_config_check_backend(const cJSON *before, const cJSON *extra, struct err *err)
 {

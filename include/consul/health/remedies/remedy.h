@@ -67,7 +67,8 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
  * Suggests doubling the memory limit of the server's StatefulSet, and replacing the pods that are killed at every
  * start. Suggests describing the pod instead in these cases:
  *  - The container has no memory limit.
- *  - No tool such as Helm can change the limit, and replacing the pods would delete their data.
+ *  - No tool such as Helm can change the limit, and either the workload is not a StatefulSet or the data might not
+ *    survive the replacement of the pods.
  */
 void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
@@ -79,8 +80,9 @@ void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *inf
 
 /*
  * Suggests reverting the newest pod template. group contains the servers that this template has broken. The command
- * uses the tool that manages the servers, or else `kubectl rollout undo`. Suggests nothing if `kubectl rollout undo`
- * would leave the change in place, as it does when only a ConfigMap's checksum changed.
+ * uses the tool that manages the servers. If there is no such tool, or if the change was made with kubectl, it uses
+ * `kubectl rollout undo`. Suggests nothing if `kubectl rollout undo` would leave the change in place, as it does when
+ * only a ConfigMap's checksum changed.
  */
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
@@ -153,8 +155,8 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
 /*
  * Returns a command that removes these failed client agents, as a new string. The caller must ensure that no running
  * pod has one of the names. Up to CLIENTS_NAMED_MAX names are listed in the command. For more names, the command itself
- * looks up all failed agents and removes them. That is unsafe if a pod is using the name of a failed agent, so the
- * command then removes only the first CLIENTS_NAMED_MAX names.
+ * looks up all failed agents and removes them. That is unsafe if a pod is using the name of any failed agent, so in
+ * that case the command removes only the first CLIENTS_NAMED_MAX names.
  */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 

@@ -96,7 +96,7 @@ struct app {
 	struct app_probe probe;
 	/*
 	 * The root CAs of the service mesh. Read only if a client agent presents a certificate that the application
-	 * would reject.
+	 * might reject.
 	 */
 	struct app_response mesh_roots;
 	struct app_namespace source, destination;

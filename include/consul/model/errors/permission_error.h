@@ -29,8 +29,8 @@ const struct err *permission_error_first(const struct agent_view *view);
 char *permission_error_message(const struct err *err);
 
 /*
- * Returns true if the view is complete even though the server rejected the user's token as unknown. In that case, the
- * plugin got the data with the server's agent recovery token or without a token (consul/agent/query.h).
+ * Returns true if the view is complete even though the server rejected the request's token as unknown. In that case,
+ * the plugin got the data with the server's agent recovery token or without a token (consul/agent/query.h).
  */
 bool permission_error_was_bypassed(const struct agent_view *view);
 

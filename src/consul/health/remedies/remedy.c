@@ -195,7 +195,7 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 
 		/*
 		 * If a running server has the name of the server to remove, the removal might hit the running server.
-		 * `reap` can tell the two apart if the running server counts toward the quorum (`live`). force-leave,
+		 * `reap` can tell the two apart only if the running server is live (server_info.live). force-leave,
 		 * which is used without a StatefulSet, never can, because it takes only a name. When they cannot be
 		 * told apart, suggest reading the running server's log instead.
 		 */

@@ -144,6 +144,7 @@ static enum entry_reason judge_with_pod(const struct judge *judge, const struct 
 /*
  * Returns true if the Kubernetes node that catalog sync recorded for the pod is known to exist or known to be deleted.
  * Otherwise the instance's address could be that node's address, which catalog sync registers for a NodePort Service.
+ * If no node was recorded, returns true if all nodes were listed.
  */
 static bool knows_synced_node(const struct pod_index *index, const struct catalog_entry *entry)
 {
@@ -431,7 +432,7 @@ bool catalog_relies_on_list(const struct catalog_entry *entry)
 }
 
 /*
- * Removing the dead instances of a virtual node also removes the evidence that the node belonged to this Kubernetes
+ * Removing the dead instances of a virtual node can also remove the evidence that the node belonged to this Kubernetes
  * cluster. A later read then finds the node empty, and judges it as REASON_OTHER_NODE. Such a node therefore also
  * counts as still dead.
  */
