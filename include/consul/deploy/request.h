@@ -34,8 +34,8 @@ struct deploy_request {
 	/* The following members control how the change is made. */
 	bool must_exist;     /* The request does not create a cluster. */
 	/*
-	 * True if no server has started yet. A missing Secret is then not considered lost, because it has yet to be
-	 * created.
+	 * True if nothing shows that the keys were ever created: no server has started, and there is no record
+	 * ConfigMap. A missing Secret is then not considered lost.
 	 */
 	bool awaits_keys;
 	bool overwrites;     /* --force-conflicts */

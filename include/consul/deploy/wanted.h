@@ -13,7 +13,7 @@
 #include "consul/model/tls/early_expiry.h"
 
 /* This hint is shown when the agents' certificate expires together with the CA of an external issuer. */
-#define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA, and then pass the CA's files to deploy with --tls-ca-cert and --tls-ca-key"
+#define DEPLOY_RENEW_ISSUERS_CA "renew the issuer's CA and pass its files to deploy with --tls-ca-cert and --tls-ca-key"
 
 /*
  * This struct describes the certificates that must be reissued, because their names change or because they expire soon.
@@ -23,8 +23,9 @@ struct deploy_renewal {
 	/* True if the names in the certificate change while servers use it, so it must be reissued before the apply. */
 	bool is_due;
 	/*
-	 * is_old is true if the servers' certificate expires soon. agents_are_old is true if the client agents'
-	 * certificate expires soon or was signed by a former CA.
+	 * is_old is true if deploy must reissue the servers' certificate because it expires soon. agents_are_old is
+	 * true if deploy must reissue the client agents' certificate, because it expires soon or was signed by a former
+	 * CA.
 	 */
 	bool is_old, agents_are_old;
 	bool authority_ends;         /* The CA expires soon. */
@@ -42,7 +43,7 @@ struct deploy_renewal {
  */
 struct deploy_secrets {
 	char *gossip_key;
-	struct key_pair authority; /* The CA. If the user supplied it, its private key is omitted. */
+	struct key_pair authority; /* The CA. Its private key is set only if this deploy generated the CA. */
 	struct key_pair server;
 	struct manifest_tokens tokens;
 	char *license_secret; /* The name of the license Secret. */

@@ -42,15 +42,15 @@ void workload_missing(const struct workload_input *input, struct strv *ret_names
 /*
  * Stores the workload that runs the servers in `ret`, which must be empty.
  *
- * If the user specified no name and StatefulSets run servers, other workloads are ignored. Several StatefulSets with
- * the same headless Service are assumed to be one cluster, and the first of them is stored. This is the only case in
- * which `ret` receives a StatefulSet.
+ * If the user specified no name and StatefulSets run servers, other workloads are ignored. If there are several such
+ * StatefulSets and all have the same headless Service, they are assumed to be one cluster, and the first by name is
+ * stored. This is the only case in which `ret` receives a StatefulSet.
  *
- * Otherwise, a Deployment or DaemonSet is stored if it has the requested name, or if it is the only one and the user
- * specified no name.
+ * If the user specified a name or no StatefulSet runs servers, a Deployment or DaemonSet is stored if it has the
+ * requested name, or if it is the only one and the user specified no name.
  *
  * If nothing is selected, `ret` remains empty. That is an error if server pods exist although no StatefulSet runs
- * servers. The error mentions their workloads or one of the pods.
+ * servers. The error mentions their workloads, their cluster or one of the pods.
  */
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
     __attribute__((warn_unused_result));

@@ -43,8 +43,8 @@ bool condition_stores_nothing(const struct cluster_state *state, const struct se
 int64_t condition_writes_commit(const struct cluster_state *state, const struct assessment *assessment);
 
 /*
- * Returns the number of elections since the servers last started, taken from the server whose recent log shows the
- * most. Returns NULL if no log was read.
+ * Returns the summary of the elections since the servers last started, from the server whose recent log shows the most
+ * elections. Returns NULL if no log was read.
  */
 const struct log_error_count *condition_elections(const struct cluster_state *state);
 

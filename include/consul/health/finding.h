@@ -113,7 +113,7 @@ struct finding {
 	struct strv addresses; /* The addresses of affected clients, whose pods `health` may look up. */
 	bool is_about_checks;  /* The finding is about failing health checks, so `health` looks up their services. */
 	char *command;   /* The command to run next, or NULL. */
-	char *space_command; /* A `kubectl consul top` command that shows memory and disk usage, or NULL. */
+	char *space_command; /* The `kubectl consul top` command if memory or disk space is running out, or NULL. */
 	bool is_lookup;  /* The command is not known to fix the problem. */
 	bool shows_log;  /* The command prints the log of the Consul container. */
 	struct command_target target;  /* The cluster that the command addresses. Borrowed from the state. */

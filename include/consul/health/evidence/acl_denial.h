@@ -17,8 +17,8 @@ bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis);
 
 /*
  * Returns whether there is no leader, and the servers that denied a query do not recognize the token. The missing
- * leader may then be the reason for the denial, because a server recognizes no token until it has had a leader since
- * its start.
+ * leader may then be the reason for the denial, because a server that has had no leader since it started recognizes no
+ * token.
  */
 bool acl_denial_lacks_leader(const struct diagnosis *diagnosis);
 

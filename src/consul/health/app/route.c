@@ -151,7 +151,7 @@ static void judge_no_host_port(const struct judge *judge, const struct app_route
 
 	if (node_is_member(judge)) {
 		step_set(judge, APP_NOT_CHECKED,
-		         "a Consul agent has the node's address, but no pod has host port %" PRId64, route->port);
+		         "Consul lists an agent at the node's address, but no pod has host port %" PRId64, route->port);
 		return;
 	}
 	step_set(judge, APP_FAILED, "no pod has host port %" PRId64 " on node %s", route->port,

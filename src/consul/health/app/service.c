@@ -47,8 +47,8 @@ static bool has_earlier_failure(const struct judge *judge)
 
 /*
  * Returns whether a critical health check is only a consequence of an earlier step that failed and left the pod
- * unready. This applies to the check in which consul-k8s mirrors the pod's readiness. If the pod cannot start at all,
- * it applies to every check.
+ * unready. This applies to the check in which consul-k8s mirrors the pod's readiness. It applies to every check if the
+ * pod is waiting for an init container, or if the application's container is not running.
  */
 static bool follows_from_earlier_failure(const struct judge *judge, const char *check)
 {

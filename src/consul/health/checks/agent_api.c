@@ -413,9 +413,9 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 }
 
 /*
- * Reports the data that a responding server failed to return. A failed query for the Raft peers is skipped in two
- * cases. Without a leader, that query is expected to fail. If it failed on every server, the finding raft-unknown
- * reports it.
+ * Reports the data that a responding server failed to return, unless ACLs denied the query. A failed query for the Raft
+ * peers is also skipped if there is no leader, because it is then expected to fail, or if no server returned its peers,
+ * which the finding raft-unknown reports.
  */
 static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *info)
 {

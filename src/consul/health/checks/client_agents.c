@@ -18,7 +18,7 @@ enum sighting {
 	SEEN_POD,     /* A pod has the agent's address. */
 	SEEN_NAME,    /* The agent in a pod with another address has the same name. */
 	SEEN_JOINING, /* The agent failed soon after it joined. */
-	SEEN_GONE,    /* No pod on a working node has the address, or that pod now runs another member. */
+	SEEN_GONE,    /* No pod has the agent's address, or the pod is on a lost node or runs another member. */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };

@@ -21,8 +21,8 @@ static bool has_joined(const struct server_info *info)
 }
 
 /*
- * Returns another server with the same node ID as `info`, or NULL. If that server has not joined the cluster either, it
- * is returned only if it precedes `info` in diagnosis->infos, so that the pair is reported once.
+ * Returns another server with the same node ID as `info`, or NULL. A server that has not joined the cluster is returned
+ * only if it precedes `info` in diagnosis->infos, so that two such servers are reported only once.
  */
 static const struct server_info *find_namesake(const struct diagnosis *diagnosis, const struct server_info *info)
 {

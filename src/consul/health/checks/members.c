@@ -98,7 +98,7 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 
 /*
  * Explains why other servers list this server as "left" although it did not leave, and suggests waiting or running
- * `scale`, which makes the server join again. Returns false if no server lists it that way.
+ * `scale`, which makes the server join again. Returns false if server_seen_left_by finds no such server.
  */
 static bool explain_left(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {

@@ -383,7 +383,7 @@ static void compare_nodes(struct comparison *comparison)
 /*
  * Divides the servers into the groups `broken` and `sound`. A server is broken if its root-cause finding is of the same
  * kind as comparison->finding. If comparison->finding is about the whole cluster, the servers without a finding of
- * their own also count as broken.
+ * their own also count as broken. In both cases, the problem must be more than brief downtime (see has_lasted).
  */
 static void sort_servers(struct comparison *comparison)
 {

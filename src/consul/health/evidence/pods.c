@@ -173,7 +173,7 @@ static void look_up(const struct diagnosis *diagnosis, const struct server *serv
 		remedy_edit_object(diagnosis, lookup.config_map, finding);
 	else if (lookup.fix == SPEC_FIX_TEMPLATE)
 		remedy_edit_set(diagnosis, "the corrected arguments or volumes", finding);
-	finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
+	finding->is_lookup = true; /* This lets advice to roll back a recent change replace the command. */
 }
 
 /*
@@ -237,7 +237,7 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	if (sign && sign->log_error == LOG_ERROR_FULL)
 		remedy_volumes(diagnosis, &group, finding);
 	else if (strstr(words, directory) && !strstr(words, "read-only") && remedy_replace(diagnosis, info, finding))
-		finding->is_lookup = true; /* Marks the command as tentative, so that a rollback can replace it. */
+		finding->is_lookup = true; /* This lets advice to roll back a recent change replace the command. */
 }
 
 void evidence_of_pods(struct diagnosis *diagnosis)
