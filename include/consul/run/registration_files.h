@@ -23,7 +23,7 @@ int registration_files_find(struct consul_cluster *cluster, struct cluster_state
 
 /*
  * Sets copy_waits for each server whose copy still has to be restored. That is the case if the server's volume has been
- * replaced since the copy was made.
+ * deleted or replaced since the copy was made.
  */
 void registration_files_mark(const struct consul_cluster *cluster, struct cluster_state *state);
 

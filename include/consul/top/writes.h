@@ -42,7 +42,7 @@ struct writes {
 	uint64_t transactions; /* requests to /v1/txn, whose keys are not logged */
 	struct tally checks;   /* by "NODE/CHECK": how often an agent wrote the check to the catalog */
 	struct strv modified_checks; /* checks that changed in the catalog during the sample, other than those in `checks` */
-	/* other checks whose output changed, which their agents write to the catalog after a delay */
+	/* checks whose output changed, other than those in `checks`; an agent writes new output after a delay */
 	struct strv changing_checks;
 	struct write_sender *senders;
 	size_t sender_count;

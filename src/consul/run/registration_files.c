@@ -110,8 +110,8 @@ static int store(const struct consul_cluster *cluster, const struct cluster_stat
 
 /*
  * Deletes the copy of the server's registrations. If deleting its Secret is forbidden, tries to empty the Secret
- * instead. A failure to empty it is ignored, because without write permission, this run cannot have stored a copy in
- * the Secret.
+ * instead. A failure to empty it is ignored. The expected cause is a missing write permission, and in that case this
+ * run cannot have stored a copy in the Secret.
  */
 static int forget(struct consul_cluster *cluster, const struct cluster_state *state, const struct server *server,
                   struct err *err)

@@ -350,8 +350,8 @@ static int refused(const struct acl_setup *setup, const struct agent_call *call,
 
 /*
  * Sends call to the leader, using the management token unless call has its own token. The caller sets *word to one kind
- * of error response that should count as success. On return, *word is the kind of response that Consul gave. `what`
- * describes the request in error messages, for example "list ACL policies".
+ * of error response that should count as success, or to ACL_RESPONSE_FINE if there is none. On return, *word is the
+ * kind of response that Consul gave. `what` describes the request in error messages, for example "list ACL policies".
  */
 static int ask(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_response *word,
                struct err *err)

@@ -235,8 +235,8 @@ static int write_and_test(const struct acl_caller *caller, const cJSON *method, 
 
 /*
  * Writes the settings that the auth method had before the restore, and tests them. If the test fails, tries the
- * snapshot's settings, and keeps them if they pass. If both fail, the API server might be the cause, so the settings
- * from before the restore are written again.
+ * snapshot's settings, and keeps them if they pass. If neither version passes, the API server might be the cause, so
+ * the settings from before the restore are written again.
  */
 static int keep_settings(const struct acl_caller *caller, const char *name, const cJSON *config,
                          const struct progress *progress, struct method_test *test, struct err *err)

@@ -130,8 +130,8 @@ static int add_machine_tokens(const struct acl_caller *caller, const struct clus
 			};
 		} else if (machine->has_token) {
 			strv_addf(&tokens->unchecked,
-			          "machine %s currently has no ACL token in Consul; after the restore, it will have a "
-			          "working token only if the snapshot contains that token",
+			          "the ACL token of machine %s is missing from Consul, so it will work after the "
+			          "restore only if the snapshot contains it",
 			          machine->name);
 		}
 	}

@@ -245,7 +245,7 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	struct key_pair signer;
 
 	/*
-	 * A request to change the certificate's names must not finish the CA change as a side effect. The user may have
+	 * Only `deploy` sets request->added, and it must not finish the CA change as a side effect. The user may have
 	 * paused that change because some clients do not have the next CA yet.
 	 */
 	if (request->added) {
@@ -606,7 +606,7 @@ struct kube_ops {
 	size_t count;
 	char *tls_name, *ca_name;
 	cJSON *tls, *ca; /* the Secrets as they were last read */
-	bool slow;       /* RBAC forbids patching pods, so the kubelet updates their files later */
+	bool slow;       /* RBAC forbids patching pods, so the kubelet cannot be made to update their files sooner */
 	const struct progress *progress;
 	bool skips_config_map; /* the ConfigMap is missing, belongs to another tool, or cannot be read */
 	const struct renew_order *order;

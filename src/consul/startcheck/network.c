@@ -88,7 +88,7 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	text = denied_traffic_text(&denied);
 	names = shell_quote_all(&denied.policies);
 	/*
-	 * The blocker is only a warning if a server has joined despite the policies, because they may then not be
+	 * The blocker becomes a warning if a server has joined despite the policies, because they may then not be
 	 * enforced. This reasoning fails if the NetworkPolicy that `deploy` creates is missing: the servers may have
 	 * joined while that policy still allowed their connections.
 	 */
@@ -103,7 +103,7 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	else
 		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK, "%s; " TRAFFIC_NOT_CHECKED, text);
 	/*
-	 * The blocker is only a warning if the policies may not be enforced, or if they deny only UDP or DNS. Without
+	 * The blocker becomes a warning if the policies may not be enforced, or if they deny only UDP or DNS. Without
 	 * UDP, gossip falls back to TCP. Without DNS, a server still knows the addresses of its former peers.
 	 */
 	blocker->is_transient = witness || !denied.has_tcp;

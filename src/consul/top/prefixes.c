@@ -7,7 +7,7 @@
 #include "util/buf.h"
 #include "util/mem.h"
 
-/* A prefix in the tree has at most this many bytes and this many segments. */
+/* A prefix in the tree has at most this many bytes and this many segments, not counting prefix_tree.base. */
 enum { PATH_BYTES_MAX = 1024, DEPTH_MAX = 64 };
 
 /*

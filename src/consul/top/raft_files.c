@@ -185,7 +185,7 @@ int raft_volumes_read(struct consul_cluster *cluster, const struct cluster_state
 	ARRAY_FOR_EACH (files, ret_volumes->items, ret_volumes->count) {
 		if (cluster->access.via == VIA_TUNNEL) {
 			err_set(&files->err, ERR_UNAVAILABLE,
-			        "reading the files requires exec, which --via tunnel rules out");
+			        "reading the files requires exec, which --via tunnel disables");
 		} else if (!is_stable(files->server)) {
 			notice(context, files->name);
 			if (open_reader(cluster, state, files, err) < 0)

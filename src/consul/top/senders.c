@@ -17,7 +17,7 @@ static char *pods_at(const char *namespace_name, const char *address)
 }
 
 /*
- * Sets the sender's workload if exactly one pod has the sender's address. A pod with hostNetwork is ignored, because it
+ * Sets the sender's workload if exactly one pod has the sender's address, unless that pod uses hostNetwork. Such a pod
  * shares its address with everything else on its node.
  */
 static void take_pods(const cJSON *list, struct write_sender *sender)
