@@ -212,8 +212,8 @@ static int save_by_exec(struct save_run *run, struct err *err)
 
 /*
  * Returns true if exec may succeed after the tunnel has failed. This is the case if no tunnel could be opened, or if
- * the response did not come from Consul. It is also the case if Consul requires a token and none was sent, because the
- * container may have its own token. Exec does not help after a timeout, or after any other error response from Consul.
+ * the response did not come from Consul. It is also the case if no token was sent and the HTTP status is 400 to 403,
+ * because the container may have its own token. Exec does not help after a timeout, or after any other error response.
  */
 static bool exec_may_do_better(const struct save_run *run, const struct err *err, long http_status)
 {

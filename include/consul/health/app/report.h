@@ -27,8 +27,8 @@ struct app_step {
 	char *cause;      /* An explanation in complete sentences, or NULL. */
 	struct strv next; /* The suggested commands, in the order in which to run them. */
 	/*
-	 * Used only for the "pod" step. True if the pod fails for a reason of its own, such as a lack of memory, and
-	 * not because another step failed.
+	 * Used only for the "pod" step. True if the pod has its own problem, such as a lack of memory, and does not
+	 * fail because another step failed.
 	 */
 	bool is_independent;
 };

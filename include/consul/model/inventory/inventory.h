@@ -187,7 +187,7 @@ const struct inventory_pod *inventory_unready_pod(const struct inventory_workloa
 
 /*
  * Returns whether a workload is not fully ready for a reason that may involve Consul. An application can be unready for
- * reasons of its own, so an application's pod counts as unready only while it waits for the init container that the
+ * unrelated reasons, so an application's pod counts as unready only while it waits for the init container that the
  * injector added.
  */
 bool inventory_is_unready(const struct inventory_workload *workload);
