@@ -18,7 +18,7 @@ struct impersonation {
 	char *user;
 	char *uid;
 	struct strv groups;
-	struct strv user_config_keys;   /* One key for each element of extra_values. Keys may repeat. */
+	struct strv extra_keys;         /* One key for each element of extra_values. Keys may repeat. */
 	struct strv extra_values;
 };
 

@@ -216,7 +216,7 @@ static int read_extra_flags(const struct strv *flags, struct impersonation *as, 
 			               "invalid argument \"%s\" for \"--as-user-extra\" flag: %s must be formatted as "
 			               "key=value",
 			               flag, flag);
-		strv_take(&as->user_config_keys, xstrndup(flag, (size_t)(equals - flag)));
+		strv_take(&as->extra_keys, xstrndup(flag, (size_t)(equals - flag)));
 		strv_add(&as->extra_values, equals + 1);
 	}
 	return 0;
@@ -234,7 +234,7 @@ static int resolve_impersonation(const struct kube_config_inputs *inputs, const 
 		if (read_extra_flags(inputs->as_user_extra, as, err) < 0)
 			return -1;
 	} else {
-		strv_add_all(&as->user_config_keys, &user->as.user_config_keys);
+		strv_add_all(&as->extra_keys, &user->as.extra_keys);
 		strv_add_all(&as->extra_values, &user->as.extra_values);
 	}
 	if (!as->user && (as->uid || as->groups.count > 0 || as->extra_values.count > 0))

@@ -10,7 +10,7 @@ void impersonation_release(struct impersonation *as)
 	free(as->user);
 	free(as->uid);
 	strv_release(&as->groups);
-	strv_release(&as->user_config_keys);
+	strv_release(&as->extra_keys);
 	strv_release(&as->extra_values);
 	*as = (struct impersonation)IMPERSONATION_INIT;
 }
@@ -62,7 +62,7 @@ int impersonation_headers(const struct impersonation *as, struct strv *lines, st
 		if (add_header(lines, "Impersonate-Group", as->groups.items[i], err) < 0)
 			return -1;
 	for (size_t i = 0; i < as->extra_values.count; i++) {
-		_cleanup_free_ char *name = escape_key(as->user_config_keys.items[i]);
+		_cleanup_free_ char *name = escape_key(as->extra_keys.items[i]);
 
 		if (add_header(lines, name, as->extra_values.items[i], err) < 0)
 			return -1;

@@ -143,8 +143,8 @@ static int decode_extra(const cJSON *item, struct impersonation *as, struct err 
 	JSON_FOR_EACH (values, extra) {
 		if (decode_strings(values, "user.as-user-extra", &as->extra_values, err) < 0)
 			return -1;
-		while (as->user_config_keys.count < as->extra_values.count)
-			strv_add(&as->user_config_keys, values->string);
+		while (as->extra_keys.count < as->extra_values.count)
+			strv_add(&as->extra_keys, values->string);
 	}
 	return 0;
 }

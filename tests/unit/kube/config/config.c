@@ -520,7 +520,7 @@ Test(config, impersonation)
 	cr_expect_str_eq(config.as.user, "bob");
 	cr_expect_str_eq(config.as.uid, "7");
 	expect_strings(&config.as.groups, "a b");
-	expect_strings(&config.as.user_config_keys, "k k l");
+	expect_strings(&config.as.extra_keys, "k k l");
 	expect_strings(&config.as.extra_values, "v w x");
 	kube_config_release(&config);
 	inputs.as = "eve";
@@ -531,7 +531,7 @@ Test(config, impersonation)
 	cr_expect_str_eq(config.as.user, "eve");
 	cr_expect_str_eq(config.as.uid, "7");
 	expect_strings(&config.as.groups, "c");
-	expect_strings(&config.as.user_config_keys, "k");
+	expect_strings(&config.as.extra_keys, "k");
 	expect_strings(&config.as.extra_values, "a=b");
 	kube_config_release(&config);
 	strv_add(&extra, "=v");

@@ -155,7 +155,7 @@ Test(impersonation, header_lines)
 
 	strv_add(&as.groups, "a");
 	strv_add(&as.groups, "b c");
-	strv_add(&as.user_config_keys, "A/b c%\xc3\xbc");
+	strv_add(&as.extra_keys, "A/b c%\xc3\xbc");
 	strv_add(&as.extra_values, "v");
 	cr_assert_eq(impersonation_headers(&as, &lines, &err), 0, "%s", err.message);
 	text = strv_join(&lines, "|", "|");
