@@ -352,8 +352,9 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 	if (!places.has_cron_job)
 		return fail_without_schedule(places.cluster, NULL, err);
 	if (places.is_partial && !places.settings.spares_remote)
-		return err_set(err, ERR_REFUSED,
-		               "no snapshots were released, because the PVC or the remote could not be read");
+		return err_set(
+		    err, ERR_REFUSED,
+		    "no held snapshots were released, because the PVC or the remote storage could not be read");
 	until_s = schedule_released_until(places.template);
 	ARRAY_FOR_EACH (item, places.list.items, places.list.count) {
 		if ((!item->held_because && !item->unheld_loss) || !places_is_own(&places, item))

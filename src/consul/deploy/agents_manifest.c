@@ -64,7 +64,9 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
 		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
 	if (refusal)
-		*ret_reason = xasprintf("a pod with the hostPath volume for registrations was rejected: %s", refusal);
+		*ret_reason = xasprintf(
+		    "the namespace rejected a test pod with the hostPath volume that stores service registrations: %s",
+		    refusal);
 	else if (test.admission == KUBE_ADMISSION_UNKNOWN && keep == AGENT_CHOICE_AUTO)
 		*ret_reason = xasprintf("could not check whether the namespace allows a hostPath volume (if it does, "
 		                        "add --keep-registrations): %s",

@@ -231,9 +231,9 @@ static void note_proxies(const struct running *running, const struct upgrade_ver
 	names = list_names(&running->proxies->names);
 	if (has_proxies(running))
 		strv_addf(&upgrade->before,
-		          "the mesh's proxies (%s) must first run the Envoy or dataplane version for Consul %s; the "
-		          "proxies' versions were not checked, and Consul %s "
-		          "may reject older proxies and cannot be downgraded",
+		          "the mesh's proxies (%s) must first run the Envoy or dataplane version for Consul %s, which "
+		          "the servers run now (the proxies' versions were not checked). Consul %s may reject older "
+		          "proxies, and the upgrade cannot be undone",
 		          names, from, to);
 	else if (err_is_set(&running->proxies->err))
 		strv_addf(&upgrade->notes,

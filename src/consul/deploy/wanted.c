@@ -304,7 +304,9 @@ static int check_former(const struct deploy_existing *existing, struct deploy_wa
 	const struct deploy_request *request = &wanted->request;
 
 	if (deploy_starts_unchanged(request, existing) && deploy_moves_certificate(existing)) {
-		err_set(err, ERR_REFUSED, "cluster \"%s\" must first be recreated with secret/%s, which it used before",
+		err_set(err, ERR_REFUSED,
+		        "the StatefulSet of cluster \"%s\" was deleted; the cluster must start with its previous "
+		        "certificate (secret/%s) before the certificate can change",
 		        request->name, existing->mounted.name);
 		return err_hint(err, "run deploy without --values first");
 	}

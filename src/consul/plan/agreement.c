@@ -157,8 +157,8 @@ static bool refuse_lost_quorum(struct planner *planner)
 		others += diagnosis->peers_of->view.peers[i].voter && !diagnosis->peer_taken[i];
 	if (others > 0)
 		replace_string(&text,
-		               xasprintf("%s; %" PRId64 " voter%s no pod of %s and count%s as dead", text, others,
-		                         others == 1 ? " has" : "s have",
+		               xasprintf("%s; %" PRId64 " voter%s no matching pod in %s and count%s as dead", text,
+		                         others, others == 1 ? " has" : "s have",
 		                         planner->state->other_count > 0 ? "these StatefulSets" : "this StatefulSet",
 		                         others == 1 ? "s" : ""));
 	if (silence.count > 0) {

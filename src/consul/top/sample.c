@@ -318,12 +318,11 @@ static int read_catalog_checks(struct sampler *sampler, struct err *err)
 	    agent_call_all(cluster->client, &cluster->access, &call, 1, cluster_deadline(cluster, ROUND_MS), err) < 0)
 		return -1;
 	if (!sampler->request->lists_checks)
-		strv_add(
-		    sampler->gaps,
-		    "checks that programs write directly to the catalog: listing all checks could overload the server");
+		strv_add(sampler->gaps, "health checks that are written directly to the catalog: listing all checks "
+		                        "could overload the server");
 	else if (call.http_status != 200 || call.is_filtered)
 		strv_add(sampler->gaps,
-		         "checks that programs write directly to the catalog: not all checks could be listed");
+		         "health checks that are written directly to the catalog: not all checks could be listed");
 	return 0;
 }
 

@@ -232,15 +232,17 @@ Test(plan_silence, strangers_count)
 	sample_init(&snapshot, 3);
 	add_elsewhere(&snapshot, 1);
 	sample_lose_pod(&snapshot, 2);
-	expect_both(&snapshot,
-	            "refuse -: 2 of 4 voters are known to be alive, but the quorum is 3; 1 voter has no pod of this "
-	            "StatefulSet and counts as dead (every step must preserve the quorum) (may pass); a quorum "
-	            "of the voters must be alive first" HEALTH);
+	expect_both(
+	    &snapshot,
+	    "refuse -: 2 of 4 voters are known to be alive, but the quorum is 3; 1 voter has no matching pod in this "
+	    "StatefulSet and counts as dead (every step must preserve the quorum) (may pass); a quorum "
+	    "of the voters must be alive first" HEALTH);
 	sample_init(&snapshot, 3);
 	add_elsewhere(&snapshot, 4);
-	expect_both(&snapshot,
-	            "refuse -: 3 of 7 voters are known to be alive, but the quorum is 4; 4 voters have no pod of this "
-	            "StatefulSet and count as dead (*) (may pass); *");
+	expect_both(
+	    &snapshot,
+	    "refuse -: 3 of 7 voters are known to be alive, but the quorum is 4; 4 voters have no matching pod in this "
+	    "StatefulSet and count as dead (*) (may pass); *");
 }
 
 /* ---------------------------------------------------------------------------------------- rollout */
