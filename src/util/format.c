@@ -10,7 +10,7 @@
 
 #define NAMES_SHOWN 8  /* list_names shortens a list that has more names than this. */
 #define WORD_MAX    64 /* format_edit_distance does not compare longer words. */
-#define NEAR_ENOUGH 3  /* The largest edit distance at which format_nearest considers two words similar. */
+#define NEAR_ENOUGH 3  /* The largest edit distance for format_nearest, unless one word contains the other. */
 
 char *list_names(const struct strv *names)
 {

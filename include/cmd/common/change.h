@@ -1,15 +1,17 @@
 /*
  * cmd/common/change.h - the procedure that commands such as `scale`, `reap` and `deploy` follow to change a cluster.
  *
- * Each step runs only if the previous step succeeded:
+ * A failure skips the remaining steps, except that the Lease is released and the failure is reported:
  *
- *  1. Observe the cluster, compute the whole plan (consul/plan/plan.h), and print it on context->output.
- *  2. Stop if the plan is refused or empty, or if --dry-run was specified.
+ *  1. Observe the cluster, compute the whole plan (consul/plan/plan.h), and print it on context->output. If that
+ *     output is redirected and a prompt follows, print the plan on context->messages instead.
+ *  2. Stop if the plan is refused or empty, or if --dry-run was specified. Except in a dry run, an empty plan still
+ *     undoes the temporary changes that an earlier run made to the StatefulSet.
  *  3. Ask for confirmation (cmd/common/confirm.h), unless --yes was specified.
  *  4. Acquire the Lease "SET-kubectl-consul", so that no other run can change the cluster.
- *  5. Observe again. If the plan now has steps that the user did not confirm, show it and ask again. If the confirmed
- *     plan ended in a wait, the confirmation also covers the steps after that wait, except the deletion of a PVC.
- *     This step is skipped with --yes.
+ *  5. Observe again. If the StatefulSet was replaced or scaled, or the plan now has steps or notes that the user did
+ *     not confirm, show the plan and ask again. If the confirmed plan ended in a wait, the confirmation also covers the
+ *     steps after that wait, except the deletion of a PVC. This step is skipped with --yes.
  *  6. Save a snapshot of Consul's data, if --snapshot was specified.
  *  7. Execute the plan (consul/run/reconcile.h), print progress on context->messages, and release the Lease.
  *  8. Report the state of the cluster. After a failure, also print the finished and started steps, and the command to

@@ -88,8 +88,9 @@ void drill_begin(const struct cluster_state *state, const char *pod, struct dril
  * Updates the drill from a state that was observed since_ms after the crash. Marks the events that the state shows for
  * the first time, and returns a mask with the bit (1 << kind) set for each of them.
  *
- * While in_doubt is set, no event is marked until Kubernetes reports that the container has exited or was replaced. A
- * missing response from the server does not prove the crash, because that response may have been lost too.
+ * If the response to the crash request was lost (drill->in_doubt), no event is marked until Kubernetes reports that the
+ * container has exited or was replaced. A server that does not respond to queries is no proof of the crash, because the
+ * same connection problem may affect those queries.
  */
 unsigned drill_take(struct drill *drill, const struct cluster_state *state, int64_t since_ms);
 

@@ -5,9 +5,10 @@
  * A job saves and verifies a snapshot using Consul's image. It then stores the snapshot, using rclone's image if remote
  * storage is configured. The scripts are in src/consul/manifest/scripts, and read their settings from the environment.
  *
- * The pods use the servers' ServiceAccount, security contexts and pull secrets, so that any admission policy that
- * admits the servers also admits these pods. Their labels do not match the selectors of the servers' Services and
- * PodDisruptionBudget. The pods also get the labels and the node placement from the cluster's values.
+ * The pods use the servers' security contexts and pull secrets, and by default their ServiceAccount, so that admission
+ * policies that admit the servers normally admit these pods too. Their labels do not match the selectors of the
+ * servers' Services and PodDisruptionBudget. The pods also get the labels and the node placement from the cluster's
+ * values.
  */
 #ifndef CONSUL_MANIFEST_SNAPSHOT_POD_H
 #define CONSUL_MANIFEST_SNAPSHOT_POD_H

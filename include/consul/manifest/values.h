@@ -96,9 +96,9 @@ void values_certificate_names(const cJSON *values, struct strv *names);
 bool values_name_tls_secret(const cJSON *values);
 
 /*
- * Returns the name of the Secret that contains the server certificate, as a new string. name is the cluster's name.
- * With a cert-manager issuer, the Secret is NAME-issued-tls instead of NAME-tls, so that cert-manager cannot overwrite
- * the CA that running servers use.
+ * Returns the name of the Secret that contains the server certificate, as a new string. name is the cluster's name. A
+ * Secret that the values name takes precedence. Otherwise, the name is NAME-tls. With a cert-manager issuer it is
+ * NAME-issued-tls instead, so that cert-manager cannot overwrite the CA that running servers use.
  */
 char *values_tls_secret(const cJSON *values, const char *name) __attribute__((warn_unused_result));
 

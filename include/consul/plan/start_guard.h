@@ -29,7 +29,7 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 
 /*
  * Like start_guard_guard_step, but for killing a server's process, after which its container restarts in the same pod.
- * The error message includes the rule's name.
+ * The error message names the safety rule that would be violated (RULE_COMES_BACK).
  */
 int start_guard_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
 	__attribute__((warn_unused_result));

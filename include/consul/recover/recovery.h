@@ -125,8 +125,8 @@ struct recovery {
 
 /*
  * Fills in the Raft peers of servers that reject the ACL token, from what they report without a token (view.status).
- * This is needed because a server cannot verify ACL tokens until it has had a leader since it started. How recent such
- * a server's data is remains unknown. Call this before recovery_plan.
+ * This is needed because a restarted server cannot verify ACL tokens until the cluster has a leader. The status does
+ * not show how recent the server's data is. Call this before recovery_plan.
  */
 void recovery_take_status(struct cluster_state *state, const struct data_dir *dirs);
 

@@ -19,8 +19,8 @@ int client_copies_publish(struct kube_client *client, const struct cluster_state
 
 /*
  * Records on the ConfigMap NAME-ca that clients are now receiving a CA with a new key, so that `health` can find
- * processes that started earlier. An existing record for the same CA is kept. A missing permission is reported as a
- * warning to progress. This function blocks.
+ * processes that started earlier and may still use the previous CA. An existing record for the same CA is kept. A
+ * missing permission is only a warning, which is reported through `progress`. This function blocks.
  */
 int client_copies_record_change(struct kube_client *client, const struct cluster_state *state, const char *new_ca,
 				const struct progress *progress, struct err *err) __attribute__((warn_unused_result));

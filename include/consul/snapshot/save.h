@@ -151,7 +151,8 @@ void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
 /*
  * Verifies an archive that arrives in chunks of any size. The check uses about 100 KiB of memory, plus up to 1 MiB for
  * meta.json, and up to 64 MiB for one record of state.bin. An archive is complete if the gzip and tar streams end
- * properly, no data follows them, all three files are present, and the checksums in SHA256SUMS match.
+ * properly, no data follows them, all three files are present, SHA256SUMS has a matching checksum for every other file,
+ * and meta.json is valid and states the actual size of state.bin.
  *
  * An invalid archive causes ERR_INVALID, with a message that is meant to follow a prefix such as "the snapshot is
  * incomplete: ". After a failure, only snapshot_check_free may be called.

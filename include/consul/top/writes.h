@@ -42,7 +42,10 @@ struct writes {
 	uint64_t transactions; /* requests to /v1/txn, whose keys are not logged */
 	struct tally checks;   /* by "NODE/CHECK": how often an agent wrote the check to the catalog */
 	struct strv modified_checks; /* checks that changed in the catalog during the sample, other than those in `checks` */
-	/* checks whose output changed, other than those in `checks`; an agent writes new output after a delay */
+	/*
+	 * Checks with new output that their agent did not write to the catalog during the sample. Agents delay such
+	 * writes.
+	 */
 	struct strv changing_checks;
 	struct write_sender *senders;
 	size_t sender_count;

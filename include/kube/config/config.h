@@ -94,8 +94,9 @@ struct kube_config {
 #define KUBE_CONFIG_INIT { 0 }
 
 /*
- * Loads and merges the kubeconfig files and the flags. Fails with ERR_CONFIG, or with ERR_USAGE if flags contradict
- * each other. The errors use kubectl's messages and add hints. ret_config is not modified on failure.
+ * Loads and merges the kubeconfig files and the flags. Fails with ERR_CONFIG, with ERR_USAGE if flags are invalid or
+ * contradict each other, or with ERR_TOO_LARGE if a size limit is exceeded. The errors use kubectl's messages and add
+ * hints. ret_config is not modified on failure.
  */
 int kube_config_load(const struct kube_config_inputs *inputs, struct kube_config *ret_config, struct err *err)
 	__attribute__((warn_unused_result));

@@ -54,10 +54,11 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 }
 
 /*
- * Returns whether the partition can be restored safely. A recreated pod whose ordinal is below the partition gets the
- * old template, and an older Consul version might be unable to read a newer version's data. Restoring is therefore safe
- * in two cases: all servers have the new template, or the new template works on none of them. In the second case, the
- * user must correct the template in the tool that applied it, such as Helm.
+ * Returns whether it is safe to set the StatefulSet's update partition back to the value that it had before the run. A
+ * recreated pod whose ordinal is below the partition gets the old template, and an older Consul version might be unable
+ * to read a newer version's data. Restoring is therefore safe in two cases: all servers have the new template, or the
+ * new template works on none of them. In the second case, the user must correct the template in the tool that applied
+ * it, such as Helm.
  */
 static bool may_hold_again(const struct cluster_state *state)
 {

@@ -16,7 +16,7 @@
 #define INTERVAL_MS      ((int64_t)1000)
 /*
  * This is the interval for checking why the issuer has not created the certificate's Secret yet. A working issuer
- * creates the Secret before the first check.
+ * usually creates the Secret before the first check.
  */
 #define EXPLAIN_MS ((int64_t)5000)
 

@@ -6,8 +6,8 @@
 #include "util/json.h"
 
 /*
- * For each resource, `request` is the highest amount that a job requests. `limit` is used if a quota requires a limit
- * and the servers have none.
+ * A job derives its resources from the servers' resources. `request` caps the request that the job copies from the
+ * servers. `limit` is the job's limit if a quota requires one and the servers have no limit to copy.
  */
 static const struct resource {
 	const char *name, *request, *limit;

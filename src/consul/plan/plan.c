@@ -125,8 +125,9 @@ bool plan_hint_health(struct planner *planner, const char *what)
 }
 
 /*
- * Returns true if the server's PVC is one of goal->old_claims. Also returns true for an unscheduled pod without a PVC:
- * before Kubernetes 1.27, a pod that was created while its old PVC still existed never gets a new PVC.
+ * Returns true if the server's PVC is one of goal->old_claims. Also returns true for an unscheduled pod whose PVC is
+ * still missing after CLAIM_SHOWS_S seconds: before Kubernetes 1.27, a pod that was created while its old PVC still
+ * existed never gets a new PVC.
  */
 static bool has_old_volume(const struct goal *goal, const struct cluster_state *state, const struct server *server)
 {

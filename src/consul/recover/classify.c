@@ -518,8 +518,9 @@ static bool may_still_vote(const struct recovery_planner *planner, const char *n
 
 /*
  * Checks the PVC of each server that was removed by a scale-down, and skips the PVCs that cannot hold data. A server
- * that may still be a voter is added to the recovery's list of servers. Each of the other servers gets a warning in
- * planner->doubts. If `must_be` is true, all of these servers count as voters. Returns the number of added servers.
+ * that may still be a voter is added to the recovery's list of servers. A server that is not expected to be a voter
+ * gets a warning in planner->doubts instead, unless `must_be` is true, in which case it is added too. Returns the
+ * number of added servers.
  */
 static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be)
 {

@@ -366,7 +366,8 @@ static void request_lists(struct start_facts *facts, const struct cluster_state 
 
 /*
  * Returns whether host port conflicts must be checked, which requires listing the pods of all namespaces. A plain
- * restart needs no such check, because the running servers already hold their host ports.
+ * restart needs no such check, because the running servers already hold their host ports. The check is also skipped for
+ * a StatefulSet that deploy did not create.
  */
 static bool needs_free_ports(const struct start_input *input, bool adds_servers)
 {

@@ -108,7 +108,7 @@ bool kube_nodes_may_grow(const cJSON *nodes)
 	return false;
 }
 
-/* ------------------------------------------------------------------------------------------ servers */
+/* ----------------------------------------------------------------------------------------- topology */
 
 static const char *place_of(const cJSON *node, const char *key)
 {

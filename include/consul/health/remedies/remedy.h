@@ -177,8 +177,8 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
  * `field` describes it in words.
  *
  * If a command can make the change through the tool, it becomes the finding's command. Otherwise the advice is appended
- * to the finding's cause, so set the cause first. Returns false, and leaves the finding unchanged, if there is no
- * owner.
+ * to the finding's cause, so set the cause first; the command then becomes `explain helm` or `explain gitops`. Returns
+ * false, and leaves the finding unchanged, if there is no owner.
  */
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding);
 

@@ -45,7 +45,7 @@ struct app_route {
 	/* route_choose sets the following fields. */
 	size_t selected, ready; /* The number of pods behind the address, and how many of them receive traffic. */
 	const cJSON *pod;       /* one of the selected pods, if possible a ready one; borrowed */
-	int64_t target_port;    /* the port in that pod; 0 if the pod has no port with that name */
+	int64_t target_port;    /* The port in that pod that receives the connection, or 0 if there is none. */
 };
 
 /* Interprets host as the DNS name of a Service, and returns its namespace as a new string, or NULL. */

@@ -1,6 +1,6 @@
 /*
  * consul/model/errors/not_ready_reason.h - explains in one line why a server is not ready yet. The reason comes from
- * the status of its pod and container, from Raft, and from Kubernetes events.
+ * the status of its pod and container, from Consul's exit message, from Raft, and from Kubernetes events.
  */
 #ifndef CONSUL_MODEL_NOT_READY_REASON_H
 #define CONSUL_MODEL_NOT_READY_REASON_H

@@ -18,7 +18,7 @@ enum sighting {
 	SEEN_POD,     /* A pod has the agent's address. */
 	SEEN_NAME,    /* The agent in a pod with another address has the same name. */
 	SEEN_JOINING, /* The agent failed soon after it joined. */
-	SEEN_GONE,    /* No pod has the agent's address, or the pod is on a lost node or runs another member. */
+	SEEN_GONE,    /* The agent's address is unused, or belongs to another agent or a lost node's pod. */
 	SEEN_UNCHECKED,
 	SIGHTINGS,
 };

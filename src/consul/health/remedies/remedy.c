@@ -195,9 +195,10 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 
 		/*
 		 * If a running server has the name of the server to remove, the removal might hit the running server.
-		 * `reap` can tell the two apart only if the running server is live (server_info.live). force-leave,
-		 * which is used without a StatefulSet, never can, because it takes only a name. When they cannot be
-		 * told apart, suggest reading the running server's log instead.
+		 * `reap` can tell the two apart only if the running server is healthy enough to count toward the quorum
+		 * (server_info.live). Without a StatefulSet, the remedy is force-leave, which cannot tell them apart
+		 * because it takes only a name. When they cannot be told apart, suggest reading the running server's
+		 * log instead.
 		 */
 		if (namesake && (!namesake->live || diagnosis->state->set.workload != KUBE_STATEFULSET)) {
 			remedy_logs(namesake, false, finding);

@@ -74,7 +74,10 @@ bool app_may_send_token(const struct app *app, const struct cluster_state *state
 
 	if (app_may_use_other_cluster(app, state))
 		return false;
-	/* If the agent reported a leader, the check above has shown that the leader is one of these servers. */
+	/*
+	 * An agent that reports a leader belongs to this cluster. If that leader were not one of these servers,
+	 * app_may_use_other_cluster would have returned true.
+	 */
 	if (route_leads_to_member(&app->route, state) || !str_is_empty(cJSON_GetStringValue(app->probe.leader.json)))
 		return true;
 	return app->has_named_servers ||
