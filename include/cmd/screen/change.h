@@ -60,8 +60,8 @@ void change_screen_claims(const struct cluster_state *state, const struct term *
 char *change_screen_event(const struct reconcile_event *event);
 
 /*
- * Returns the line for a finished step as a new string. The line repeats the step's text, because a terminal does not
- * keep the line that announced the step.
+ * Returns the line for a finished step as a new string. The line repeats the step's text, because on a terminal the
+ * step was announced only in the progress block, which the plugin overwrites.
  */
 char *change_screen_done(const struct reconcile_event *event);
 

@@ -68,8 +68,8 @@ static bool ends_soon(const char *pem, int64_t now_s)
 
 /*
  * Returns how many seconds before its expiry the agents' certificate is due for renewal. With an external issuer, this
- * is at most a third of the CA's lifetime. An earlier renewal would gain nothing, because the certificate cannot
- * outlive its CA, and the issuer renews a short-lived CA only in that last third.
+ * is at most a third of the CA's lifetime. The issuer renews a short-lived CA only during the last third of its
+ * lifetime. Renewing the certificate before that would gain nothing, because a certificate cannot outlive its CA.
  */
 static int64_t agents_window_s(const struct deploy_existing *existing)
 {

@@ -120,7 +120,7 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	}
 	for (size_t i = 0; i < request->word->methods.count; i++)
 		if (!strv_contains(&methods, request->word->methods.items[i]))
-			strv_addf(&catalog->unchecked, "tokens of the auth method %s, because no such token was found",
+			strv_addf(&catalog->unchecked, "the auth method %s, because it has no login tokens to check",
 			          request->word->methods.items[i]);
 	return methods.count > 0 ? read_methods(request, leader, &methods, catalog, err) : 0;
 }

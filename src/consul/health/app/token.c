@@ -128,8 +128,10 @@ static void judge_given(const struct judge *judge, const struct self *self)
 		next_edit(judge, token);
 	} else if (!app_may_send_token(app, judge->state)) {
 		step_set(judge, APP_NOT_CHECKED, "cannot confirm that the token belongs to these servers");
-		step_cause(judge, "The token was not sent to the servers for a check, because it may belong to another "
-		                  "cluster. If the application uses these servers, select them with -n.");
+		step_cause(
+		    judge,
+		    "The token was not sent to the servers for a check, because it may belong to another "
+		    "cluster. To confirm that the application uses these servers, specify their namespace with -n.");
 		step_next(judge, judge->servers, "kubectl consul health --from %s/%s {set}",
 		          app->reference.namespace_name, judge->workload);
 	} else if (app->token.json) {
