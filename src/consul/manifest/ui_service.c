@@ -69,7 +69,7 @@ void ui_service_check(const cJSON *values, struct strv *problems)
 		strv_addf(problems, VALUES_UI ".nodePort: must be a whole number from %d to %d", NODE_PORT_MIN,
 		          NODE_PORT_MAX);
 	check_name(values, VALUES_UI ".ingress.host",
-	           "a lowercase DNS name such as consul.example.com, without a scheme, port, path or wildcard",
+	           "a lowercase DNS name such as consul.example.org, without a scheme, port, path or wildcard",
 	           problems);
 	check_name(values, VALUES_UI ".ingress.className", "the name of an IngressClass", problems);
 	check_name(values, VALUES_UI ".ingress.tls.secretName", "the name of a Secret", problems);
