@@ -60,7 +60,7 @@ static int unknown_subject(const struct cmd_context *context, const char *word, 
 		err_set(err, ERR_USAGE, "%s", message);
 		return err_hint(err, "'%s %s --help' explains the command.", context->program->name, word);
 	}
-	for (const struct manual_page *page = manual_pages; page->name; page++)
+	for (const struct manual_page *page = manual_pages(); page->name; page++)
 		strv_add(&names, page->name);
 	for (const struct finding_kind *kind = finding_kinds; kind->code; kind++) {
 		strv_add(&names, kind->code);
@@ -118,7 +118,7 @@ static void add_pages(const struct term *term, struct buf *out)
 	static const struct table_column columns[] = { { .title = "PAGE" }, { .title = "CONTENT", .shortest = 20 } };
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *title = manual_title(page);
 
 		if (str_is_one_of(page->name, for_maintainers))

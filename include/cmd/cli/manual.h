@@ -1,6 +1,5 @@
 /*
- * cmd/cli/manual.h - formats the manual pages src/manual/NAME.md, which the build embeds in the plugin. This module
- * sends no requests.
+ * cmd/cli/manual.h - formats the manual pages (cmd/cli/manual_pages.h). This module sends no requests.
  *
  * The pages use only the following Markdown, so that a terminal and man(1) can also show them:
  *
@@ -22,28 +21,16 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "cmd/cli/manual_pages.h"
 #include "util/template.h"
 #include "util/term.h"
 
-struct manual_page {
-	const char *name; /* "scale" */
-	const char *text; /* The page's Markdown source. */
-};
-
 /*
- * This array lists the pages, sorted by name. The last row has a NULL name. src/manual/pages.awk generates the array.
- */
-extern const struct manual_page manual_pages[];
-
-/*
- * client_texts lists the files in src/cmd/client/texts, in the same format as manual_pages. manual_print_text prints
- * one of these texts, with its placeholders replaced by `values` (see util/template.h).
+ * client_texts lists the files in src/cmd/client/texts. Its last row has a NULL name. manual_print_text prints one of
+ * these texts, with its placeholders replaced by `values` (see util/template.h).
  */
 extern const struct manual_page client_texts[];
 void manual_print_text(FILE *output, const char *name, const cJSON *values, const char *indent);
-
-/* Returns the page with this name, ignoring case, or NULL if there is no such page. */
-const struct manual_page *manual_find(const char *name);
 
 /* Returns the page's title, which is its first line without the leading "# ", as a new string. */
 char *manual_title(const struct manual_page *page) __attribute__((warn_unused_result));

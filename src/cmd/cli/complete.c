@@ -86,7 +86,7 @@ static void add_topics(struct completion *completion)
 {
 	bool by_name = *completion->typed >= 'a' && *completion->typed <= 'z';
 
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *title = manual_title(page);
 
 		complete_add(completion, page->name, title);

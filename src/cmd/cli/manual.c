@@ -26,14 +26,6 @@ void manual_print_text(FILE *output, const char *name, const cJSON *values, cons
 	fputs(buf_text(&out), output);
 }
 
-const struct manual_page *manual_find(const char *name)
-{
-	for (const struct manual_page *page = manual_pages; page->name; page++)
-		if (str_equal_nocase(page->name, name))
-			return page;
-	return NULL;
-}
-
 char *manual_title(const struct manual_page *page)
 {
 	return xstrndup(page->text + strlen("# "), strcspn(page->text, "\n") - strlen("# "));

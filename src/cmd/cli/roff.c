@@ -245,7 +245,7 @@ void man_page(const struct program *program, const char *version, const char *da
 	add_meanings("FILES", files, ARRAY_SIZE(files), out);
 	add_examples(program, out);
 	buf_adds(out, ".SH SEE ALSO\n");
-	for (const struct manual_page *page = manual_pages; page->name; page++)
+	for (const struct manual_page *page = manual_pages(); page->name; page++)
 		buf_addf(out, ".BR kubectl\\-consul\\-%s (7),\n", page->name);
 	buf_adds(out, ".BR kubectl (1),\n.BR consul (1)\n");
 }

@@ -2,13 +2,11 @@
 
 #include <string.h>
 
-#define ZLIB_CONST
-#include <zlib.h>
-
 #include "kube/objects/secret.h"
 #include "kube/rest/resource.h"
 #include "util/base64.h"
 #include "util/buf.h"
+#include "util/gzip.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -17,27 +15,7 @@
 /* A Secret holds at most one megabyte. The release of HashiCorp's chart unpacks to a few megabytes. */
 #define PACKED_MAX  ((size_t)2 * 1024 * 1024)
 #define RELEASE_MAX ((size_t)32 * 1024 * 1024)
-#define GZIP_WINDOW (16 + MAX_WBITS)
-#define CHUNK_BYTES 16384
 #define SEPARATOR   "\n---\n"
-
-static int gunzip(const struct buf *packed, struct buf *out, struct err *err)
-{
-	z_stream stream = { .next_in = (const Bytef *)packed->data, .avail_in = (uInt)packed->len };
-	unsigned char chunk[CHUNK_BYTES];
-	int status = inflateInit2(&stream, GZIP_WINDOW);
-
-	while (status == Z_OK) {
-		stream.next_out = chunk;
-		stream.avail_out = sizeof(chunk);
-		status = inflate(&stream, Z_NO_FLUSH);
-		if (buf_add(out, chunk, sizeof(chunk) - stream.avail_out) < 0)
-			status = Z_MEM_ERROR;
-	}
-	inflateEnd(&stream);
-	mem_wipe(chunk, sizeof(chunk));
-	return status == Z_STREAM_END ? 0 : err_set(err, ERR_INVALID, "the release is damaged, or too large");
-}
 
 static int unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
 {
@@ -45,9 +23,10 @@ static int unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
 	_cleanup_buf_ struct buf packed = { .max = PACKED_MAX, .secret = true };
 	_cleanup_buf_ struct buf text = { .max = RELEASE_MAX, .secret = true };
 
-	if (secret_bytes(secret, "release", &value, err) < 0 || base64_decode(buf_text(&value), &packed, err) < 0 ||
-	    gunzip(&packed, &text, err) < 0)
+	if (secret_bytes(secret, "release", &value, err) < 0 || base64_decode(buf_text(&value), &packed, err) < 0)
 		return -1;
+	if (gzip_decompress(packed.data, packed.len, &text) < 0)
+		return err_set(err, ERR_INVALID, "the release is damaged, or too large");
 	return json_parse(buf_text(&text), text.len, ret_release, err);
 }
 

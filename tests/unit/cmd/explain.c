@@ -57,7 +57,7 @@ Test(explain, lists_all_codes_without_arguments)
 		cr_expect(str_starts_with(lines.items[i + 1], finding_kinds[i].code));
 	for (const struct glossary_word *word = glossary; word->name; word++)
 		cr_expect_not_null(strstr(strstr(text, "Glossary terms"), word->name), "%s", word->name);
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *line = xasprintf("\n%s  ", page->name);
 		bool for_maintainers = str_equal(page->name, "development") || str_equal(page->name, "release");
 

@@ -115,10 +115,22 @@ Test(manual, a_screen_has_all_columns_of_a_man_page)
 	cr_expect_not_null(strstr(buf_text(&out), "\n.in 0\n.nf\n    $ a\n    b\n.fi\n.in\n"), "%s", buf_text(&out));
 }
 
+Test(manual, each_embedded_page_equals_its_file)
+{
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
+		_cleanup_free_ char *path = xasprintf(PAGES_DIR "/%s.md", page->name);
+		_cleanup_buf_ struct buf file = BUF_TEXT;
+		_cleanup_err_ struct err err = ERR_INIT;
+
+		cr_assert_eq(file_read(path, &file, &err), 0, "%s", err.message);
+		cr_expect(str_equal(page->text, buf_text(&file)), "%s", path);
+	}
+}
+
 Test(manual, each_page_fits_a_terminal)
 {
-	cr_assert_not_null(manual_pages[0].name);
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	cr_assert_not_null(manual_pages()[0].name);
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_buf_ struct buf out = BUF_TEXT;
 		_cleanup_strv_ struct strv lines = STRV_INIT;
 
@@ -139,7 +151,7 @@ Test(manual, each_page_fits_a_terminal)
 /* man(1) indents text by 7 of 80 columns, but for what the program prints. */
 Test(manual, each_page_fits_a_man_page)
 {
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *linked = manual_linked(page, "kubectl-consul-", "(7)");
 		const char *text = linked;
 		struct manual_part part;
@@ -163,7 +175,7 @@ Test(manual, each_page_fits_a_man_page)
 
 Test(manual, no_name_means_two_things)
 {
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		cr_expect_null(finding_kind_find(page->name), "%s", page->name);
 		cr_expect_null(glossary_find(page->name), "%s", page->name);
 		cr_expect_eq(manual_find(page->name), page);
@@ -225,7 +237,7 @@ Test(manual, links_lead_somewhere)
 	expect_links("README.md");
 	expect_links("src/README.md");
 	expect_links(".github/CONTRIBUTING.md");
-	for (const struct manual_page *page = manual_pages; page->name; page++) {
+	for (const struct manual_page *page = manual_pages(); page->name; page++) {
 		_cleanup_free_ char *path = xasprintf(PAGES_DIR "/%s.md", page->name);
 		_cleanup_free_ char *link = xasprintf("](%s)", path);
 
@@ -366,7 +378,7 @@ Test(manual, commands_and_options_exist)
 
 	cr_assert_eq(file_read("README.md", &readme, &err), 0, "tests run in the top directory");
 	cr_expect_geq(expect_commands("README.md", buf_text(&readme)), 2);
-	for (const struct manual_page *page = manual_pages; page->name; page++)
+	for (const struct manual_page *page = manual_pages(); page->name; page++)
 		count += expect_commands(page->name, page->text);
 	cr_expect_gt(count, 20);
 }

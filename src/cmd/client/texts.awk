@@ -1,8 +1,8 @@
-# The pages as C, for include/cmd/cli/manual.h: awk -v table=NAME -f pages.awk FILE...
+# Prints the files of texts/ as a C table, for include/cmd/cli/manual.h: awk -f texts.awk FILE...
 BEGIN {
 	print "#include \"cmd/cli/manual.h\""
 	print "#pragma GCC diagnostic ignored \"-Woverlength-strings\""
-	print "const struct manual_page " table "[] = {"
+	print "const struct manual_page client_texts[] = {"
 }
 FNR == 1 {
 	name = FILENAME
