@@ -456,7 +456,7 @@ Test(deploy, a_timeout_says_what_is_missing_and_what_to_type)
 
 	do
 		deploy_file(servers, 0, timeout.text, &result);
-	while (cli_was_too_early(&timeout, &result, "2/3 servers are ready; consul-1: joined, not a voter yet"));
+	while (cli_was_too_early(&timeout, &result, "2/3 servers are ready; consul-1: joined, not voting yet"));
 	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
 	cli_assert_says(&result, "error: timed out waiting for statefulset.apps/consul");
 	cli_assert_says(&result, "to see what is wrong: kubectl consul health -n consul");

@@ -8,7 +8,7 @@
 /* This struct describes a server that is not ready yet, or is not a voter yet. */
 struct deploy_waiting {
 	char *server;
-	char *reason;        /* One line: "cannot pull image …", "starting", "joined, not a voter yet" */
+	char *reason;        /* One line: "cannot pull image …", "starting", "joined, not voting yet" */
 	bool broken;         /* Its pod cannot be created or cannot become ready without a change. */
 	bool old;            /* Its pod has an older revision. */
 	bool stuck;          /* It is broken, and waiting will not help; see deploy_progress. */

@@ -229,7 +229,7 @@ struct decision {
 	 */
 	bool is_transient;
 	char *subject;      /* for a wait or a refusal: the affected pod, or NULL for the whole cluster */
-	char *text;         /* the reason for a wait ("consul-3: joined, not a voter yet") or a refusal, or NULL */
+	char *text;         /* the reason for a wait ("consul-3: joined, not voting yet") or a refusal, or NULL */
 	char *hint;         /* for a refusal: what the user should do; may be NULL */
 	bool needs_events; /* the Kubernetes events for `subject` might contain more details */
 	bool broken;         /* waiting is unlikely to help, for example because the image cannot be pulled */

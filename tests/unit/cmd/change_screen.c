@@ -114,12 +114,12 @@ Test(change_screen, in_a_pipe_a_step_is_one_line)
 Test(change_screen, waits_and_refusals_are_printed_with_the_steps)
 {
 	struct step steps[] = { step_of("replicas 3 -> 4: consul-3 joins", 3, 4) };
-	struct decision last = { .kind = DECISION_WAIT, .text = xstrdup("consul-3: joined, not a voter yet") };
+	struct decision last = { .kind = DECISION_WAIT, .text = xstrdup("consul-3: joined, not voting yet") };
 	_cleanup_free_ char *now = plan_text(NULL, 0, &last, NULL, &pipe_term), *then = NULL, *refused = NULL;
 
-	cr_assert(str_starts_with(now, "now waiting: consul-3: joined, not a voter yet"), "%s", now);
+	cr_assert(str_starts_with(now, "now waiting: consul-3: joined, not voting yet"), "%s", now);
 	then = plan_text(steps, 1, &last, NULL, &pipe_term);
-	cr_assert(strstr(then, "\nthen waiting: consul-3: joined, not a voter yet\n"), "%s", then);
+	cr_assert(strstr(then, "\nthen waiting: consul-3: joined, not voting yet\n"), "%s", then);
 	steps[0] = step_of("replicas 3 -> 4: consul-3 joins", 3, 4);
 	last.kind = DECISION_REFUSE;
 	refused = plan_text(steps, 1, &last, NULL, &pipe_term);
@@ -187,7 +187,7 @@ Test(change_screen, events_are_a_line_each)
 	struct reconcile_event begun = { .kind = RECONCILE_STEP, .step = &step, .number = 1 };
 	struct reconcile_event done = { .kind = RECONCILE_DONE, .step = &step, .number = 1, .took_ms = 22600 };
 	struct reconcile_event quick = { .kind = RECONCILE_DONE, .step = &same, .number = 2, .took_ms = 3 };
-	struct reconcile_event waiting = { .kind = RECONCILE_WAITING, .text = "consul-3: joined, not a voter yet" };
+	struct reconcile_event waiting = { .kind = RECONCILE_WAITING, .text = "consul-3: joined, not voting yet" };
 	struct reconcile_event other = { .kind = RECONCILE_STEP, .step = &same, .number = 2 };
 	char *lines[] = { change_screen_event(&begun), change_screen_event(&done),  change_screen_event(&waiting),
 		          change_screen_event(&other), change_screen_event(&quick), change_screen_done(&done) };
@@ -195,7 +195,7 @@ Test(change_screen, events_are_a_line_each)
 	cr_expect_str_eq(lines[0],
 	                 "step 1: replicas 3 -> 4: consul-3 joins (voters 3 -> 4, quorum 2 -> 3, tolerates 1)");
 	cr_expect_str_eq(lines[1], "step 1 done in 22s");
-	cr_expect_str_eq(lines[2], "waiting: consul-3: joined, not a voter yet");
+	cr_expect_str_eq(lines[2], "waiting: consul-3: joined, not voting yet");
 	cr_expect_str_eq(lines[3], "step 2: forget consul-9");
 	cr_expect_str_eq(lines[4], "step 2 done in 0.0s");
 	cr_expect_str_eq(lines[5], "step 1 done in 22s: replicas 3 -> 4: consul-3 joins");
@@ -252,7 +252,7 @@ Test(change_screen, after_a_failure_the_done_and_started_steps_are_printed)
 	struct step begun = step_of("replicas 4 -> 5: consul-4 joins", 4, 5),
 	            told = step_of("consul-4 leaves Consul", 5, 4);
 	char *texts[] = { left_text(0, NULL, NULL), left_text(2, NULL, "consul-4: starting"),
-		          left_text(1, &begun, "consul-4: joined, not a voter yet"), left_text(0, &begun, NULL), NULL };
+		          left_text(1, &begun, "consul-4: joined, not voting yet"), left_text(0, &begun, NULL), NULL };
 
 	told.kind = STEP_LEAVE;
 	texts[4] = left_text(0, &told, NULL);
@@ -261,7 +261,7 @@ Test(change_screen, after_a_failure_the_done_and_started_steps_are_printed)
 	                           "no further steps will start; last status: consul-4: starting\n");
 	cr_expect_str_eq(texts[2], "1 step done; started: replicas 4 -> 5: consul-4 joins\n"
 	                           "Kubernetes will continue this step; no further steps will start; last status: "
-	                           "consul-4: joined, not a voter yet\n");
+	                           "consul-4: joined, not voting yet\n");
 	cr_expect_str_eq(texts[3], "started: replicas 4 -> 5: consul-4 joins\n"
 	                           "Kubernetes will continue this step; no further steps will start\n");
 	cr_expect(strstr(texts[4], "Consul will continue this step"), "%s", texts[4]);

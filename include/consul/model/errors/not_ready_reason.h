@@ -35,7 +35,7 @@ enum not_ready_kind not_ready_kind_of(const char *reason);
 const char *not_ready_cause(const char *message);
 
 struct not_ready {
-	char *reason;        /* One escaped line, such as "cannot pull image: …" or "joined, not a voter yet". Owned. */
+	char *reason;        /* One escaped line, such as "cannot pull image: …" or "joined, not voting yet". Owned. */
 	bool broken;         /* The server needs a repair, for example because of an image pull error or a crash loop. */
 	bool needs_events; /* Kubernetes events may have more details (not_ready_add_event). */
 };

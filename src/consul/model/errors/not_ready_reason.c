@@ -84,7 +84,7 @@ static void explain_container(const struct kube_container *container, struct not
 	enum not_ready_kind kind = not_ready_kind_of(reason);
 
 	if (!reason && container->terminated_reason) {
-		not_ready->reason = with_message("its container exited", container->terminated_reason);
+		not_ready->reason = with_message("container exited", container->terminated_reason);
 	} else if (!reason || kind == NOT_READY_STARTING) {
 		not_ready->reason = xstrdup("starting");
 		not_ready->needs_events = true;
@@ -123,7 +123,7 @@ static void explain_pod(const struct kube_pod *pod, const struct kube_container 
 		not_ready->reason = with_message("not scheduled", pod->unscheduled_message);
 		not_ready->needs_events = true;
 	} else if (pod->status_reason) {
-		not_ready->reason = with_message("its pod has terminated", pod->status_reason);
+		not_ready->reason = with_message("pod terminated", pod->status_reason);
 	} else if (explain_blocker(pod, not_ready)) {
 		return;
 	} else if (container) {
@@ -137,9 +137,9 @@ static void explain_pod(const struct kube_pod *pod, const struct kube_container 
 static const char *consul_reason(const struct agent_view *view, bool peer, bool voter)
 {
 	if (voter)
-		return "a voter, not ready yet";
+		return "voting, not ready yet";
 	if (peer)
-		return "joined, not a voter yet";
+		return "joined, not voting yet";
 	if (!agent_view_answered(view))
 		return "running, not responding yet";
 	return "running, not in raft yet";
@@ -157,13 +157,13 @@ static void add_exit_message(const struct server *server, struct not_ready *not_
 	if (!server->exit_message || !container || (state && not_ready_kind_of(state) != NOT_READY_CRASHED))
 		return;
 	replace_string(&not_ready->reason,
-	               xasprintf("%s: %s", state ? state : "its container exited", server->exit_message));
+	               xasprintf("%s: %s", state ? state : "container exited", server->exit_message));
 }
 
 void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready)
 {
 	if (!server->has_pod) {
-		ret_not_ready->reason = xstrdup("its pod does not exist yet");
+		ret_not_ready->reason = xstrdup("pod not created yet");
 		ret_not_ready->needs_events = true;
 	} else if (server_is_running(server)) {
 		ret_not_ready->reason = xstrdup(consul_reason(&server->view, peer, voter));
@@ -299,7 +299,7 @@ static char *probe_cause(const char *message)
 
 	for (const char *at = message; (at = strstr(at, EXEC_FAILED));)
 		cause = at += strlen(EXEC_FAILED);
-	return with_message("its probe cannot run", cause);
+	return with_message("probe cannot run", cause);
 }
 
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,

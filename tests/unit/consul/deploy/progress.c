@@ -101,7 +101,7 @@ Test(deploy_progress, each_state_has_its_reason)
 
 	rolled_out(&snapshot);
 	sample_lose_pod(&snapshot, 1);
-	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: its pod does not exist yet");
+	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: pod not created yet");
 	rolled_out(&snapshot);
 	snapshot.servers[1].pod.deleting = true;
 	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: stopping");
@@ -110,17 +110,17 @@ Test(deploy_progress, each_state_has_its_reason)
 	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: starting");
 	rolled_out(&snapshot);
 	sample_set_voter(&snapshot, -1, "consul-1", false);
-	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: joined, not a voter yet");
+	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: joined, not voting yet");
 	rolled_out(&snapshot);
 	snapshot.servers[1].pod.ready = false;
-	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: a voter, not ready yet");
+	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: voting, not ready yet");
 	rolled_out(&snapshot);
 	sample_silence(&snapshot, 1, ERR_UNAVAILABLE, "no");
 	sample_forget_peer(&snapshot, -1, "consul-1");
 	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: running, not responding yet");
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 1, NULL);
-	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: its container exited: Error");
+	expect(&snapshot, false, false, "2/3 servers are ready; consul-1: container exited: Error");
 }
 
 Test(deploy_progress, an_unschedulable_pod_is_waited_for)
@@ -238,8 +238,7 @@ Test(deploy_progress, unless_one_is_being_replaced)
 	make_old(&snapshot, 1);
 	sample_lose_pod(&snapshot, 2);
 	expect(&snapshot, false, false,
-	       "1/3 servers are ready, 0/3 are updated; consul-0: CrashLoopBackOff; consul-2: its pod does not exist "
-	       "yet");
+	       "1/3 servers are ready, 0/3 are updated; consul-0: CrashLoopBackOff; consul-2: pod not created yet");
 }
 
 /* -------------------------------------------------------------------------------------------- events */
@@ -285,7 +284,7 @@ Test(deploy_explain, a_pod_that_cannot_be_created_says_why)
 	    &snapshot, 200,
 	    "{\"items\":[" EVENT("set-uid", "FailedCreate", "22:13:00", "violates PodSecurity") "," EVENT(
 	        "set-uid", "Other", "22:12:00", "earlier") "," EVENT("else", "Other", "22:13:10", "elsewhere") "]}",
-	    true, "2/3 servers are ready; consul-2: its pod does not exist yet: FailedCreate: violates PodSecurity");
+	    true, "2/3 servers are ready; consul-2: pod not created yet: FailedCreate: violates PodSecurity");
 }
 
 Test(deploy_explain, a_missing_pod_of_a_sibling_is_explained_by_the_siblings_events)
@@ -294,14 +293,14 @@ Test(deploy_explain, a_missing_pod_of_a_sibling_is_explained_by_the_siblings_eve
 	_cleanup_json_ cJSON *events =
 	    cJSON_Parse("{\"items\":[" EVENT("sibling-uid", "FailedCreate", "22:13:00", "exceeded quota") "," EVENT(
 	        "set-uid", "FailedCreate", "22:13:10", "violates PodSecurity") "]}");
-	struct not_ready why = { .reason = xstrdup("its pod does not exist yet"), .needs_events = true };
+	struct not_ready why = { .reason = xstrdup("pod not created yet"), .needs_events = true };
 
 	rolled_out(&snapshot);
 	sample_spread(&snapshot);
 	snapshot.others[1].uid = xstrdup("sibling-uid");
 	sample_lose_pod(&snapshot, 2);
 	not_ready_add_event(events, &snapshot, &snapshot.servers[2], &why);
-	cr_expect_str_eq(why.reason, "its pod does not exist yet: FailedCreate: exceeded quota");
+	cr_expect_str_eq(why.reason, "pod not created yet: FailedCreate: exceeded quota");
 	free(why.reason);
 }
 
@@ -368,7 +367,7 @@ Test(deploy_explain, a_probe_without_its_program_never_succeeds)
 		struct cluster_state snapshot;
 		_cleanup_free_ char *events = xasprintf("{\"items\":[%s]}", rows[i].event);
 		_cleanup_free_ char *summary = xasprintf(
-		    "2/3 servers are ready; consul-2: a voter, not ready yet: its probe cannot run: %s", rows[i].cause);
+		    "2/3 servers are ready; consul-2: voting, not ready yet: probe cannot run: %s", rows[i].cause);
 
 		rolled_out(&snapshot);
 		snapshot.servers[2].pod.ready = false;
@@ -388,7 +387,7 @@ Test(deploy_explain, a_probe_that_only_fails_says_nothing)
 	        "uid-2", "Unhealthy", "22:13:00",
 	        "Readiness probe failed: cat: /a: No such file or directory") "," EVENT("uid-2", "FailedMount",
 	                                                                                "22:13:00", "earlier") "]}",
-	    false, "2/3 servers are ready; consul-2: a voter, not ready yet");
+	    false, "2/3 servers are ready; consul-2: voting, not ready yet");
 }
 
 static void expect_stopping(const char *events_json, const char *reason)
@@ -458,5 +457,5 @@ Test(deploy_explain, events_that_may_not_be_read_are_no_failure)
 	rolled_out(&snapshot);
 	sample_lose_pod(&snapshot, 2);
 	expect_explained(&snapshot, 403, STATUS_FAILURE(403, "Forbidden", "no"), false,
-	                 "2/3 servers are ready; consul-2: its pod does not exist yet");
+	                 "2/3 servers are ready; consul-2: pod not created yet");
 }

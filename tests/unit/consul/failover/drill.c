@@ -91,7 +91,7 @@ Test(drill, no_crash_without_a_leader_or_before_all_vote)
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
 	check(&snapshot, "consul-3",
-	      "refuse consul-3: consul-3: joined, not a voter yet (one change at a time) (may pass)" WELL_FIRST);
+	      "refuse consul-3: consul-3: joined, not voting yet (one change at a time) (may pass)" WELL_FIRST);
 }
 
 Test(drill, no_crash_during_another_change)

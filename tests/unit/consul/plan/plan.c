@@ -126,7 +126,7 @@ Test(plan, a_joining_server_does_not_disagree)
 	sample_set_voter(&snapshot, -1, "consul-3", false);
 	sample_forget_peer(&snapshot, 3, "consul-1");
 	plan_check(&snapshot, REAP, "done");
-	plan_expect(&snapshot, SCALE(4), "wait consul-3: consul-3: joined, not a voter yet");
+	plan_expect(&snapshot, SCALE(4), "wait consul-3: consul-3: joined, not voting yet");
 }
 
 /* Seen on 1.14 after all three servers had got new volumes. */
@@ -213,7 +213,7 @@ Test(plan, a_change_that_kubernetes_has_not_seen_is_waited_for)
 	snapshot.set.observed_generation = 1;
 	sample_lose_pod(&snapshot, 4);
 	sample_leave(&snapshot, 4);
-	expect_both(&snapshot, "wait consul-4: consul-4: its pod does not exist yet (events)");
+	expect_both(&snapshot, "wait consul-4: consul-4: pod not created yet (events)");
 }
 
 Test(plan, a_pod_that_stops_is_there_until_it_is_gone)
@@ -301,7 +301,7 @@ Test(plan, a_survivor_that_does_not_live_stops_it)
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
-	expect_refused(&snapshot, "refuse consul-1: consul-1 is a voter but is not alive: its pod does not exist yet "
+	expect_refused(&snapshot, "refuse consul-1: consul-1 is a voter but is not alive: pod not created yet "
 	                          "(every step must preserve the quorum) (may pass)" WELL_FIRST);
 	sample_init(&snapshot, 5);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
@@ -413,7 +413,7 @@ Test(plan, a_survivor_that_is_not_stable_is_waited_for)
 	expect_wait(&snapshot, "a Raft voter, 251 log entries behind");
 	sample_init(&snapshot, 5);
 	snapshot.servers[1].pod.ready = false;
-	expect_wait(&snapshot, "a voter, not ready yet (events)");
+	expect_wait(&snapshot, "voting, not ready yet (events)");
 	sample_init(&snapshot, 5);
 	snapshot.servers[1].view.self.last_log_index = 750;
 	plan_expect(&snapshot, SCALE(5), "done");
@@ -470,7 +470,7 @@ Test(plan, a_joining_server_is_waited_for_with_the_reason)
 	expect_wait(&snapshot, "running, not in raft yet");
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-1", false);
-	expect_wait(&snapshot, "joined, not a voter yet");
+	expect_wait(&snapshot, "joined, not voting yet");
 	sample_init(&snapshot, 5);
 	sample_forget_peer(&snapshot, -1, "consul-1");
 	sample_silence(&snapshot, 1, ERR_UNREACHABLE, "connection refused");
@@ -478,7 +478,7 @@ Test(plan, a_joining_server_is_waited_for_with_the_reason)
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
 	sample_leave(&snapshot, 1);
-	expect_wait(&snapshot, "its pod does not exist yet (events)");
+	expect_wait(&snapshot, "pod not created yet (events)");
 	sample_init(&snapshot, 5);
 	sample_leave(&snapshot, 1);
 	sample_never_ran(&snapshot, 1, NULL);

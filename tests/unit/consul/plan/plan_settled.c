@@ -42,19 +42,19 @@ Test(plan_settled, a_server_without_a_vote)
 
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: joined, not a voter yet", JOINS_5TH, "done");
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: joined, not voting yet", JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	/* It is starting, and is not wanted any more. */
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
-	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-3: joined, not a voter yet",
+	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-3: joined, not voting yet",
 	              "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 5/5 -> 4/4",
 	              "step replicas 3: replicas 4 -> 3: consul-3 leaves and stops; 4/4 -> 3/3", "done");
 	expect_end(&snapshot, SCALE(3), 3);
 	/* Nothing else is left to do. */
 	sample_init(&snapshot, 3);
 	sample_set_voter(&snapshot, -1, "consul-2", false);
-	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-2: joined, not a voter yet", "done");
+	CHECK_FORWARD(&snapshot, SCALE(3), "waits for consul-2: joined, not voting yet", "done");
 	expect_end(&snapshot, SCALE(3), 3);
 }
 
@@ -95,13 +95,13 @@ Test(plan_settled, a_server_without_a_pod)
 	sample_lose_pod(&snapshot, 3);
 	sample_leave(&snapshot, 3);
 	sample_forget_member(&snapshot, -1, "consul-3");
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: its pod does not exist yet", JOINS_5TH, "done");
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: pod not created yet", JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	/* A server with the same name and another address was there before. */
 	sample_init(&snapshot, 4);
 	sample_lose_pod(&snapshot, 3);
 	sample_leave(&snapshot, 3);
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: its pod does not exist yet", JOINS_5TH, "done");
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: pod not created yet", JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	/* Kubernetes has not created the pod yet. */
 	sample_init(&snapshot, 4);
@@ -109,7 +109,7 @@ Test(plan_settled, a_server_without_a_pod)
 	sample_leave(&snapshot, 3);
 	snapshot.set.generation = 2;
 	snapshot.set.observed_generation = 1;
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: its pod does not exist yet", JOINS_5TH, "done");
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: pod not created yet", JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 3);
 	snapshot.set.generation = 2;
@@ -137,7 +137,7 @@ Test(plan_settled, a_voter_that_is_not_stable_yet)
 
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].pod.ready = false;
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a voter, not ready yet", JOINS_5TH, "done");
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: voting, not ready yet", JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].view.self.last_log_index = 10;

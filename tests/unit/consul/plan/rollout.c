@@ -265,7 +265,7 @@ Test(plan_rollout, one_server_stops_for_a_moment)
 	snapshot.servers[0].pod.deleting = true;
 	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: stopping (events)");
 	sample_lose_pod(&snapshot, 0);
-	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: its pod does not exist yet (events)");
+	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: pod not created yet (events)");
 	cluster_state_release(&snapshot);
 	init(&snapshot, 1);
 	plan_check_forward(&snapshot, ROLLOUT, (const char *const[]){ "step restart consul-0: *", "done", NULL });
@@ -282,7 +282,7 @@ Test(plan_rollout, the_next_only_when_the_last_is_a_stable_voter_for_all)
 	snapshot.servers[2].pod.deleting = true;
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: stopping (events)");
 	sample_lose_pod(&snapshot, 2);
-	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: pod not created yet (events)");
 	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	come(&snapshot, 2, "ContainerCreating");
@@ -291,7 +291,7 @@ Test(plan_rollout, the_next_only_when_the_last_is_a_stable_voter_for_all)
 	init(&snapshot, 3);
 	sample_renew(&snapshot, 2);
 	sample_set_voter(&snapshot, -1, "consul-2", false);
-	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: joined, not a voter yet");
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: joined, not voting yet");
 	sample_set_voter(&snapshot, 0, "consul-2", true);
 	plan_check(&snapshot, ROLLOUT, "refuse consul-1: consul-1 and consul-0 do not have the same*(may pass)*");
 	sample_set_voter(&snapshot, -1, "consul-2", true);
@@ -299,13 +299,13 @@ Test(plan_rollout, the_next_only_when_the_last_is_a_stable_voter_for_all)
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: a Raft voter, 990 log entries behind");
 	snapshot.servers[2].view.self.last_log_index = 1000;
 	snapshot.servers[2].pod.ready = false;
-	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: a voter, not ready yet (events)");
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: voting, not ready yet (events)");
 	snapshot.servers[2].pod.ready = true;
 	plan_check(&snapshot, ROLLOUT, "step restart consul-1: *");
 	sample_renew(&snapshot, 1);
 	sample_renew(&snapshot, 0);
 	snapshot.servers[0].pod.ready = false;
-	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: a voter, not ready yet (events)");
+	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: voting, not ready yet (events)");
 	snapshot.servers[0].pod.ready = true;
 	plan_expect(&snapshot, ROLLOUT, "done");
 }
@@ -590,7 +590,7 @@ Test(plan_rollout, with_ordered_ready_the_lowest_blocked_pod_is_replaced_first)
 	sample_leave(&snapshot, 2);
 	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it is not running; 1/1 -> 1/1");
 	replace_string(&snapshot.set.pod_management, xstrdup("Parallel"));
-	plan_expect(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
+	plan_expect(&snapshot, ROLLOUT, "wait consul-2: consul-2: pod not created yet (events)");
 }
 
 Test(plan_rollout, with_ordered_ready_the_wait_for_a_pod_names_the_one_in_its_way)
@@ -600,7 +600,7 @@ Test(plan_rollout, with_ordered_ready_the_wait_for_a_pod_names_the_one_in_its_wa
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
 	sample_lose_pod(&snapshot, 2);
-	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: pod not created yet (events)");
 	snapshot.servers[1].pod.ready = false;
 	plan_expect(&snapshot, ROLLOUT,
 	            "wait consul-2: consul-2: Kubernetes will create its pod when consul-1 is ready (OrderedReady)");

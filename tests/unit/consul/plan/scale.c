@@ -105,7 +105,7 @@ Test(plan_scale, the_next_only_when_the_last_is_a_stable_voter_for_all)
 
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
-	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: joined, not a voter yet");
+	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: joined, not voting yet");
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, 1, "consul-3", false);
 	plan_expect(&snapshot, SCALE(5), "refuse consul-1: consul-1 and consul-0 do not have the same*(may pass)*");
@@ -114,7 +114,7 @@ Test(plan_scale, the_next_only_when_the_last_is_a_stable_voter_for_all)
 	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: a Raft voter, 990 log entries behind");
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].pod.ready = false;
-	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: a voter, not ready yet (events)");
+	plan_expect(&snapshot, SCALE(5), "wait consul-3: consul-3: voting, not ready yet (events)");
 	sample_init(&snapshot, 4);
 	plan_expect(&snapshot, SCALE(5), "step replicas 5: *");
 }

@@ -405,7 +405,7 @@ static void expect_explained(int status, const char *events, const char *subject
 	reality_start(&reality, routes);
 	sample_lose_pod(&reality.seen, 2);
 	plan.subject = xstrdup(subject);
-	plan.text = xstrdup("consul-2: its pod does not exist yet");
+	plan.text = xstrdup("consul-2: pod not created yet");
 	cr_assert_eq(reality.world.explain(reality.world.context, &reality.seen, &plan, &reality.err), 0, "%s",
 	             reality.err.message);
 	cr_expect_str_eq(plan.text, text);
@@ -422,12 +422,11 @@ Test(ops_kube, events_tell_why_a_server_does_not_start)
 	    "{\"items\":[{\"involvedObject\":{\"uid\":\"set-uid\"},\"reason\":\"FailedCreate\",\"lastTimestamp\":"
 	    "\"2023-11-14T22:13:00Z\",\"message\":\"exceeded quota\"}]}";
 
-	expect_explained(200, events, "consul-2", true,
-	                 "consul-2: its pod does not exist yet: FailedCreate: exceeded quota");
-	expect_explained(200, events, "somebody", false, "consul-2: its pod does not exist yet");
-	expect_explained(200, "{\"items\":[]}", "consul-2", false, "consul-2: its pod does not exist yet");
+	expect_explained(200, events, "consul-2", true, "consul-2: pod not created yet: FailedCreate: exceeded quota");
+	expect_explained(200, events, "somebody", false, "consul-2: pod not created yet");
+	expect_explained(200, "{\"items\":[]}", "consul-2", false, "consul-2: pod not created yet");
 	expect_explained(403, STATUS_FAILURE(403, "Forbidden", "no"), "consul-2", false,
-	                 "consul-2: its pod does not exist yet");
+	                 "consul-2: pod not created yet");
 }
 
 /* ----------------------------------------------------------------------------------- time and the lease */

@@ -28,7 +28,7 @@ Test(act, up_step_by_step)
 	script_expect(&script, SCALE(5), "done", 2, NULL);
 	cr_expect_eq(script.keeps, script.looks + script.orders, "before every look and every change");
 	CHECK_LOG(&script, "0 step 1: replicas 3 -> 4: consul-3 joins", "0 order 4",
-	          "500 wait: consul-3: its pod does not exist yet", "1000 wait: consul-3: joined, not a voter yet",
+	          "500 wait: consul-3: pod not created yet", "1000 wait: consul-3: joined, not voting yet",
 	          "11000 done 1 after 11000: replicas 3 -> 4: consul-3 joins",
 	          "11000 step 2: replicas 4 -> 5: consul-4 joins", "11000 order 5",
 	          "11500 done 2 after 500: replicas 4 -> 5: consul-4 joins");

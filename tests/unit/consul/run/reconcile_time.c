@@ -78,7 +78,7 @@ Test(act_time, a_server_that_does_not_join_is_given_up)
 	struct script script = SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(fourth_does_not_vote, FOREVER)));
 	struct script slow = SCRIPT(SCENES(SCENE(four, UNTIL_ORDER), SCENE(fourth_stops_slowly, FOREVER)));
 
-	script_expect(&script, SCALE(5), "timeout: gave up after 3m, waiting for consul-3: joined, not a voter yet*", 0,
+	script_expect(&script, SCALE(5), "timeout: gave up after 3m, waiting for consul-3: joined, not voting yet*", 0,
 	              "replicas 3 -> 4: *");
 	cr_expect_eq(script.now_ms, RECONCILE_STEP_MS + RECONCILE_INTERVAL_MS);
 	cr_expect_eq(script.orders, 1);
@@ -124,8 +124,8 @@ Test(act_time, limits_are_the_callers)
 	script_world(&script, &world);
 	cr_expect_eq(reconcile(&world, &options, &result, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(err.message, "timed out; last status: consul-3: joined, not a voter yet");
-	cr_expect_str_eq(result.waiting_for, "consul-3: joined, not a voter yet");
+	cr_expect_str_eq(err.message, "timed out; last status: consul-3: joined, not voting yet");
+	cr_expect_str_eq(result.waiting_for, "consul-3: joined, not voting yet");
 	cr_expect_eq(script.now_ms, 7000);
 	reconcile_result_release(&result);
 	err_release(&err);
@@ -196,7 +196,7 @@ Test(act_time, what_does_not_even_begin_is_given_up)
 	struct script script = SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(fourth_has_no_pod, FOREVER)));
 
 	script_expect(&script, SCALE(5),
-	              "timeout: gave up after 3m, waiting for consul-3: its pod does not exist yet; details: kubectl "
+	              "timeout: gave up after 3m, waiting for consul-3: pod not created yet; details: kubectl "
 	              "describe statefulset consul -n ns",
 	              0, "replicas 3 -> 4: *");
 	buf_release(&script.log);
@@ -207,11 +207,10 @@ Test(act_time, events_may_tell_that_waiting_does_not_help)
 	struct script script = SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(fourth_has_no_pod, FOREVER)),
 	                              .event = "FailedCreate: exceeded quota", .event_breaks = true);
 
-	script_expect(
-	    &script, SCALE(5),
-	    "failed: gave up after 63s, waiting for consul-3: its pod does not exist yet: FailedCreate: exceeded "
-	    "quota*",
-	    0, "replicas 3 -> 4: *");
+	script_expect(&script, SCALE(5),
+	              "failed: gave up after 63s, waiting for consul-3: pod not created yet: FailedCreate: exceeded "
+	              "quota*",
+	              0, "replicas 3 -> 4: *");
 	cr_expect_eq(script.now_ms, 63500);
 	buf_release(&script.log);
 }
@@ -224,9 +223,9 @@ Test(act_time, events_are_read_after_a_moment_and_not_at_every_turn)
 
 	script_expect(&script, SCALE(4, .force = true), "done", 1, NULL);
 	cr_expect_eq(script.explained, 4, "after 3, 8, 13 and 18 s, not %zu times", script.explained);
-	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "500 wait: consul-3: its pod does not exist yet",
-	          "3500 wait: consul-3: its pod does not exist yet: FailedCreate: exceeded quota",
-	          "21500 wait: consul-3: joined, not a voter yet", "26500 done 1 after 26500: *");
+	CHECK_LOG(&script, "0 step 1: *", "0 order 4", "500 wait: consul-3: pod not created yet",
+	          "3500 wait: consul-3: pod not created yet: FailedCreate: exceeded quota",
+	          "21500 wait: consul-3: joined, not voting yet", "26500 done 1 after 26500: *");
 }
 
 /* ------------------------------------------------------------------------------- looks that fail */
@@ -479,7 +478,7 @@ Test(act_time, the_limit_counts_from_the_last_progress_and_allows_for_loading)
 	grows_until_ms = 20 * MINUTE_MS;
 	cr_assert_eq(scale_watching(fourth_has_nothing_yet, &took_ms, &err), -1);
 	cr_expect_str_eq(err.message,
-	                 "gave up after 4m, waiting for consul-3: joined, not a voter yet; it has 114.4 MiB of data");
+	                 "gave up after 4m, waiting for consul-3: joined, not voting yet; it has 114.4 MiB of data");
 	cr_expect_eq(took_ms / MINUTE_MS, 24);
 }
 
