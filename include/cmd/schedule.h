@@ -46,8 +46,8 @@ int schedule_check_options(const struct schedule_options *options, struct err *e
 
 /*
  * Uses temporary pods created from `template` to test whether a snapshot job can access the remote storage and the
- * Consul servers. A failed test is an error, with one exception: if the user lacks permission to run the test of the
- * servers, the function only prints a warning.
+ * Consul servers. A failed test is an error, with one exception: if the user does not have permission to run the test
+ * of the servers, the function only prints a warning.
  */
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));

@@ -53,7 +53,7 @@ struct option {
 	const char *value_name;    /* A name such as "FILE" for the man page and the help. NULL uses a default. */
 	const char *default_text;  /* The default value. If NULL, the member keeps its value. */
 	const char *shown_default; /* A default that is only shown in the help, or OPTION_VARIES. */
-	const char *bare_text;     /* The value for --name on its own. If NULL, only a flag may lack a value. */
+	const char *bare_text;     /* The value for --name on its own. If NULL, only a flag may omit the value. */
 	/*
 	 * `choices` is NULL-terminated. It lists the values of an OPTION_CHOICE, or optional suggestions for an
 	 * OPTION_STRING.

@@ -58,8 +58,8 @@ struct server_diagnostics {
 	struct err usage_err;
 
 	/*
-	 * This voter lacks committed entries, and its Raft log did not grow while the plugin watched it. Read only with
-	 * OBSERVE_STORES.
+	 * This voter is missing committed entries, and its Raft log did not grow while the plugin watched it. Read only
+	 * with OBSERVE_STORES.
 	 */
 	bool stores_nothing;
 	/*

@@ -65,7 +65,7 @@ char *startcheck_quota_hint(const struct cluster_state *state, const char *quota
  * - The servers would get no new volume that matches spec.
  * - A ResourceQuota does not allow the new PVCs.
  * - A new PVC would be smaller than the old one.
- * - The user lacks permission to delete the servers' pods.
+ * - The user does not have permission to delete the servers' pods.
  *
  * The function replaces state->blockers. After success, state->blockers records the checks that had to be skipped. Pass
  * it as goal.new_volumes, so that the plan shows them.

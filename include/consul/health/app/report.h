@@ -27,7 +27,7 @@ struct app_step {
 	char *cause;      /* An explanation in complete sentences, or NULL. */
 	struct strv next; /* The suggested commands, in the order in which to run them. */
 	/*
-	 * Used only for the "pod" step. True if the pod has its own problem, such as a lack of memory, and does not
+	 * Used only for the "pod" step. True if the pod has its own problem, such as insufficient memory, and does not
 	 * fail because another step failed.
 	 */
 	bool is_independent;

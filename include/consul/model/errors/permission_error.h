@@ -23,8 +23,8 @@ const struct err *permission_error_first(const struct agent_view *view);
 
 /*
  * Returns the message of err as a new string. If a request failed through both port forwarding and exec, the combined
- * message is reduced to its cause where possible: the Kubernetes permissions that the user lacks, or the ACL error that
- * Consul returned through port forwarding.
+ * message is reduced to its cause where possible: the Kubernetes permissions that the user is missing, or the ACL error
+ * that Consul returned through port forwarding.
  */
 char *permission_error_message(const struct err *err);
 
