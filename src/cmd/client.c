@@ -86,7 +86,7 @@ const struct command cmd_client_dataplane = {
 
 const struct command cmd_client_helm = {
 	.name = "client helm",
-	.summary = "Print values for HashiCorp's Helm chart to use these servers",
+	.summary = "Print values that connect HashiCorp's Helm chart to these servers",
 	.options = plain_option_table,
 	.options_size = sizeof(struct client_options),
 	.run = run_as_deploy,

@@ -182,7 +182,7 @@ static int install(const struct cmd_context *context, const struct paths *paths,
 	 */
 	if (symlink(paths->program, paths->link) < 0)
 		return cannot(paths, "create", err);
-	notify(context, paths, found == FOUND_OLD ? "replaced: it linked to another file" : "created");
+	notify(context, paths, found == FOUND_OLD ? "replaced (the previous link pointed to another file)" : "created");
 	return 0;
 }
 

@@ -44,12 +44,13 @@ static const struct option exec_option_table[] = {
 	OPTION(struct exec_options, stdin_wanted, OPTION_FLAG, "stdin", .letter = 'i',
 	       .help = "Pass standard input to the command, until end of file. Implied if an argument is \"-\"."),
 	OPTION(struct exec_options, is_local, OPTION_FLAG, "local",
-	       .help = "Run the arguments as a program on your machine, such as consul or terraform. Consul's "
-	               "environment variables point the program to a tunnel to a server."),
+	       .help =
+	           "Run the arguments as a program on your machine, such as consul or terraform. The plugin opens a "
+	           "tunnel to a server, and sets Consul's environment variables so that the program uses the tunnel."),
 	OPTION(struct exec_options, application, OPTION_STRING, "app", .value_name = "[NAMESPACE/]NAME",
 	       .help = "With --local, give the program the token that `client app NAME` created, instead of the "
-	               "management token. NAMESPACE contains the application's Secret, and defaults to the servers' "
-	               "namespace."),
+	               "management token. NAMESPACE is the namespace of the application's Secret, and defaults to the "
+	               "servers' namespace."),
 	ADDRESS_FORMAT_OPTION(struct exec_options, address_format,
 	                      "With --local, the format of CONSUL_HTTP_ADDR: \"url\" (the default), or \"host-port\", "
 	                      "which python-consul and Patroni require."),
@@ -150,8 +151,8 @@ static void explain_missing_file(const struct cmd_context *context, const struct
 			cmd_notify(context, "To send your file, replace @%s with - and end the command with: < %s",
 			           quoted, quoted);
 		else
-			cmd_notify(context, "To use your file, install the consul CLI on your machine, and replace "
-			                    "\"--\" with: --local -- consul");
+			cmd_notify(context, "To use your local file, install the consul CLI on your machine. Then run "
+			                    "this command again with \"--local -- consul\" in place of \"--\".");
 		return;
 	}
 }
@@ -310,7 +311,7 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 const struct command cmd_exec = {
 	.name = "exec",
 	.group = "Access, Debugging and Backup Commands",
-	.summary = "Run a consul CLI command in a server, or a local program",
+	.summary = "Run a consul CLI command in a server pod, or run a local program",
 	.also = "kv cli consul run terraform",
 	.operands = "[--] ARGUMENT...",
 	.passes_operands = true,

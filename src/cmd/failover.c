@@ -166,7 +166,8 @@ static int prepare(void *context, const struct cluster_state *state, const char 
 	    kv_probe_start(cluster->client, state, &cluster->access, pod,
 	                   clock_sooner(failover->drill.deadline_ms, PROBE_START_MS), &failover->probe, err) == 0)
 		return 0;
-	return err_wrap(err, "no server was crashed: the probe cannot start");
+	return err_wrap(
+	    err, "no server was crashed in this round, because the read and write probe (--probe) could not start");
 }
 
 /* Stops the probe and deletes its keys, even after Ctrl-C. */
@@ -268,8 +269,8 @@ static int check_nothing_lost(const struct failover *failover, struct err *err)
 		               acknowledged, lost == 1 ? "is" : "are");
 	if (unchecked > 0)
 		return err_set(err, ERR_FAILED,
-		               "could not check in %zu of %zu rounds whether acknowledged writes were lost", unchecked,
-		               failover->count);
+		               "in %zu of %zu rounds, the plugin could not check whether acknowledged writes were lost",
+		               unchecked, failover->count);
 	return 0;
 }
 

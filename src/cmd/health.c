@@ -64,8 +64,8 @@ static const struct option health_option_table[] = {
 	       .help = "Wait until the cluster is HEALTHY. Exits with code 124 after --timeout, which defaults to 5m."),
 	OPTION(struct health_options, deep, OPTION_FLAG, "deep",
 	       .help = "Also check each server's data volume, memory, CPU limit and connections, as well as Consul DNS "
-	               "and service instances. Implied by -o wide, -o nagios and -o openmetrics. If a problem is "
-	               "found, all of these checks except DNS run automatically."),
+	               "and service instances. Implied by -o wide, -o nagios and -o openmetrics. Even without this "
+	               "option, all of these checks except DNS run if the basic checks find a problem."),
 	OPTION(struct health_options, from, OPTION_STRING, "from", .value_name = "KIND/NAME",
 	       .complete = COMPLETE_WORKLOAD,
 	       .help = "Check whether an application, such as deployment/shop, can use Consul. The workload or pod can "
@@ -76,9 +76,9 @@ static const struct option health_option_table[] = {
 	               "differs."),
 	OPTION(struct health_options, fail_on, OPTION_CHOICE, "fail-on", .choices = fail_on_choices,
 	       .default_text = "degraded",
-	       .help = "The least severe problem that causes a non-zero exit code: critical, degraded or clients. With "
-	               "critical, a DEGRADED cluster exits with code 0 instead of 3. With clients, an active fault of "
-	               "client agents, controllers or applications also exits with code 3."),
+	       .help = "Which problems cause a non-zero exit code: critical, degraded or clients. With critical, a "
+	               "DEGRADED cluster exits with code 0 instead of 3. With clients, the command also exits with "
+	               "code 3 if the servers are healthy but client agents, controllers or applications are failing."),
 	OPTION(struct health_options, no_headers, OPTION_FLAG, "no-headers",
 	       .help = "Print tables without their header line."),
 	OPTION(struct health_options, output, OPTION_STRING, "output", .letter = 'o', .choices = health_format_names,

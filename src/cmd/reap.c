@@ -31,19 +31,20 @@ static const struct option reap_option_table[] = {
 	REAP_OPTION(tokens, OPTION_FLAG, "tokens",
 	            .help = "Remove the ACL login tokens of dead pods. No servers are removed."),
 	REAP_OPTION(word.is_only_cluster, OPTION_FLAG, "only-cluster",
-	            .help = "Confirm that no other Kubernetes cluster uses this Consul datacenter."),
+	            .help = "Declare that no other Kubernetes cluster uses this Consul datacenter, so that pods and "
+	                    "nodes not found in this cluster can be treated as deleted."),
 	REAP_OPTION(word.ranges, OPTION_LIST, "pod-cidr", .value_name = "RANGE",
-	            .help =
-	                "Confirm that only pods of this Kubernetes cluster have addresses in this range, such as "
-	                "10.244.0.0/16. This also confirms that no access proxy hides pods from you. Can be repeated."),
+	            .help = "Confirm that all addresses in this range, such as 10.244.0.0/16, are reserved for pods of "
+	                    "this Kubernetes cluster. You also confirm that no proxy in front of the API server hides "
+	                    "pods from you. Can be repeated."),
 	REAP_OPTION(
 	    word.methods, OPTION_LIST, "auth-method", .value_name = "NAME",
 	    .help = "Confirm that only pods of this Kubernetes cluster log in with this auth method. Can be repeated."),
-	REAP_OPTION(
-	    word.names, OPTION_LIST, "dead", .value_name = "NAME",
-	    .help = "Confirm that an entry with the state \"unknown\" is dead. Use the name that -o wide shows. Naming "
-	            "a node without a live agent also selects its unknown instances. Naming a service selects its "
-	            "instances that have a failing check and are not in maintenance mode. Can be repeated."),
+	REAP_OPTION(word.names, OPTION_LIST, "dead", .value_name = "NAME",
+	            .help = "Confirm that an entry with the state \"unknown\" is dead. Use the name that -o wide "
+	                    "shows. If NAME is a node without a live agent, this also applies to the node's "
+	                    "\"unknown\" service instances. If NAME is a service, this applies to its \"unknown\" "
+	                    "instances that have a failing check and are not in maintenance mode. Can be repeated."),
 	REAP_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "table",
 	            .wrong_choice = CMD_WRONG_OUTPUT("json,table,wide"),
 	            .help = "Output format for --services, --agents and --tokens. One of: (table, wide, json)."),

@@ -143,8 +143,8 @@ static int check_log(void *context, struct err *err)
 			    server->view.self.last_log_term == copied->view.self.last_log_term)
 				return 0;
 			err_set(err, ERR_CONFLICT, "the server's Raft log has changed since the plan was shown");
-			return err_hint(err, "the cluster may have a leader again, because the log grows only under a "
-			                     "leader; run the command without --yes to check the plan again");
+			return err_hint(err, "the cluster may have a leader again, because only a leader creates new "
+			                     "log entries; run the command without --yes to check the plan again");
 		}
 		if (poller_is_late(&poller))
 			return err_set(err, ERR_UNAVAILABLE,
@@ -299,7 +299,8 @@ static void notify_how_to_go_on(struct recover_run *run, struct err *err)
 	_cleanup_free_ char *words = command_words(run);
 
 	cmd_end_line(run->base.context, err);
-	fputs(run->begun ? "the recovery has started\nservers may restart with peers.json and continue on their own\n"
+	fputs(run->begun ? "the recovery has started, but did not finish\nservers may still restart with peers.json "
+	                   "and continue the recovery without this command\n"
 	                 : "nothing was changed\n",
 	      run->base.context->messages);
 	printed_hint_command(err, cluster_target(run->base.cluster), "to resume", words);

@@ -138,7 +138,7 @@ static int check_operands(const struct cmd_context *context, struct err *err)
 	if (has_pods && options->all)
 		return err_set(err, ERR_USAGE, "POD and --all cannot be combined");
 	if (!has_pods && !options->all)
-		return err_set(err, ERR_USAGE, "specify a server or pass --all: %s POD", context->title);
+		return err_set(err, ERR_USAGE, "specify a server pod (%s POD), or use --all", context->title);
 	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
 }
 

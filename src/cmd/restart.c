@@ -36,8 +36,9 @@ static const struct option restart_option_table[] = {
 	       .help = "Only restart pods that were created before this time. Accepts a timestamp such as "
 	               "2026-01-31T10:00:00Z, or an age such as 2h. By default, all pods are restarted."),
 	OPTION(struct restart_options, force, OPTION_FLAG, "force",
-	       .help = "Roll out an update that is held back by the StatefulSet's rollingUpdate.partition, even if "
-	               "Consul does not support the version change."),
+	       .help =
+	           "Restart the servers even if Consul does not support the change to the version in the pod template. "
+	           "This applies when the StatefulSet's rollingUpdate.partition has held back an image update."),
 	CHANGE_OPTION_YES(struct restart_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct restart_options, dry_run),
 	CHANGE_OPTION_SKIP_PREFLIGHT(struct restart_options, skip_preflight),

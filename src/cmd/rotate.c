@@ -34,18 +34,18 @@ static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL 
 static const struct option rotate_option_table[] = {
 	OPTION(struct rotation, files.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help = "Certificate (PEM) of your own CA, which signs the server certificate. If this is not the "
-	               "current CA, the cluster switches to it."),
+	       .help = "Certificate (PEM) of your own CA, which signs the server certificate. If the cluster currently "
+	               "uses a different CA, it switches to yours."),
 	OPTION(struct rotation, files.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
 	       .help = "Unencrypted private key (PEM) of the CA in --tls-ca-cert. The key is used for signing and is "
 	               "not stored."),
 	OPTION(struct rotation, key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
-	       .help = "Private key of the current CA, for switching from your own CA to another CA. The key is "
-	               "used for signing and is not stored."),
+	       .help = "Private key of the current CA. Use this option when you switch from your own CA to another CA. "
+	               "The key is used for signing and is not stored."),
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
-	       .help = "New Kubernetes DNS domain for the names in the server certificate. By default, the certificate "
-	               "keeps all its names."),
+	       .help = "New Kubernetes DNS domain to use in the DNS names of the server certificate. By default, the "
+	               "DNS names do not change."),
 	OPTION(struct rotation, pauses, OPTION_FLAG, "pause", .shown_default = OPTION_VARIES,
 	       .help = "Stop `rotate ca` as soon as the servers trust both CAs, so that you can distribute the new CA "
 	               "to clients. To finish, run the command again without this option. On a terminal, pausing is "
@@ -188,9 +188,10 @@ static int run_certificates(struct rotate_run *run, struct cluster_state *state,
 	};
 
 	if (state->pauses_authority && !request.new_authority) {
-		err_set(err, ERR_REFUSED, "a CA rotation is paused, and issuing a new certificate would complete it");
-		return printed_hint_command(err, cluster_target(cluster), "when all clients have both CAs, run",
-		                            "rotate ca");
+		err_set(err, ERR_REFUSED,
+		        "a CA rotation is paused, and issuing a new certificate now would also complete that rotation");
+		return printed_hint_command(err, cluster_target(cluster),
+		                            "when all clients trust both the old and the new CA, run", "rotate ca");
 	}
 	if (request.new_authority)
 		find_clients(run, state);
@@ -249,7 +250,7 @@ static void print_pause(const struct rotate_run *run)
 	command = printed_command(cluster_target(run->cluster), words);
 	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
 	ca_notes_print(run->context, "to give the clients both CAs, follow these steps in order:", &run->steps);
-	cmd_print(run->context, "when all clients have both CAs, finish the rotation:");
+	cmd_print(run->context, "when all clients trust both the old and the new CA, finish the rotation:");
 	cmd_print(run->context, "  %s", command);
 }
 
@@ -288,7 +289,9 @@ static void print_planned_clients(const struct rotate_run *run)
 	if (run->was_paused)
 		fputs("the first stage is complete, and the rotation is paused\n", context->output);
 	else
-		ca_notes_print(context, "these Secrets would get both CAs first:", &run->secrets);
+		ca_notes_print(
+		    context,
+		    "first, these Secrets would be updated to contain both the old CA and the new CA:", &run->secrets);
 	if (run->has_own_agents)
 		fputs("the agents created by `client agent` would load the new CA without a restart\n",
 		      context->output);
@@ -297,10 +300,8 @@ static void print_planned_clients(const struct rotate_run *run)
 	                               : "after the first stage, you would have to follow these steps in order:",
 	               &run->steps);
 	if (run->prefers_pause)
-		cmd_print(
-		    context,
-		    "the rotation would pause after the first stage so that you can update the clients, unless the "
-		    "old CA has expired");
+		cmd_print(context, "the rotation would pause after the first stage so that you can update the clients; "
+		                   "it would not pause if the old CA has expired");
 }
 
 static const char *describe_certificates(const struct rotation *rotation)
@@ -310,7 +311,8 @@ static const char *describe_certificates(const struct rotation *rotation)
 	if (rotation->authority)
 		return "the CA would be replaced in three stages:";
 	if (rotation->files.certificate)
-		return "the servers would get a new certificate signed by your CA, and switch to that CA if it is new";
+		return "the servers would get a new certificate signed by your CA; if that is not the current CA, the "
+		       "cluster would switch to it";
 	return "the servers would get a new certificate, and reload it one at a time";
 }
 

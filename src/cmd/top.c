@@ -27,7 +27,7 @@ static const struct option top_option_table[] = {
 	       .default_text = "", .value_name = "json|wide", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
 	       .help = "Output format. One of: (json, wide)."),
 	OPTION(struct top_options, prefix, OPTION_STRING, "prefix", .value_name = "PREFIX",
-	       .help = "Break down only the keys that start with this prefix."),
+	       .help = "Analyze only the keys that start with this prefix."),
 	OPTION(struct top_options, request.sample_ms, OPTION_DURATION, "sample", .default_text = "5s",
 	       .help = "How long to watch for writes, from 1s to 5m. Use 0 to skip this step."),
 	{ 0 },
@@ -69,7 +69,9 @@ static int read_file(const struct cmd_context *context, const char *path, struct
 	file.accepts_bare = true;
 	if (snapshot_file_read(context, path, false, &file, err) < 0) {
 		if (err->kind == ERR_CONFIG)
-			err_hint(err, "the arguments are snapshot files; to look inside a key prefix, use --prefix");
+			err_hint(
+			    err,
+			    "the arguments must be snapshot files; to analyze the keys under a prefix, use --prefix");
 		return -1;
 	}
 	space_end_snapshot(space, &file.info);
@@ -103,7 +105,9 @@ static int read_files(const struct cmd_context *context, struct top_report *repo
 	if (!report->info.counted || (report->old_name && !report->old_info.counted))
 		strv_add(&report->gaps, TOP_GAP_UNPARSED);
 	if (report->info.is_bare || report->old_info.is_bare)
-		strv_add(&report->gaps, "the integrity of state.bin: the file has no checksum without its archive");
+		strv_add(
+		    &report->gaps,
+		    "the integrity of state.bin, because its checksum is stored only in the full snapshot archive");
 	return 0;
 }
 
@@ -139,9 +143,8 @@ static int run_top(const struct cmd_context *context, int *ret_exit_code, struct
 		return -1;
 	space_rank(&report.space);
 	if (!prefix_tree_is_exact(report.space.keys))
-		strv_add(&report.gaps,
-		         "the exact sizes of prefixes: the snapshot's keys are not sorted, so a prefix may be "
-		         "larger than shown");
+		strv_add(&report.gaps, "the exact size of each key prefix (the keys in the snapshot are not sorted, so "
+		                       "a prefix may be larger than shown)");
 	print_report(context, &report);
 	return 0;
 }
@@ -149,7 +152,7 @@ static int run_top(const struct cmd_context *context, int *ret_exit_code, struct
 const struct command cmd_top = {
 	.name = "top",
 	.group = "Cluster Management Commands",
-	.summary = "Show what fills the servers, and who is writing",
+	.summary = "Show which data uses the most space, and who is writing",
 	.also = "usage memory du",
 	.operands = "[FILE | OLD NEW]",
 	.operands_max = 2,

@@ -36,7 +36,7 @@ static const struct option ui_option_table[] = {
 	OPTION(struct ui_options, no_browser, OPTION_FLAG, "no-browser",
 	       .help = "Only print the address, without opening a browser."),
 	OPTION(struct ui_options, pod, OPTION_STRING, "pod", .value_name = "POD", .complete = COMPLETE_SERVER,
-	       .help = "Server pod whose web interface to open. Defaults to the leader."),
+	       .help = "Open the web interface of this server pod. Defaults to the leader."),
 	OPTION(struct ui_options, creates_token, OPTION_FLAG, "create-token",
 	       .help = "Create a read-only ACL token for the web interface, store it in the Secret NAME-ui-token, and "
 	               "exit."),
@@ -124,7 +124,7 @@ static int run(struct ui *ui, struct err *err)
 	if (call.http_status == 404)
 		return fail_switched_off(ui, server, err);
 	if (forward_open(&ui->forward, (uint16_t)ui->options->port, err) < 0)
-		return ui->options->port > 0 ? err_hint(err, "without --port, a free port is used") : -1;
+		return ui->options->port > 0 ? err_hint(err, "omit --port to let the plugin choose a free port") : -1;
 	print_address(ui, &state, server);
 	forward_serve(&ui->forward, err);
 	return -1;
@@ -159,9 +159,10 @@ static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct 
 	if (options->creates_token && options->revokes_token)
 		return err_set(err, ERR_USAGE, "--create-token and --revoke-token cannot be combined");
 	if (options->port > 0 || options->pod)
-		return err_set(err, ERR_USAGE,
-		               "--%s-token opens no tunnel, and cannot be combined with --port or --pod",
-		               options->creates_token ? "create" : "revoke");
+		return err_set(
+		    err, ERR_USAGE,
+		    "--%s-token does not open the web interface, so it cannot be combined with --port or --pod",
+		    options->creates_token ? "create" : "revoke");
 	return options->creates_token ? ui_token_create(context, err) : ui_token_revoke(context, err);
 }
 

@@ -597,8 +597,8 @@ static int fail_with_pods(const struct uninstall *uninstall, int count, struct e
 	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s %s still running", count, PLURAL(count),
 	        uninstall->base.cluster->name, count == 1 ? "is" : "are");
 	return printed_hint(err, cluster_target(uninstall->base.cluster),
-	                    "if `deploy` did not create these pods, delete their cluster first; to list the pods: "
-	                    "kubectl get pods {namespace}");
+	                    "if another tool created these pods, first delete the cluster with that tool; to list the "
+	                    "pods: kubectl get pods {namespace}");
 }
 
 /*
@@ -703,7 +703,8 @@ static int fail_without_objects(const struct uninstall *uninstall, struct err *e
 	const struct consul_cluster *named = uninstall->base.cluster;
 	struct consul_cluster *any = NULL;
 
-	err_set(err, ERR_NOT_FOUND, "found nothing to delete for a cluster \"%s\" created by `deploy` in namespace %s",
+	err_set(err, ERR_NOT_FOUND,
+	        "nothing to delete: found no objects that `deploy` created for cluster \"%s\" in namespace %s",
 	        named->name, named->namespace_name);
 	if (connect_open(uninstall->base.context, &any, &none) < 0 ||
 	    cluster_observe(any, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, &none) < 0)
@@ -732,7 +733,8 @@ static int refuse_doomed(const struct uninstall *uninstall, struct err *err)
 		err_hint(err, "add --snapshot FILE to save the data first, or --delete-data if you do not need it");
 	else
 		printed_hint(err, cluster_target(uninstall->base.cluster),
-		             "add --snapshot FILE, or give the server a new PVC first: kubectl consul replace %s {set}",
+		             "add --snapshot FILE to save the data, or first give the server a new PVC: kubectl consul "
+		             "replace %s {set}",
 		             uninstall->doomed.items[0] + strlen("data-"));
 	return err_label(err, "refused");
 }

@@ -135,7 +135,7 @@ static void print_owners_way(const struct cmd_context *context, const struct clu
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	strv_addf(&lines, "%s owns the servers. To upgrade them:", state->owner.title);
+	strv_addf(&lines, "The servers are managed by %s. To upgrade them:", state->owner.title);
 	add_owners_way(state, upgrade, &lines);
 	for (size_t i = 0; i < lines.count; i++)
 		cmd_add_line(&out, &context->output_term, lines.items[i], "   ");

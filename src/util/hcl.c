@@ -37,7 +37,8 @@ static int fail(struct reader *reader, const char *message)
 
 static int fail_at_quote(struct reader *reader, const char *quote)
 {
-	return err_set(reader->err, ERR_INVALID, "line %zu has the quotation mark %s instead of \"", reader->line,
+	return err_set(reader->err, ERR_INVALID,
+	               "line %zu uses %s as a quotation mark; use a straight double quote (\") instead", reader->line,
 	               quote);
 }
 
@@ -471,7 +472,7 @@ static int read_item(struct reader *reader, cJSON *object)
 	if (!is_block) {
 		next(reader);
 		if (keys.count > 1)
-			return fail(reader, "only one name may come before =");
+			return fail(reader, "only one name is allowed before \"=\"");
 		if (skip_space(reader) < 0)
 			return -1;
 	}

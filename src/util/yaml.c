@@ -344,7 +344,7 @@ static int read_scalar(struct reader *reader, const yaml_event_t *event, cJSON *
 		return fail_at(reader, &event->start_mark, "unsupported value: ", text);
 	if (type && !fits_tag(value, type))
 		return fail_at(reader, &event->start_mark,
-		               "value does not match its tag or the tag is not supported: !!", type);
+		               "the value does not match its YAML tag, or the tag is not supported: !!", type);
 	*ret_node = TAKE(value);
 	return 0;
 }

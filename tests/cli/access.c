@@ -142,7 +142,7 @@ Test(access, a_secret_that_may_not_be_read_is_named_where_consul_refuses)
 	run(cluster, RUN_ARGV("health"), NULL, NULL, &result);
 	cr_assert_neq(result.exit_code, 0);
 	cli_assert_says(&result, "CON204");
-	cli_assert_says(&result, "you have no permission to get secret/consul-acl-bootstrap");
+	cli_assert_says(&result, "you do not have permission to get secret/consul-acl-bootstrap");
 	cli_assert_says(&result, "--resource-name=consul-acl-bootstrap");
 	run_result_release(&result);
 	cluster_stop(cluster);

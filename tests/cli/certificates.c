@@ -161,8 +161,7 @@ Test(certificates, deploy_renews_in_the_last_third)
 	start_with_days_left(123);
 	expect_unchanged(running, RUN_ARGV("diff"), NULL, 0, "no object would change");
 	put_certificate("consul-tls", of_deploy(), BOTH, 121);
-	expect_unchanged(running, RUN_ARGV("diff"), NULL, 1,
-	                 "secret/consul-tls: a new certificate replaces the one that");
+	expect_unchanged(running, RUN_ARGV("diff"), NULL, 1, "secret/consul-tls: deploy renews the certificate, which");
 	expect_unchanged(running, RUN_ARGV("deploy", "--dry-run"), NULL, 0, "gets a new certificate (dry run)");
 	cr_expect_eq(reloads(), 0);
 	kept_expect(running, RUN_ARGV("deploy", "--wait=false"), NULL, 0, "secret/consul-tls has a new certificate");
@@ -276,7 +275,7 @@ Test(certificates, no_server_stops_or_starts_without_the_intermediate)
 		                        .until_s = 300 * DAY_S };
 	leaf = pki_issue(&intermediate, &request);
 	kept_put_tls(&kept, "consul-tls", of_deploy(), &leaf, authority.certificate);
-	expect_no_server_stops("its CA does not verify");
+	expect_no_server_stops("its certificate cannot be verified with its CA");
 }
 
 static void expect_new_authority_is_noticed(const char *secret, const char *values)
@@ -506,7 +505,8 @@ Test(certificates, objects_that_the_user_may_not_read_are_reported_as_not_checke
 Test(certificates, deploy_warns_of_a_cluster_issuer)
 {
 	install_cert_manager();
-	kept_expect(kept.kubeconfig, APPLY, ISSUER, 0, "Warning: a ClusterIssuer signs for every namespace");
+	kept_expect(kept.kubeconfig, APPLY, ISSUER, 0,
+	            "Warning: a ClusterIssuer signs certificates for every namespace");
 }
 
 /* ------------------------------------------------------------------------------------- the issuer's CA */
@@ -580,7 +580,7 @@ Test(certificates, a_ca_that_expires_before_the_renewal_is_a_warning_and_later_a
 	use_root(-40, 50);
 	start_servers(THEIRS);
 	cr_expect(health_finds("authority-expires-first"));
-	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "in secret/theirs is probably not renewed until");
+	kept_expect(running, RUN_ARGV("deploy"), NULL, 0, "in secret/theirs will probably not be renewed until");
 	kept_expect(running, RUN_ARGV("diff"), NULL, 0, "kubectl patch certificates.cert-manager.io mine");
 	use_root(-80, 10);
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "the servers are deployed, but");
@@ -605,7 +605,7 @@ Test(certificates, the_renewal_time_of_cert_manager_replaces_the_assumed_one)
 	start_servers(THEIRS);
 	schedule_renewal(89);
 	cr_expect(health_finds("authority-expires-first"));
-	kept_expect(running, RUN_ARGV("diff"), NULL, 0, "is not renewed until");
+	kept_expect(running, RUN_ARGV("diff"), NULL, 0, "will not be renewed until");
 	use_root(-40, 50);
 	schedule_renewal(10);
 	cr_expect(!health_finds("authority-expires-first"));
@@ -672,7 +672,8 @@ Test(certificates, agents_get_no_certificate_of_a_ca_that_the_servers_do_not_tru
 	    run_with_ca("client", "agent", &other, REFUSED, "do not trust certificates signed by the CA \"CN=Other\""));
 	free(
 	    run_with_ca("deploy", "--yes", &other, REFUSED, "do not trust certificates signed by the CA \"CN=Other\""));
-	kept_expect(running, RUN_ARGV("client", "agent"), NULL, REFUSED, "the plugin does not have the CA's key");
+	kept_expect(running, RUN_ARGV("client", "agent"), NULL, REFUSED,
+	            "the plugin needs the CA's key to sign the client agents' certificate, but does not have that key");
 	cr_expect_null(json_get(kept.objects, CORE "secrets/consul-agent"));
 }
 

@@ -226,7 +226,7 @@ Test(client, a_local_program_gets_the_token_of_the_application_or_does_not_run)
 	json_set(secret, "data", NULL);
 	free(run(&scene, LOCAL_AS("shop/web"), 1, "has no token"));
 	json_set(json_member(secret, "metadata"), "labels", NULL);
-	free(run(&scene, LOCAL_AS("shop/web"), 4, "did not create secret/consul-app-web"));
+	free(run(&scene, LOCAL_AS("shop/web"), 4, "secret/consul-app-web was not created by"));
 	end(&scene);
 }
 

@@ -90,7 +90,8 @@ static const struct {
 	  NULL,
 	  { TRIAL(403, "pods \\\"p\\\" is forbidden: failed quota: team: must specify limits.cpu") },
 	  4,
-	  "consul-2 would not start again: the namespace refuses a new pod: failed quota: team: must specify" },
+	  "consul-2 would not start again: the API server would reject a new pod in this namespace: failed quota: "
+	  "team: must specify" },
 	{ DRY("restart"), NULL, { TRIAL(400, "admission webhook \\\"w\\\" denied the request: no") }, 4, "denied the" },
 	{ SCALE, NULL, { TRIAL(500, "failed calling webhook \\\"w\\\"") }, 4, "not all 5 servers would start" },
 	{ RESTART,
@@ -110,7 +111,11 @@ static const struct {
 	  { TRIAL(400, "admission webhook \\\"w\\\" does not support dry run") },
 	  0,
 	  "could not fully check" },
-	{ DRY("failover"), NULL, { TRIAL(422, "no") }, 0, "a deleted pod would not start again" },
+	{ DRY("failover"),
+	  NULL,
+	  { TRIAL(422, "no") },
+	  0,
+	  "do not delete a server pod, because its replacement would not start" },
 
 	/* NetworkPolicies */
 	{ RESTART, NULL, { CLOSED }, 4, "consul-2 would not start again: NetworkPolicy closed denies 8300/TCP" },
@@ -156,10 +161,14 @@ static const struct {
 	  { { 0 } },
 	  4,
 	  "consul-0 would not start again: secret/gossip does not exist" },
-	{ DRY("failover"), MOUNTS(""), { { 0 } }, 0, "a deleted pod would not start again" },
+	{ DRY("failover"),
+	  MOUNTS(""),
+	  { { 0 } },
+	  0,
+	  "do not delete a server pod, because its replacement would not start" },
 
 	/* nodes */
-	{ SCALE, APART, { NODES("", "") }, 4, "each server needs its own node, and only 3 can be used" },
+	{ SCALE, APART, { NODES("", "") }, 4, "each server needs its own node, but the number available is only 3" },
 	{ DRY("scale", "5"), APART, { NODES(IN_A_CLOUD, IN_A_CLOUD) }, 0, "unless an autoscaler adds a node" },
 	{ DRY("scale", "5"), APART, { DENY("GET", "/api/v1/nodes", 403, "no") }, 0, "no permission to list nodes" },
 	{ DRY("restart"), APART, { NODES("", "") }, 0, "replace consul-0" },

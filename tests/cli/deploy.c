@@ -152,7 +152,7 @@ Test(deploy, output_prints_the_objects_and_writes_nothing)
 	cr_assert(str_starts_with(result.output, "---\napiVersion: v1\nkind: ServiceAccount\n"));
 	cli_assert_says(&result, "image: mine/consul:1");
 	cli_assert_says(&result, "replicas: 5");
-	cli_assert_says(&result, "Warning: the output contains new keys");
+	cli_assert_says(&result, "Warning: keep the output secret, because it contains newly generated keys");
 	cr_assert_eq(writes(server), 0);
 	run_result_release(&result);
 	apiserver_stop(server);
@@ -194,7 +194,7 @@ Test(deploy, a_preflight_tells_and_writes_nothing)
 	run_on_nothing(&server, writable, RUN_ARGV("deploy", "--preflight"), &result);
 	cr_assert_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
 	cli_assert_says(&result, "namespace \"consul\" exists");
-	cli_assert_says(&result, "the pods meet the Pod Security level restricted");
+	cli_assert_says(&result, "the pods meet the \"restricted\" Pod Security level");
 	cli_assert_says(&result, "no problems found, and nothing was changed");
 	cr_assert_eq(writes(server), 0);
 	run_result_release(&result);

@@ -85,7 +85,7 @@ Test(deploy_inputs, wrong_settings_are_named)
 		  "line 2 has the quotation mark \xe2\x80\x9c instead of \"" },
 		{ "log_level = \xe2\x80\x9c"
 		  "DEBUG\xe2\x80\x9d",
-		  "line 1 has the quotation mark" },
+		  "line 1 uses \xe2\x80\x9c as a quotation mark" },
 		{ "a = 1\nnode_meta { town = \"Z\xfcrich\" }", "line 2: byte 0xFC is not valid UTF-8" },
 		{ "\xff\xfe"
 		  "a",
@@ -374,7 +374,8 @@ Test(deploy_inputs, an_image_whose_pull_secret_is_in_the_files_is_not_checked_fi
 	                             "apiVersion: v1\nkind: Secret\nmetadata: {name: pull}\n",
 	              0, "--wait=false", &result);
 	cr_expect_eq(result.exit_code, 0, "%s", result.error_output);
-	cli_assert_says(&result, "Warning: the image was not checked in advance, because secret/pull");
+	cli_assert_says(&result,
+	                "Warning: the image was not checked in advance, because pulling it requires secret/pull");
 	cr_expect_eq(apiserver_count(kept.server, "DELETE", "*/pods/consul-check-*"), 0);
 	run_result_release(&result);
 	kept_end(&kept);

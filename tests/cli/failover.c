@@ -232,13 +232,14 @@ static const struct quiet_case quiet[] = {
 	  .count = 3,
 	  .says = { "consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure\nconsul-0, the leader, will "
 	            "crash",
-	            "Meanwhile 2 of 3 voters are left, quorum 2; writes will fail until they elect a new leader.",
+	            "Until then, 2 of 3 voters remain, and the quorum is 2; writes will fail until they elect a new "
+	            "leader.",
 	            "Each of the 3 rounds waits until the cluster is healthy, then crashes the current leader.\n",
 	            "\ndry run: no server was crashed\n" } },
 	{ .name = "only looking at a follower",
 	  .words = { "failover", "--dry-run", "--pod=consul-2" },
 	  .count = 3,
-	  .says = { "consul-2, a follower, will crash", "quorum 2; consul-0 remains the leader.\n" } },
+	  .says = { "consul-2, a follower, will crash", "the quorum is 2; consul-0 remains the leader.\n" } },
 	{ .name = "help",
 	  .words = { "failover", "--help" },
 	  .count = 3,
@@ -372,17 +373,18 @@ Test(failover, what_has_not_happened_in_time_is_named)
 	for (;;) {
 		play = (struct play){ STAGES(never_back) };
 		run_play(&play, RUN_ARGV("failover", "--yes", "--timeout", timeout.text, "-o", "json"), 124);
-		if (!cli_was_too_early(&timeout, &play.result, "not seen yet: consul-0 is running again"))
+		if (!cli_was_too_early(&timeout, &play.result,
+		                       "these events have not been observed yet: consul-0 is running again"))
 			break;
 		play_end(&play);
 	}
 	cli_assert_valid(&play.result, "json", "src/consul/failover/failover.schema.json");
 	cli_assert_valid(&play.result, "json-and-more", CLI_RELEASED "failover.schema.json");
-	ASSERT_IN_ORDER(
-	    play.result.error_output,
-	    "error: timed out after the crash of consul-0; not seen yet: consul-0 is running again; all servers see "
-	    "consul-0 as alive; all servers list consul-0 as a voter; consul-0 is ready, verdict HEALTHY\n",
-	    "hint: ", "kubectl consul health --wait -n consul\n");
+	ASSERT_IN_ORDER(play.result.error_output,
+	                "error: timed out after the crash of consul-0; these events have not been observed yet: "
+	                "consul-0 is running again; all servers see "
+	                "consul-0 as alive; all servers list consul-0 as a voter; consul-0 is ready, verdict HEALTHY\n",
+	                "hint: ", "kubectl consul health --wait -n consul\n");
 	cr_assert_eq(json_parse(play.result.output, play.result.output_length, &json, &err), 0, "%s",
 	             play.result.output);
 	cr_assert(cJSON_IsNull(json_at(json_get(json, "rounds")->child, "marks.restarted.seconds")), "%s",
@@ -428,7 +430,8 @@ Test(failover, a_signal_is_sent_once_whatever_is_wrong_with_the_101)
 
 	run_play(&play, RUN_ARGV("failover", "--yes"), 0);
 	cr_assert_eq(play.crashes, 1);
-	cr_assert(strstr(play.result.error_output, "consul-0 (the leader) may have crashed, but the response was lost"),
+	cr_assert(strstr(play.result.error_output,
+	                 "consul-0 (the leader) may have crashed: the response to the crash request was lost"),
 	          "%s", play.result.error_output);
 	play_end(&play);
 }
@@ -440,8 +443,9 @@ Test(failover, the_probe_says_what_clients_noticed)
 	struct play play = { STAGES(leader_crashes) };
 
 	run_play(&play, RUN_ARGV("failover", "--yes", "--probe"), 0);
-	ASSERT_IN_ORDER(play.result.output, "\nno write was served for ", " failed), no read for ", "; none of the ",
-	                " acknowledged writes is lost\nHEALTHY");
+	ASSERT_IN_ORDER(play.result.output, "\nthe longest gap between successful writes was ",
+	                " writes failed), and between successful reads ", "; none of the ",
+	                " acknowledged writes were lost\nHEALTHY");
 	for (size_t i = 0; i < KEYS_MAX; i++)
 		cr_assert_not(play.store.keys[i], "key %zu stays", i);
 	play_end(&play);
@@ -464,7 +468,7 @@ Test(failover, writes_that_cannot_be_looked_for_are_an_error)
 	run_play(&play, RUN_ARGV("failover", "--yes", "--probe"), 1);
 	cr_assert(strstr(play.result.output, "could not check whether any of the "), "%s", play.result.output);
 	cr_assert(strstr(play.result.error_output,
-	                 "error: could not check in 1 of 1 rounds whether acknowledged writes were lost"),
+	                 "error: in 1 of 1 rounds, the plugin could not check whether acknowledged writes were lost"),
 	          "%s", play.result.error_output);
 	play_end(&play);
 }
@@ -480,8 +484,9 @@ Test(failover, without_the_probe_no_server_crashes)
 	apiserver_add(cluster_api(play.cluster), denied, NULL, NULL);
 	cli_run_on(play.cluster, RUN_ARGV("failover", "--yes", "--probe"), &play.result);
 	cr_assert_eq(play.result.exit_code, 1, "%s", play.result.error_output);
-	cr_assert(strstr(play.result.error_output, "error: no server was crashed: the probe cannot start: "), "%s",
-	          play.result.error_output);
+	cr_assert(strstr(play.result.error_output, "error: no server was crashed in this round, because the read and "
+	                                           "write probe (--probe) could not start: "),
+	          "%s", play.result.error_output);
 	cr_assert_eq(play.crashes, 0);
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");
 	play_end(&play);
@@ -495,7 +500,9 @@ static struct running *start_on_terminal(struct play *play, const char *const *w
 
 	play_begin(play);
 	kubeconfig = cluster_kubeconfig(play->cluster);
-	return run_start(&(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .terminal = true });
+	/* The terminal is wide enough that the expected texts are not wrapped. */
+	return run_start(
+	    &(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .terminal = true, .columns = 160 });
 }
 
 Test(failover, only_yes_crashes_a_server)
@@ -547,8 +554,8 @@ Test(failover, an_interrupt_says_what_was_crashed_and_gives_the_lease_back)
 	run_finish(running, &play.result);
 	cr_assert_eq(play.result.exit_code, 130, "%s", play.result.output);
 	ASSERT_IN_ORDER(play.result.output, "consul-0 (the leader) has crashed", "waiting for: ", "consul-0 crashed ",
-	                " s before the last observation; not seen yet: ", "interrupted",
-	                "kubectl consul health --wait -n consul");
+	                " s before the cluster was last checked; these events had not been observed yet: ",
+	                "interrupted", "kubectl consul health --wait -n consul");
 	cr_assert_str_eq(cluster_changes_holder(&play.changes), "");
 	play_end(&play);
 }

@@ -131,9 +131,12 @@ Test(gitops, the_render_with_keys_warns_of_a_sync)
 {
 	const char *const *print = RUN_ARGV("deploy", "-o", "yaml");
 
-	expect_unchanged(print, NULL, 0, "each render has different keys, so a second sync would replace them");
+	expect_unchanged(
+	    print, NULL, 0,
+	    "each run generates new keys, so syncing the output of a later run would replace the keys in use");
 	kept_expect(kept.kubeconfig, APPLY, "{}", 0, "created");
-	expect_unchanged(print, NULL, 0, "a sync that prunes may delete them. For GitOps, use --secrets=none");
+	expect_unchanged(print, NULL, 0,
+	                 "a GitOps sync with pruning enabled may delete them. For GitOps, use --secrets=none");
 }
 
 static void expect_substitution_disabled(const char *values, const char *expected_kinds)
@@ -218,7 +221,7 @@ Test(gitops, applying_an_old_render_keeps_a_rotated_key_unless_forced)
 			            RUN_ARGV("deploy", "-f", "-", "--skip-preflight", "--force-conflicts"), file, 0,
 			            "configured");
 		else
-			kept_expect(kept.kubeconfig, SYNC, file, 0, "keeps its current key");
+			kept_expect(kept.kubeconfig, SYNC, file, 0, "keeps its current data for key");
 		cr_expect_str_eq(json_string_at(json_get(kept.objects, keys[0]), "data.key"),
 		                 forces ? "b2xk" : rotated);
 	}
@@ -233,7 +236,7 @@ Test(gitops, diff_lists_what_the_cluster_keeps_after_a_revert)
 
 	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
 	same = kept_output(kept.kubeconfig, DIFF, file, 0, "no object would change");
-	cr_expect_null(strstr(same, "keeps them"), "%s", same);
+	cr_expect_null(strstr(same, "keeps these current settings"), "%s", same);
 	reverted = kept_output(kept.kubeconfig, DIFF, "acls: true", 0, "the cluster keeps their current values");
 	cr_expect(strstr(reverted, "aclDefaultPolicy: allow") && strstr(reverted, "metrics: true") &&
 	              !strstr(reverted, "acls:"),

@@ -118,7 +118,7 @@ Test(injector, client_helm_warns_that_the_anonymous_token_may_read_the_catalog)
 		if (str_equal(json_string_at(object, "kind"), "StatefulSet"))
 			json_set(kept.objects, SET, cJSON_Duplicate(object, true));
 	json_set(json_member(json_member(kept.objects, SET), "metadata"), "uid", json_string(SET));
-	kept_expect(kept.kubeconfig, RUN_ARGV("client", "helm"), NULL, 0, "without an ACL token read all services");
+	kept_expect(kept.kubeconfig, RUN_ARGV("client", "helm"), NULL, 0, "without an ACL token to read all services");
 }
 
 /* ------------------------------------------------------------------------------------------ other pods */

@@ -118,7 +118,7 @@ Test(installation, restarts_agents_that_have_lost_all_servers)
 Test(installation, reports_running_agents_that_are_not_members)
 {
 	script.workloads = WORKLOADS({ AGENTS, .is_outside = true });
-	expect_fault("3 client agents are running, but not in the cluster");
+	expect_fault("3 client agents are running, but missing from the Consul cluster");
 
 	script.workloads = WORKLOADS({ AGENTS, .is_outside = true, .address = "consul.elsewhere.svc" });
 	expect_no_fault(NULL);
@@ -146,7 +146,7 @@ Test(installation, never_forces_out_a_name_that_a_pod_has)
 
 	script.workloads = WORKLOADS({ AGENTS, .unready = 1, .crashes = true, .log = "==> Error parsing client.json" });
 	expect_fault("container main reports: ");
-	cli_assert_says(&result, "the agent in pod agents-0 has the name worker-0");
+	cli_assert_says(&result, "the agent in pod agents-0 uses the failed member's name, worker-0");
 	cr_assert_null(strstr(result.output, "force-leave"), "%s", result.output);
 }
 
@@ -159,7 +159,7 @@ Test(installation, knows_the_agents_in_another_namespace)
 	script.members =
 	    "[{\"Name\":\"worker-2\",\"Addr\":\"10.8.8.8\",\"Port\":8301,\"Status\":4,\"Tags\":{\"role\":\"node\"}}]";
 	script.workloads = WORKLOADS({ AGENTS, .namespace_name = "agents", .is_outside = true });
-	expect_fault("the agent in pod agents-2 has the name worker-2");
+	expect_fault("the agent in pod agents-2 uses the failed member's name, worker-2");
 	cr_assert_null(strstr(result.output, "force-leave"), "%s", result.output);
 }
 
@@ -263,7 +263,7 @@ Test(installation, names_a_failed_job_only_while_a_workload_is_not_ready)
 	script.workloads = WORKLOADS({ AGENTS });
 	expect_no_fault(NULL);
 	script.workloads = WORKLOADS({ AGENTS, .unready = 3 });
-	expect_fault("fault CON615 job/acl-init of the chart has not succeeded");
+	expect_fault("fault CON615 the Helm chart's job/acl-init has not succeeded");
 	cli_assert_says(&result, "found no secret");
 }
 

@@ -44,7 +44,7 @@ Test(nodes, a_server_that_answers_is_not_on_a_lost_node)
 	cli_run_with(&options, RUN_ARGV("health", "--timeout", UNHURRIED), &result);
 	cr_assert_not(cli_says(&result, "cannot be reached"), "%s", result.output);
 	cli_assert_says(&result, "3/3 voters");
-	cli_assert_says(&result, "Kubernetes reports its node node-2 as NotReady");
+	cli_assert_says(&result, "Kubernetes reports the pod's node node-2 as NotReady");
 	run_result_release(&result);
 }
 

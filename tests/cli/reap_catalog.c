@@ -194,7 +194,7 @@ Test(reap_catalog, too_many_pods_are_refused_at_the_first_page)
 		{ 0 }
 	};
 
-	run(routes, RUN_ARGV(REAP), 4, "more than 100000 pods");
+	run(routes, RUN_ARGV(REAP), 4, "exceeds the plugin's limit of 100000 pods");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/pods"), 1);
 }
 
@@ -237,7 +237,7 @@ Test(reap_catalog, keeps_the_entries_of_unlisted_pods_that_a_get_finds)
 	};
 
 	run(routes, RUN_ARGV(REAP), 0, "tokens removed: 150 service instances and 150 login tokens");
-	cli_assert_says(&result, "pod shop/web-0 exists but was not listed");
+	cli_assert_says(&result, "pod shop/web-0 exists but was missing from the list");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
 }
 
@@ -259,7 +259,7 @@ Test(reap_catalog, a_404_page_of_a_proxy_proves_nothing)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "its absence was not confirmed");
+	run(routes, RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -273,7 +273,7 @@ Test(reap_catalog, a_404_for_another_object_proves_nothing)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "its absence was not confirmed");
+	run(routes, RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -284,7 +284,7 @@ Test(reap_catalog, a_server_error_proves_nothing)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "its absence was not confirmed");
+	run(routes, RUN_ARGV(REAP), 0, "the API server has not confirmed that it is gone");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -308,7 +308,7 @@ Test(reap_catalog, keeps_the_virtual_node_of_a_hidden_node)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "10 unknown: the node is not listed");
+	run(routes, RUN_ARGV(REAP), 0, "10 unknown: the node is not in the list of Kubernetes nodes");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/catalog/node/*"), 0);
 }
 
@@ -334,7 +334,7 @@ Test(reap_catalog, keeps_a_bare_address_if_a_namespace_is_refused)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_RANGE), 0, "the pods of namespace team cannot be listed");
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "the request to list the pods in namespace team was refused");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -346,7 +346,8 @@ Test(reap_catalog, keeps_a_bare_address_if_a_namespace_has_unlisted_pods)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_RANGE), 0, "namespace kube-system has a pod that was not listed");
+	run(routes, RUN_ARGV(REAP_RANGE), 0,
+	    "namespace kube-system has a pod that is missing from the list of all pods");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -359,7 +360,7 @@ Test(reap_catalog, keeps_a_bare_address_if_the_list_should_have_been_forbidden)
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_RANGE), 0, "although you are not allowed to list them");
+	run(routes, RUN_ARGV(REAP_RANGE), 0, "although Kubernetes reports that you lack that permission");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -502,7 +503,7 @@ Test(reap_catalog, keeps_a_nameless_token_if_the_api_server_counts_more_pods)
 		NAMELESS_TOKEN("12:00:00"), NEWER_PODS, COUNT(2), NO_SYSTEM_PODS, { 0 }
 	};
 
-	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose pod list may be incomplete");
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "the list of pods in that namespace may be incomplete");
 	cr_expect_eq(count_writes(), 0);
 }
 
@@ -526,7 +527,7 @@ Test(reap_catalog, keeps_a_nameless_token_of_a_namespace_that_only_appears_empty
 		{ 0 },
 	};
 
-	run(routes, RUN_ARGV(REAP_TOKENS), 0, "whose pod list may be incomplete");
+	run(routes, RUN_ARGV(REAP_TOKENS), 0, "the list of pods in that namespace may be incomplete");
 	cr_expect_eq(count_writes(), 0);
 }
 

@@ -250,7 +250,7 @@ Test(recover, yes_carries_it_out)
 	cr_expect(str_ends_with(play.order, " [{\"id\":\"5d3e4a62-66fb-3971-84a9-000000000000\","
 	                                    "\"address\":\"10.244.0.2:8300\",\"non_voter\":false}]"),
 	          "%s", play.order);
-	cli_assert_says(&play.result, "started: write raft/peers.json on consul-0, and kill its process");
+	cli_assert_says(&play.result, "started: write raft/peers.json on consul-0, and kill its Consul process");
 	cli_assert_says(&play.result, "s: the cluster has a leader");
 	cr_expect_not(cli_says(&play.result, "step 1"), "%s", play.result.error_output);
 	cli_assert_says(&play.result, "HEALTHY consul/consul 3/3 voters");
@@ -268,7 +268,7 @@ Test(recover, a_server_that_is_listed_as_leaving_at_the_very_end_joins_again)
 	play_end(&plain);
 
 	run(&late, RUN_ARGV("recover", "--yes"), 0);
-	cli_assert_says(&late.result, "consul-2 rejoins");
+	cli_assert_says(&late.result, "rejoin consul-2 to the cluster");
 	cli_assert_says(&late.result, "HEALTHY consul/consul 3/3 voters");
 	play_end(&late);
 }

@@ -306,7 +306,8 @@ Test(remembered, a_record_that_is_older_than_the_acls_does_not_open_the_data)
 	begin(&kept, "");
 	json_set(kept.objects, CORE "secrets/consul-acl", cJSON_Parse("{\"kind\":\"Secret\"}"));
 	json_set(kept.objects, SET, NULL);
-	expect_run(&kept, "deploy", REFUSED, "specify --acls, or --acls=false");
+	expect_run(&kept, "deploy", REFUSED,
+	           "specify --acls to enable ACLs; if that Secret is not in use, specify --acls=false");
 	cr_expect(has(&kept, "--acls", ACLS_DENY));
 	kept_end(&kept);
 }
@@ -355,7 +356,8 @@ Test(remembered, data_without_a_record_needs_its_options)
 	json_set(kept.objects, SET, NULL);
 	json_set(kept.objects, RECORD, NULL);
 	expect_run(&kept, "deploy", REFUSED, "at least: --image IMAGE also specify --mesh");
-	expect_run(&kept, "deploy --image 1.14.11 --skip-preflight", 1, "the service mesh, if the cluster had it");
+	expect_run(&kept, "deploy --image 1.14.11 --skip-preflight", 1,
+	           "the service mesh setting, if the mesh was enabled");
 	cr_expect_null(json_get(kept.objects, SET));
 	cr_expect(has(&kept, "--image 1.14.11", ACLS_DENY));
 	cr_expect(has(&kept, "--image 1.14.11", "\\\"datacenter\\\":\\\"north\\\""));

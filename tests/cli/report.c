@@ -247,9 +247,10 @@ Test(report, what_cannot_be_read_is_listed)
 	apiserver_add(cluster_api(cluster), barred, NULL, NULL);
 	save(&result);
 	all = tar("-xOzf");
-	expect_all(all, RUN_ARGV("events: events is forbidden", "consul.log of consul-0: the log is forbidden",
-	                         "secrets/extra (needed to redact its values in logs): the Secret is forbidden",
-	                         "/v1/agent/metrics of consul-0: ", "the present line"));
+	expect_all(
+	    all, RUN_ARGV("events: events is forbidden", "consul.log of consul-0: the log is forbidden",
+	                  "secrets/extra (needed to redact the Secret's values from the logs): the Secret is forbidden",
+	                  "/v1/agent/metrics of consul-0: ", "the present line"));
 	cli_assert_says(&result, "listed in missing.txt in the archive");
 	run_result_release(&result);
 }

@@ -109,7 +109,7 @@ Test(restore_keys, writes_only_what_is_missing_or_differs)
 {
 	restore((struct apiserver_route){ 0 }, "--yes", 0);
 	cli_assert_says(&result, "3 to write, 1 unchanged, 1 only in the cluster");
-	cli_assert_says(&result, "a session holds the lock (1): a/l");
+	cli_assert_says(&result, "they are locked by a session (1): a/l");
 	cr_expect_str_eq(transaction(0), "[" WRITE_MISSING "," WRITE_VALUE "," WRITE_FLAGS "]");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/*"), 1);
 }
@@ -130,7 +130,7 @@ Test(restore_keys, leaves_a_key_that_has_changed_since_the_comparison)
 	        .pod = "*", .path = "/v1/txn", .times = 1, .answer = { .status = 409, .body = stale } },
 	    "--yes", 0);
 	cr_expect_str_eq(transaction(1), "[" WRITE_MISSING "," WRITE_FLAGS "]");
-	cli_assert_says(&result, "and skipped (1): a/d");
+	cli_assert_says(&result, "Skipped, because they changed in the cluster during this run (1): a/d");
 	cli_assert_says(&result, "2 keys restored");
 }
 

@@ -80,7 +80,7 @@ Test(schedule, what_is_not_given_again_stays)
 	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "3 in s3:b");
 	run(RUN_ARGV(SCHEDULE, "--to", ""), 0, "consul-snapshots created");
 	cr_expect(live().has_claim && !live().remote.path);
-	run(RUN_ARGV(SCHEDULE, "--storage-size", "0"), 1, "requires a remote");
+	run(RUN_ARGV(SCHEDULE, "--storage-size", "0"), 1, "requires remote storage");
 }
 
 Test(schedule, a_remote_that_cannot_be_tried_changes_nothing)
@@ -144,10 +144,10 @@ Test(schedule, takes_only_harmless_settings_of_a_remote)
 Test(schedule, says_when_the_jobs_will_remove_more)
 {
 	run(RUN_ARGV(SCHEDULE), 0, "created");
-	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
+	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "for only 7h instead of 7d");
 	run(RUN_ARGV(SCHEDULE, "--keep-weekly", "4"), 0, "configured");
-	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
-	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "and keep 3 + 4 weekly instead of 7 + 4 weekly");
+	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "for only 7h instead of 7d");
+	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "to keep changes to 3 + 4 weekly (previously 7 + 4 weekly)");
 	json_set(kept.objects, CRON_JOB, NULL);
 	run(RUN_ARGV(SCHEDULE), 0, "the PVC already exists");
 }
@@ -168,8 +168,8 @@ Test(schedule, remembers_the_limit_of_holds)
 {
 	run(RUN_ARGV(SCHEDULE), 0, "created");
 	cr_expect_eq(live().max_holds, SCHEDULE_MAX_HOLDS);
-	run(RUN_ARGV(SCHEDULE, "--max-holds", "2"), 0, "hold snapshots for at most 2 data losses");
-	run(RUN_ARGV(SCHEDULE, "--max-holds", "0"), 0, "holds are disabled");
+	run(RUN_ARGV(SCHEDULE, "--max-holds", "2"), 0, "protect snapshots for at most 2 suspected data losses");
+	run(RUN_ARGV(SCHEDULE, "--max-holds", "0"), 0, "--max-holds is 0, so the next job may delete");
 	run(RUN_ARGV(SCHEDULE, "--keep", "9"), 0, "configured");
 	run(RUN_ARGV(SCHEDULE, "--max-holds", "-1"), 1, "--max-holds");
 	cr_expect_eq(live().max_holds, 0);
@@ -184,7 +184,7 @@ Test(schedule, tells_how_to_update_the_scripts_of_an_earlier_release)
 	container = (cJSON *)(uintptr_t)snapshot_pod_container(
 	    json_at(json_get(kept.objects, CRON_JOB), SCHEDULE_TEMPLATE), SNAPSHOT_POD_CONTAINER);
 	json_set(container, "env", cJSON_Parse("[{\"name\":\"KEEP\",\"value\":\"3\"},{\"name\":\"RELEASED\"}]"));
-	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "run the scripts of an earlier release");
-	run(RUN_ARGV(SCHEDULE), 0, "hold snapshots for at most 4 data losses");
+	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "use scripts from an earlier release");
+	run(RUN_ARGV(SCHEDULE), 0, "protect snapshots for at most 4 suspected data losses");
 	cr_expect(live().max_holds == SCHEDULE_MAX_HOLDS && live().keep == 3);
 }

@@ -165,7 +165,7 @@ Test(top, explains_a_prefix_without_rows)
 	cli_run(NULL, RUN_ARGV("top", file.path, "--prefix", "/vault"), &none);
 	cli_assert_says(&none, "do not start with a slash");
 	cli_run(NULL, RUN_ARGV("top", file.path, "--prefix", "vault/sys/expire/id/auth/approle/login/"), &even);
-	cli_assert_says(&even, "No key or longer prefix stands out");
+	cli_assert_says(&even, "No key or longer prefix is large enough to be listed separately");
 }
 
 Test(top, accounts_for_every_byte_in_json)

@@ -145,7 +145,7 @@ Test(ui, a_port_that_is_taken_is_an_error)
 	port = xasprintf("%u", ntohs(address.sin_port));
 	cli_run_with(&options, RUN_ARGV("ui", "--port", port), &result);
 	cli_assert_error(&result, 1, "error: cannot listen on 127.0.0.1:");
-	cli_assert_says(&result, "hint: without --port, a free port is used");
+	cli_assert_says(&result, "hint: omit --port to let the plugin choose a free port");
 	run_result_release(&result);
 	close(fd);
 }

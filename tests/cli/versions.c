@@ -499,7 +499,7 @@ Test(versions, acls_are_turned_on_only_where_servers_with_and_without_them_work_
 		{ "1.14.11",
 		  { "--acls", "--dry-run" },
 		  0,
-		  { "1. restart the servers to enable ACLs with the policy allow",
+		  { "1. restart the servers to enable ACLs with the default policy allow",
 		    "2. wait until all servers are voters, and create the ACL tokens",
 		    "kubectl consul deploy --acl-default-policy deny -n consul" } },
 		{ "1.14.11",

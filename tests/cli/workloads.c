@@ -191,7 +191,7 @@ Test(workloads, deployments_of_one_cluster_are_judged_together)
 	cli_run_with(&options, RUN_ARGV("health", "--name", "registry-b", "-o", "wide"), &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "3/3 voters");
-	cli_assert_says(&result, "in 3 workloads: Deployment registry-b (registry-b-");
+	cli_assert_says(&result, "across 3 workloads: Deployment registry-b (registry-b-");
 	run_result_release(&result);
 	cli_run_with(&options, RUN_ARGV("health"), &result);
 	cli_assert_error(&result, 1, "error: no workload named \"consul\" runs Consul servers in namespace \"consul\"");

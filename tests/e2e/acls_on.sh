@@ -23,7 +23,7 @@ check 'a client without a token writes' anonymous 1
 measure_start -e -t "$scratch/late"
 measure_skip
 plugin deploy -n "$namespace" --acls --timeout 9m
-expect 'deploy --acls in a running cluster' 0 'enable ACLs with the policy allow' 'ACLs bootstrapped' 'HEALTHY' '3/3 voters' \
+expect 'deploy --acls in a running cluster' 0 'enable ACLs with the default policy allow' 'ACLs bootstrapped' 'HEALTHY' '3/3 voters' \
 	'requests without an ACL token can still'
 check 'three voters' exactly 3
 measured 'ACLs are turned on' "$one_second"

@@ -85,7 +85,8 @@ expect 'the plan announces the loss, and the run waits for the service' 130 'web
 	"no healthy instance of the service web on $web_node" "to resume: .*restart $web_node $other_node --agents "
 names=$(agent_names)
 resume --timeout 1m
-expect 'the resumed run still waits for the service, and then stops' 124 'an earlier run stopped' 'restart it if it registers'
+expect 'the resumed run still waits for the service, and then stops' 124 'an earlier run of this command stopped' \
+	'If it registers its service only at startup, restart it'
 check 'the application restarts, as the hint advises' app_restart web
 check 'its service is back' until_true 300 is_healthy web
 resume

@@ -58,9 +58,9 @@ ours client app revoked --to-namespace "$users" --remove
 "$KUBECTL_CONSUL" exec "${target[@]}" --local -- sh -c 'echo "X-Consul-Token: $CONSUL_HTTP_TOKEN" | curl -fsS --noproxy "*" -H @- \
 	-X PUT -d "$0" "$CONSUL_HTTP_ADDR/v1/catalog/register"' '{"Node": "vm", "Address": "192.0.2.1", "Service": {"Service": "billing"}}' >/dev/null
 ours snapshot restore "$scratch/early.snap" --yes
-expect 'a restore names what is lost' 0 'will not return: former\.' 'will be lost: billing\.' 'missing temporarily: [^.]*near' \
+expect 'a restore names what is lost' 0 'will be missing after the restore: former\.' 'will be lost: billing\.' 'missing temporarily: [^.]*near' \
 	'revoked after the snapshot will work again' \
-	'does not know the token of secret/forged'
+	'does not recognize the ACL token for secret/forged'
 check 'both work after it, without a restart' both_work
 check 'a policy that the snapshot lacks counts again' as_app direct kv put shared/a 1
 is_known() { token=$1 consul_in consul-0 acl token read -self; }
@@ -142,5 +142,5 @@ check 'agents without the volume do not get it unasked' kubectl diff -f "$scratc
 has_agents() { consul_in consul-0 members | grep 'alive .*client'; }
 ours scale 1 --force --yes
 ours restart --yes
-expect 'the only server restarts' 0 'applications that use client agents have no server during this time'
+expect 'the only server restarts' 0 'while the only server is down, applications that use client agents cannot reach a server'
 check 'and has its agents again' until_true 120 has_agents

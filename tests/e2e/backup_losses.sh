@@ -33,7 +33,7 @@ expect 'it gets a remote' 0 'consul-snapshot configured'
 snapshot schedule --keep-daily 2 --skip-preflight
 check 'edits by hand stay, also in the next run' saver '.resources.limits.memory == "900Mi" and any(.env[]; .name == "BY_HAND")'
 snapshot schedule --keep-daily 0 --skip-preflight
-expect 'keeping fewer is said' 0 'Warning: the next job will remove older snapshots, and keep 1 instead of 1 \+ 2 daily'
+expect 'keeping fewer is said' 0 'Warning: the next job will remove older snapshots, because the number of snapshots to keep changes to 1 \(previously 1 \+ 2 daily\)'
 
 # ------------------------------------------------------------------------------------------ deleted keys
 
@@ -100,7 +100,7 @@ snapshot schedule --skip-preflight
 check 'it comes back as it was, and its job succeeds' job_ends Complete rebuilt
 check 'all snapshots of the lost cluster are held' listed 'map(.held) == [true, true, true, true, false, false] and .[0].clusterId != .[5].clusterId'
 snapshot schedule --max-holds 0 --skip-preflight
-expect 'disabling holds warns of the consequence' 0 'Warning: holds are disabled'
+expect 'disabling holds warns of the consequence' 0 'Warning: --max-holds is 0'
 check 'the list then shows no hold' listed 'length == 6 and all(.held | not)'
 check 'and health reports none' lacks_finding CON547
 

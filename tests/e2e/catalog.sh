@@ -126,7 +126,7 @@ consul_in consul-0 acl policy create -name few -rules 'operator = "write" agent_
 	node_prefix "" { policy = "write" } service "other" { policy = "write" }' >/dev/null
 consul_in consul-0 acl token create -policy-name few -format json | jq -r .SecretID >"$scratch/few"
 reap --services --agents --only-cluster --yes --token-file "$scratch/few"
-expect 'to a limited token full nodes seem empty' 0 'ACLs hide them' 'nothing will be removed'
+expect 'to a limited token full nodes seem empty' 0 'the ACL token is not allowed to read all services and nodes' 'nothing will be removed'
 check 'and stay' left_are "$gone"
 
 kube create -f - >/dev/null <<<'{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": {"name": "all"},
@@ -149,7 +149,8 @@ python3 "$(dirname "$0")/hide_pod.py" "$scratch/api" keep-live >"$scratch/filter
 proxies+=("$!")
 until_true 120 test -S "$scratch/api" -a -s "$scratch/filtered"
 reap --kubeconfig "$scratch/filtered" --services --tokens --pod-cidr "$(field keep-live .status.podIP)/32" --yes
-expect 'behind a proxy that hides a running pod' 0 '2 unknown: the pod is not listed' 'lists appear to be filtered'
+expect 'behind a proxy that hides a running pod' 0 '2 unknown: the pod is not in the pod list' \
+	'lists from the Kubernetes API appear to be filtered'
 check 'its entries stay, and those of a pod with NotFound go' left_are gone-agent gone-at-agent gone-failing 'gone-own/a b' \
 	gone-spot-virtual gone-synced gone-with-node-web
 kill "${proxies[@]}"

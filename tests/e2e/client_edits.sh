@@ -36,8 +36,8 @@ expect 'an edited address is named' 0 'CONSUL_HTTP_ADDR was edited'
 check 'and stays' test "$(secret_of consul-app-web CONSUL_HTTP_ADDR)" = https://consul.example.com
 edit CONSUL_HTTP_TOKEN mine
 client app web
-expect 'an edited token stops the command' 1 'that key was edited'
+expect 'an edited token stops the command' 1 'the conflicting key was edited'
 check 'and stays' test "$(secret_of consul-app-web CONSUL_HTTP_TOKEN)" = mine
 kube delete secret consul-app-web >/dev/null
 client app web
-expect 'a token that has lost its Secret is named' 0 'still valid \(1\)'
+expect 'a token that has lost its Secret is named' 0 'still has earlier tokens that are valid \(1 in total\)'

@@ -93,7 +93,7 @@ expect 'restart is possible again' 0 'replace consul-'
 
 signalled TERM 'new gossip key written' rotate gossip-key -n "$namespace"
 check 'health tells of an interrupted rotation' until_true 120 reports CON531 'rotate gossip-key'
-check 'its command finishes it' has_ended 'an old key is removed' rotate gossip-key -n "$namespace"
+check 'its command finishes it' has_ended 'an old key was removed' rotate gossip-key -n "$namespace"
 check 'and the finding is gone' is_unmarked
 
 signalled TERM 'has a new certificate' rotate certs -n "$namespace"

@@ -22,7 +22,7 @@ storageSize: 1Gi
 snapshotSchedule: {schedule: "0 0 1 1 *", storageSize: 1Gi}
 END
 plugin deploy -n "$namespace" --values "$file" -o yaml
-expect 'a render with Secrets warns' 0 'each render has different keys'
+expect 'a render with Secrets warns' 0 'each run generates new keys'
 echo "$out" >"$committed"
 check 'Flux applies that render' reconcile
 plugin deploy -n "$namespace" --values "$file" --yes --timeout 10m

@@ -24,13 +24,13 @@ expect 'deploy names the release' 0 'Helm release m runs Consul servers' 'a seco
 
 role_for "nosecret-$$" portforward exec
 plugin scale 5 -n "$namespace" --dry-run --as "nosecret-$$"
-expect 'without a token scale says that' 4 'no token was specified, and you have no permission to get secret/m-consul-bootstrap-acl-token'
+expect 'without a token scale says that' 4 'no token was specified, and you do not have permission to get secret/m-consul-bootstrap-acl-token'
 check 'and does not wait' lacks 'waiting'
 
 # ------------------------------------------------------------------------------------------------------- scale
 
 kc scale 4 --force --yes --timeout 8m
-expect 'scale names the owner' 0 'Helm release m owns the StatefulSet, and has replicas: 3' 'fails halfway'
+expect 'scale names the owner' 0 'Helm release m owns the StatefulSet and specifies replicas: 3' 'fails partway through'
 check 'before and after its steps' test "$(grep -c 'server.replicas=4,server.updatePartition=4' <<<"$out")" = 2
 kc_until 0 health
 expect 'health warns of the other number' 0 'CON542 .*replicas: 4, but Helm release m has 3'
@@ -42,7 +42,7 @@ check 'health warns of min_quorum' until_true 300 now_says 'CON544 .*min_quorum 
 expect 'and advises restart for the update' 0 'CON523' 'next +kubectl consul restart'
 check 'and no edit of the StatefulSet' lacks 'kubectl (patch|edit)'
 kc_until 0 restart --dry-run
-expect 'restart plans the update' 0 "replace $servers-0" 'OnDelete during this run'
+expect 'restart plans the update' 0 "replace $servers-0" 'OnDelete while it runs'
 
 the_rest_is_long 'a release that has lost its quorum'
 

@@ -34,7 +34,7 @@ update() {
 	check "Helm $major holds back a wrong setting" set_values "server.image=$E2E_IMAGE,server.logLevel=wrong"
 	before=$(as_owned)
 	kc restart --yes --timeout 15m
-	expect "Helm $major: restart stops at the first server" 1 'the partition was restored'
+	expect "Helm $major: restart stops at the first server" 1 'update partition was set back to its previous value'
 	check "Helm $major: and leaves the object as it was" diff <(echo "$before") <(as_owned)
 	check "Helm $major holds back a setting" set_values server.logLevel=warn
 	before=$(as_owned)

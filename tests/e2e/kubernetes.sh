@@ -70,7 +70,7 @@ expect 'one that excludes the servers does not' 0 'no PodDisruptionBudget protec
 
 check 'another manager sets maxUnavailable and partition' patch_strategy '{"maxUnavailable":2,"partition":1}'
 plugin_until 0 health -n "$namespace"
-expect 'health says which servers an update does not reach' 0 'CON523 .* do not reach consul-0'
+expect 'health says which servers an update does not reach' 0 'CON523 .* are not rolled out to consul-0'
 if [ "$(set_field .spec.updateStrategy.rollingUpdate.maxUnavailable)" = 2 ]; then
 	expect 'and how many it stops at once' 0 'CON522 .* stops 2 of 3 servers'
 	settings='maxUnavailable 2 and partition 1'

@@ -171,7 +171,7 @@ check 'health has no finding before the firewall' until_true 300 has_findings ''
 
 block udp
 until_true 300 names_fault CON651
-expect 'UDP blocked: health names the machine and the cause' 0 'machine vm1' "firewall blocks UDP to $machine_ip"
+expect 'UDP blocked: health names the machine and the cause' 0 'machine vm1' "firewall blocks UDP packets to $machine_ip"
 show
 block tcp
 until_true 300 names_fault CON650

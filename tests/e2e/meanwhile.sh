@@ -72,7 +72,7 @@ keys() {
 	check 'which changes no Secret' test "$key" = "$(secret_of consul-gossip 'gossip\.json')$(secret_of consul-tls 'tls\.crt')$(secret_of consul-ca 'next\.crt')"
 	ours rotate gossip-key
 	ours scale 3 --yes
-	expect 'scale refuses a claim with the old gossip key' 4 'data-consul-2 as containing a gossip key that has since been rotated' '--delete-claims'
+	expect 'scale refuses a claim with the old gossip key' 4 'data-consul-2 is marked as containing an old gossip key, which `rotate` has replaced' '--delete-claims'
 	check 'and has changed nothing' test "$(kube get statefulset consul -o 'jsonpath={.spec.replicas}')" = 2
 	ours scale 3 --yes --delete-claims
 	done_well 'with --delete-claims the server joins'

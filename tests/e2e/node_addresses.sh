@@ -79,7 +79,7 @@ write_values true
 
 kubectl label namespace "$namespace" pod-security.kubernetes.io/enforce=baseline >/dev/null 2>&1
 deploy_values
-expect 'the Pod Security level baseline is refused' 4 'PROBLEM +pod security' 'level privileged' 'nothing was changed'
+expect 'the Pod Security level baseline is refused' 4 'PROBLEM +pod security' 'level "privileged"' 'nothing was changed'
 check 'the printed command allows host ports' bash -ec "$(grep -m 1 '^kubectl label namespace' <<<"$err" || echo false)"
 deploy_values --replicas 5
 expect 'more servers than nodes are refused' 4 'each server needs its own node'

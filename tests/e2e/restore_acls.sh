@@ -44,7 +44,7 @@ kube delete statefulset "$servers" >/dev/null
 install again
 before=$(as_owned && pod_uids)
 restore lost --dry-run
-expect 'the plan knows it beforehand' 0 'The snapshot does not contain your ACL token' 'auth methods \(1\)' 'created by a login \(1\)'
+expect 'the plan knows it beforehand' 0 'The snapshot does not contain your ACL token' 'auth methods \(1\)' 'came from an auth method login \(1\)'
 restore lost --yes
 expect 'the restore ends healthy' 0 'ACL tokens restored' '^HEALTHY'
 check "the Secret's token reads the data" test "$(api 'kv/password?raw')" = secret

@@ -94,7 +94,7 @@ raise_ca_index() { api connect/ca/configuration | jq --arg ttl "$1" '{Provider, 
 check 'the mesh CA issues certificates' eval 'raise_ca_index 71h && issues_leaf'
 restore other --dry-run
 expect 'the plan names the trust domain, the auth method and the workloads' 0 'trust domain changes from' \
-	'auth methods, which are not in the snapshot.*components' 'login tokens of these workloads.*deployment/injector' \
+	'snapshot does not contain the following auth methods.*components' 'login tokens of these workloads.*deployment/injector' \
 	'previous mesh CA: deployment/web' '^1\. connect injector' '^2\. mesh pods'
 check 'a dry run changes nothing' injector_works
 restore other --yes

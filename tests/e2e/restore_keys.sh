@@ -34,7 +34,7 @@ api 'kv/app/?recurse' -X DELETE -o /dev/null
 put kv/data/0/0 newer
 measure_start
 restore --key-prefix app/
-expect 'without a terminal it only shows the plan' 1 'Missing, and will be created \(1000\)' 'add --yes'
+expect 'without a terminal it only shows the plan' 1 'Missing from the cluster, and will be created \(1000\)' 'add --yes'
 # The peak of the process itself: that of getrusage includes its parent's.
 with_peak() {
 	local pid kib
@@ -64,7 +64,8 @@ put "kv/app/4?acquire=$(api session/create -X PUT | jq -r .ID)" holder
 api kv/app/5 -X DELETE -o /dev/null
 meanwhile() { put kv/app/1 meanwhile && put kv/app/5 meanwhile && put kv/app/largest meanwhile; }
 check 'keys change during the question' answered meanwhile snapshot restore -n "$namespace" "$scratch/all.snap" --key-prefix app/
-expect 'only the others are written' 0 'overwritten \(4\)' 'holds the lock \(1\)' 'and skipped \(3\)' '^2 keys restored'
+expect 'only the others are written' 0 'overwritten \(4\)' 'locked by a session \(1\)' \
+	'Skipped, because they changed in the cluster during this run \(3\)' '^2 keys restored'
 check 'changed, locked and added keys have stayed' test "$(api 'kv/app/{1,5,largest,4,added}?raw')" = meanwhilemeanwhilemeanwhileholdernewer
 
 check 'a prefix with all 200 MB is compared and mended' with_peak --key-prefix data/

@@ -52,7 +52,7 @@ misses_only_announced() {
 	local text pattern
 	text=$(sed -z 's/\n  */ /g' <<<"$out"$'\n'"$err") # unwraps the findings of health
 	for pattern in "${announced[@]}"; do text=$(sed -E "s#$pattern##g" <<<"$text"); done
-	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|not have permission|permission denied|may not|not allowed to|could not (test|validate)|was not tested).{0,120}' <<<"$text" &&
+	! grep -oiE '.{0,80}(forbidden|not (fully )?checked|did not check|could not check|not fully check|no permission|not have permission|permission denied|may not|not allowed to|could not (test|validate)|was not tested|unknown whether the snapshot|lack that permission|could not be checked or repaired|might not be enforced).{0,120}' <<<"$text" &&
 		refused_only_withheld
 }
 
@@ -176,7 +176,7 @@ test_read_only() {
 		'could not fully check whether new pods can start: no permission to (get secrets|create pods|list nodes|get persistentvolumes|, | and )+$'
 		"${cluster_wide[@]}"
 		'not checked: volume and memory usage \(no permission to exec into the pods\)( and|,) certificate authorities \(you are not allowed to get secret/consul-tls\)'
-		'needed to redact its values in logs\): secrets "[^"]+" is forbidden'
+		'needed to redact the Secret.s values from the logs\): secrets "[^"]+" is forbidden'
 		"could not check whether the server certificate is due for renewal: no permission to get its Secret"
 		'Not checked: server-side defaults, admission'
 	)

@@ -38,7 +38,7 @@ expect 'and the same settings with another comment' 0
 plugin deploy -n "$namespace" --set-config 'performance { raft_multiplier = 99 }'
 expect 'the server checks HCL together with the settings of deploy' 4 'Consul rejects the settings: .*raft_multiplier'
 plugin deploy -n "$namespace" --set-config 'raft_logstore { backend = "wal" }' --skip-preflight
-expect 'another log store is refused' 4 'raft_logstore.backend cannot change' 'remove its whole raft directory'
+expect 'another log store is refused' 4 'raft_logstore.backend cannot change' 'delete its whole raft directory'
 check 'none of that restarts the server' test "$before" = "$(pod_uid)"
 
 client_rules() { consul_in consul-0 acl policy read -name kubectl-consul-client -format json | jq -r .Rules; }

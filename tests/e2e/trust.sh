@@ -64,7 +64,7 @@ copy() { # NAME: as `client app` marks its Secrets
 }
 copy early >/dev/null
 ours rotate ca --pause --dry-run
-expect 'a dry run names the Secret' 0 'would get both CAs' 'secret/early'
+expect 'a dry run names the Secret' 0 'would be updated to contain both the old CA and the new CA' 'secret/early'
 check 'and changes nothing' publishes 1
 ours rotate ca --pause
 expect 'rotate ca pauses' 0 'secret/early .* was updated with the CA bundle of the servers' '^  kubectl consul rotate ca -n'
@@ -74,7 +74,7 @@ ours rotate certs
 expect 'a renewal does not end the pause' 4 'is paused' 'rotate ca -n'
 ours health
 out=$(tr -s ' \n' ' ' <<<"$out") # The cause is wrapped.
-expect 'health tells of the pause' 0 CON531 'only when all clients have both CAs' 'rotate ca -n'
+expect 'health tells of the pause' 0 CON531 'only when all clients trust both the old CA and the new CA' 'rotate ca -n'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --dry-run
 expect 'a dry run with other names refuses' 4 'a CA change is in progress'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --yes

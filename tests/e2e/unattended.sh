@@ -125,7 +125,8 @@ expect 'is listed, and verified' 0 ' yes'
 check 'the certificate has 20 days left' let_certificate_age
 put_secret consul-agent tls.crt "$(secret_of consul-tls 'tls\.crt')" >/dev/null
 ci diff --values "$file"
-expect 'diff shows the renewals' 1 'secret/consul-tls: a new certificate' 'secret/consul-agent: a new certificate' '^no server is restarted'
+expect 'diff shows the renewals' 1 'secret/consul-tls: deploy renews the certificate' \
+	'secret/consul-agent: deploy renews the certificate' '^no server is restarted'
 ci deploy --values "$file" --yes --timeout 10m
 expect 'deploy renews' 0 '^HEALTHY' '^renewal +run deploy after 2'
 for name in consul-tls consul-agent; do check "$name lasts a year" lasts_days $name 360; done

@@ -114,7 +114,7 @@ values() {
 
 	kube annotate service consul-client example.com/by=hand >/dev/null
 	with_file diff
-	expect 'an edit that deploy keeps is listed, and is no difference' 0 'and deploy keeps them' 'example.com/by'
+	expect 'an edit that deploy keeps is listed, and is no difference' 0 'Deploy keeps these current settings' 'example.com/by'
 }
 
 addresses() {
@@ -161,7 +161,7 @@ cluster() {
 
 	edit '.aclDefaultPolicy = "allow"'
 	with_file deploy
-	expect 'a file that opens the cluster needs an answer' 1 'requests without a token may read and write' 'nothing was changed'
+	expect 'a file that opens the cluster needs an answer' 1 'requests without a token will be allowed to read and write' 'nothing was changed'
 	edit '.aclDefaultPolicy = "deny"'
 
 	kube patch cronjob consul-snapshot -p '{"spec": {"schedule": "0 5 * * *", "suspend": true}}' >/dev/null
@@ -178,7 +178,7 @@ cluster() {
 	expect 'a file that keeps fewer snapshots needs an answer' 1 'deletes all snapshots except the newest 1' 'nothing was changed'
 	edit '.snapshotSchedule = {remove: true}'
 	with_file deploy --dry-run=server
-	expect 'a dry run says that the schedule goes' 0 'no more snapshots are saved'
+	expect 'a dry run says that the schedule goes' 0 'scheduled snapshots will no longer be saved'
 	edit 'del(.snapshotSchedule) | .tls = false'
 	with_file diff
 	expect 'jobs that are not in the file are named' 1 'are not updated by this change' 'snapshot schedule'

@@ -105,5 +105,5 @@ check 'an image for 1.16.6' image_that_reports 1.16.6
 plugin upgrade 1.16.6 -n "$namespace"
 expect 'then no version is skipped' 4 'while the service mesh has proxies' 'next step: .*:1\.15\.10 '
 plugin upgrade 1.16.6 -n "$namespace" --via-versions --snapshot "$scratch/mesh.snap"
-expect 'and --via-versions stops after each' 4 "stopped at Consul 1\.15\.10: the mesh's proxies \(edge\)" 'to resume'
+expect 'and --via-versions stops after each' 4 "stopped at Consul 1\.15\.10: before you upgrade, make sure that the mesh proxies \(edge\)" 'to resume'
 check '1.15.10 runs' all_run 1.15.10

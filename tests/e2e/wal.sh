@@ -56,7 +56,7 @@ full() {
 	expect 'no other server restarts' 4 "$follower is a voter but cannot store any data"
 	role_for nolog portforward
 	ours restart "$other" --dry-run --as nolog
-	check 'nor for a user who may not read the logs' grep -qE "$follower.*(was not seen to store|entries behind)" <<<"$out$err"
+	check 'nor for a user who may not read the logs' grep -qE "$follower.*(no growth of its Raft log was observed|entries behind)" <<<"$out$err"
 	check 'it has its pod' test "$(kube get pod "$other" -o 'jsonpath={.metadata.uid}')" = "$before"
 	ours restart "$follower" --yes
 	done_well 'the restart cures it'

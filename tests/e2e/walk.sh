@@ -197,7 +197,7 @@ run() {
 		ours "$@" --timeout 15m
 	fi
 	[ "$code" != 0 ] && [ "$code" != 3 ] || return 0
-	[[ $again && $1 = uninstall && $err == *'found nothing to delete for a cluster'* ]] && return
+	[[ $again && $1 = uninstall && $err == *'nothing to delete: found no objects that `deploy` created for cluster'* ]] && return
 	# The servers that an interrupted run has restarted finish the recovery by themselves.
 	[[ $again && $1 = recover && $err == *'there is nothing to recover'* ]] && return
 	echo "exit code $code: $*"
@@ -306,7 +306,8 @@ works() { app_works "$1" mesh "$($dns && echo dns)"; }
 
 # Each loss that was named for it takes a restart of the application.
 follow_plans() {
-	was_said "has the services? [^:]*$1[^:]*: lost|rollout restart deployment/$1" ||
+	local lost='(; these registrations will be lost|: these registrations cannot be copied, so they are lost)'
+	was_said "has the services? [^:]*$1[^:]*$lost|rollout restart deployment/$1" ||
 		{ [ "$1" = direct ] && was_said 'sessions that applications registered with [^:]* will not be recovered'; } || return 0
 	echo "$1 restarts, as the plan has said" >>"$scratch/notes"
 	lost_locks[$1]=0

@@ -68,7 +68,7 @@ expect 'health of one names the servers of the others' 0 '3/3 voters' 'registry-
 in_pod registry-a-0 consul kv put kept yes >/dev/null
 
 plugin scale 2 --name registry-a -n "$namespace" --dry-run
-expect 'scale counts the servers of all' 4 '4 servers tolerate no more failures than 3 would'
+expect 'scale counts the servers of all' 4 '4 servers tolerate the same number of failures as 3 servers'
 if [ -n "${E2E_LONG:-}" ]; then
 	plugin scale 3 --name registry-a -n "$namespace" --yes --timeout 5m
 	expect 'one StatefulSet is scaled up' 0

@@ -113,8 +113,8 @@ MENTION = re.compile(r"kubectl (?!get |describe |config |consul )[a-z-]+( [a-z]+
 # The same, each by enough of its text.
 MENTIONS = [
     "kubectl cannot find", "kubectl completes", "kubectl asks for", "same as in kubectl", ".BR kubectl", "created by kubectl", "Values of kubectl",
-    "kubectl drain does that", "kubectl proxy adds", "by kubectl;", "kubectl debug or a volume snapshot", "kubectl 1.26",
-    "kubectl 1.21", "kubectl 1.24",
+    "for example, by kubectl drain", "kubectl proxy adds", "by kubectl;", "kubectl debug or a volume snapshot", "kubectl 1.26",
+    "kubectl 1.21", "kubectl 1.24", "kubectl runs this link", "kubectl delete is deleting", "not created by `kubectl consul client app`",
     "(kubectl consul deploy --set-config)", "kubectl consul deploy --set-config FILE", "kubectl consul scale <TAB>",
 ]
 

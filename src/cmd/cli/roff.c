@@ -19,7 +19,8 @@ struct meaning {
 
 static const struct meaning exit_codes[] = {
 	{ "0", "Success, or nothing to do. For health, the cluster is HEALTHY." },
-	{ "1", "The command failed (see standard error), or you did not confirm. For diff, there are differences." },
+	{ "1", "The command failed (see standard error), or you did not confirm the change. For diff, this code means "
+	       "that differences were found." },
 	{ "2", "For health, the cluster is CRITICAL (no leader, no quorum, or writes do not commit) or UNKNOWN (no "
 	       "server responded). The commands deploy, upgrade, rotate and snapshot restore also return this "
 	       "code if the cluster is CRITICAL or UNKNOWN after their change. For diff, an error occurred." },
@@ -49,8 +50,8 @@ static const struct meaning files[] = {
 	{ "~/.kube/config", "The default kubeconfig. --kubeconfig and KUBECONFIG override it." },
 	{ "/var/run/secrets/kubernetes.io/serviceaccount",
 	  "Token, CA certificate and namespace of a pod's service account." },
-	{ COMPLETE_FILE_NAME, "A link to the plugin that provides shell completion. The command completion install "
-	                      "creates the link in the plugin's directory on PATH." },
+	{ COMPLETE_FILE_NAME, "A link to the plugin. kubectl runs this link for shell completion. The command "
+	                      "`completion install` creates the link in the PATH directory that contains the plugin." },
 };
 
 /* -------------------------------------------------------------------------------------------- text */

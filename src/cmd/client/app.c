@@ -32,11 +32,10 @@ static const struct option app_option_table[] = {
 	              .help = "What the application connects to: \"agent\" for the client agent on the pod's node, or "
 	                      "\"servers\". With \"auto\", a new Secret points to the client agents if they are "
 	                      "running, and an existing Secret keeps its address."),
-	ADDRESS_FORMAT_OPTION(
-	    struct client_options, address_format,
-	    "Format of CONSUL_HTTP_ADDR: \"url\", or \"host-port\" together with CONSUL_HTTP_SSL, which "
-	    "python-consul and Patroni require. By default, a new Secret gets a URL, and an existing "
-	    "Secret keeps its format."),
+	ADDRESS_FORMAT_OPTION(struct client_options, address_format,
+	                      "Format of CONSUL_HTTP_ADDR: \"url\" or \"host-port\". The \"host-port\" format is used "
+	                      "together with CONSUL_HTTP_SSL, and is required by python-consul and Patroni. By "
+	                      "default, a new Secret gets a URL, and an existing Secret keeps its format."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke the application's tokens and delete its Secret."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },

@@ -57,8 +57,10 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 {
 	const struct err *unread = &objects->agents->err;
 
-	strv_add(advice, "The servers' address is suitable for service lookups and key/value access. However, a "
-	                 "registered service or a lock depends on the one server that accepted it.");
+	strv_add(
+	    advice,
+	    "The servers' address is suitable for service lookups and key/value access. However, a service "
+	    "registration or a lock is tied to the server that accepted it, and can be lost if that server fails.");
 	if (has_agents)
 		strv_add(advice, "If the application registers services or uses locks, run this command again with "
 		                 "--through agent.");
@@ -70,8 +72,9 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 	else if (statefulset_is_ours(&run->state.set))
 		advise_on_new_agents(run, advice);
 	else
-		strv_add(advice, "If the application registers services or uses locks, run client agents "
-		                 "(client.enabled in HashiCorp's chart), and then add --through agent.");
+		strv_add(advice,
+		         "If the application registers services or uses locks, deploy client agents (client.enabled in "
+		         "HashiCorp's chart). Then run this command again with --through agent.");
 	if (json_bool_at(object_of(objects->service), "spec.publishNotReadyAddresses", false))
 		strv_add(advice, "The Service at that address also includes servers that are not ready, so the "
 		                 "application must retry failed requests.");
@@ -94,9 +97,11 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	else
 		run->secret.uses_agent = run->options->through == THROUGH_AGENT;
 	if (run->secret.uses_agent && (!address || (!used_agent && objects->agents->err.kind == ERR_NOT_FOUND))) {
-		err_set(err, ERR_REFUSED, "cannot determine the address of the client agents: %s",
-		        agents ? "they have no hostPort that works with the servers' CA"
-		               : objects->agents->err.message);
+		err_set(
+		    err, ERR_REFUSED, "cannot determine the address of the client agents: %s",
+		    agents
+		        ? "they have no hostPort for HTTP, and none for HTTPS with a certificate from the servers' CA"
+		        : objects->agents->err.message);
 		return err_hint(err,
 		                "pass --through servers, or set up client agents; see: kubectl consul explain clients");
 	}

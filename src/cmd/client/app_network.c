@@ -41,11 +41,12 @@ static void warn(const struct client_run *run, const cJSON *policies, const stru
 	kind = names.count == 1 ? "NetworkPolicy" : "NetworkPolicies";
 	list = list_names(&names);
 	if (is_for_some) {
-		cmd_notify(run->context,
-		           "Note: because of the %s %s in namespace %s, a pod in namespace %s can connect to the "
-		           "%s only if a policy allows its labels. To check the application, run:",
-		           kind, list, direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name,
-		           flow->from.namespace_name, peers);
+		cmd_notify(
+		    run->context,
+		    "Note: the %s %s in namespace %s can block the application. A pod in namespace %s can connect to "
+		    "the %s only if it has labels that a policy allows. To check the application, run:",
+		    kind, list, direction == KUBE_INGRESS ? flow->to.namespace_name : flow->from.namespace_name,
+		    flow->from.namespace_name, peers);
 		strv_take(&commands, printed_text(cluster_target(run->cluster),
 		                                  "kubectl consul health --from %s/deployment/NAME {set}",
 		                                  flow->from.namespace_name));

@@ -121,7 +121,8 @@ static int tell_answer(struct client_run *run, struct err *err)
 		cmd_notify(run->context, "Not checked: whether DNS queries succeed. The leader could not be queried.");
 	else if (seen->dns_code != 0 && !run->options->remove)
 		cmd_notify(run->context,
-		           "Warning: DNS does not resolve %s. The servers may use a different token for DNS queries.",
+		           "Warning: Consul DNS does not resolve %s. The servers may be configured to use a token "
+		           "other than the anonymous token for DNS queries.",
 		           seen->dns_name);
 	else if (seen->dns_code == 0 && run->options->remove)
 		cmd_notify(run->context, "DNS still resolves %s, because other permissions allow it.", seen->dns_name);

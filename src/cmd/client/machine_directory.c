@@ -49,7 +49,7 @@ int machine_directory_check(const struct machine_directory *directory, struct er
 	if (!S_ISDIR(info.st_mode)) {
 		err_set(err, ERR_CONFIG, "%s is %s", shown,
 		        S_ISLNK(info.st_mode) ? "a symbolic link" : "not a directory");
-		return err_hint(err, "specify the path of a directory after the machine's name");
+		return err_hint(err, "specify a directory path as the argument that follows the machine name");
 	}
 	for (enum machine_file file = 0; file < MACHINE_FILES; file++)
 		if (check_file(directory, file, err) < 0)

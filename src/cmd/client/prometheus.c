@@ -84,8 +84,8 @@ static int add_targets(struct client_run *run, struct err *err)
 			json_set(run->values, "port", json_string(container->ports[i].name));
 	if (!json_get(run->values, "port") || str_is_empty(selector) || !run->state.set.selector_exact)
 		return err_set(err, ERR_REFUSED,
-		               "cannot configure scraping: %s needs a name for its container's port %" PRId64
-		               ", and a selector with only matchLabels",
+		               "cannot configure scraping: in %s, container port %" PRId64
+		               " must have a name, and the selector must use only matchLabels",
 		               run->state.set.name, run->port);
 	json_set(run->values, "selector", json_string(selector));
 	strv_split(&pairs, selector, ',');

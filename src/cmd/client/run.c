@@ -89,7 +89,8 @@ void client_tell_rights(const struct client_run *run, const char *rights)
 		           "ACLs are disabled, so there is no token, and every client can read and write all data.");
 	else if (run->self->acls_allow == 1)
 		cmd_notify(run->context,
-		           "The default ACL policy is \"allow\". The following applies once it is \"deny\": %s",
+		           "The default ACL policy is \"allow\". The following applies only after you change it to "
+		           "\"deny\": %s",
 		           rights);
 	else
 		cmd_notify(run->context, "%s", rights);

@@ -22,7 +22,8 @@ static int read_secret(struct consul_cluster *cluster, const char *namespace_nam
 		return -1;
 	if (client_secret_is_of_app(*ret_secret, cluster->namespace_name, cluster->name, application))
 		return 0;
-	return err_set(err, ERR_REFUSED, "`client app` did not create secret/%s for this application and this cluster",
+	return err_set(err, ERR_REFUSED,
+	               "secret/%s was not created by `kubectl consul client app` for this application and this cluster",
 	               name);
 }
 

@@ -675,7 +675,9 @@ static int check_names(const struct goal *goal, const struct cluster_state *stat
 		if (!server)
 			return choose_fail_unknown(state, goal->servers->items[i], err);
 		if (goal->old_claims && !server->other && !cluster_state_wants_ordinal(state, server->ordinal))
-			return err_set(err, ERR_USAGE, "%s is not one of the StatefulSet's replicas", server->name);
+			return err_set(err, ERR_USAGE,
+			               "%s is outside the StatefulSet's desired replicas, so it cannot be replaced",
+			               server->name);
 		if (server->other)
 			return err_set(err, ERR_USAGE,
 			               "%s belongs to StatefulSet %s; select that StatefulSet with --name",

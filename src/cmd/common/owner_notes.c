@@ -42,8 +42,9 @@ int owner_notes(struct consul_cluster *cluster, struct cluster_state *state, con
 	if (goal->held_revision)
 		owner_advice_restart(state, lines);
 	else if (goal->created_before && cluster_state_has_held_update(state) && !state->owner.is_rolling)
-		strv_add(lines, "a partition is holding back an update, so the servers keep their old pod template; to "
-		                "roll out the update, run restart with neither a pod name nor --older-than");
+		strv_add(lines, "the StatefulSet's rollingUpdate.partition is holding back an update, so the servers "
+		                "keep their old pod template; to roll out the update, run restart without a pod name "
+		                "and without --older-than");
 	if (goal->kind != GOAL_SCALE || state->owner.kind == OWNER_NONE)
 		return 0;
 	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0 ||
@@ -144,7 +145,7 @@ int owner_refuse(const struct cluster_state *state, const char *what, const stru
 {
 	_cleanup_free_ char *hint = strv_join(way, "\n", "\n");
 
-	err_set(err, ERR_REFUSED, "%s owns statefulset.apps/%s, so %s must be made through that owner",
+	err_set(err, ERR_REFUSED, "%s manages statefulset.apps/%s, so you must use that tool for %s",
 	        state->owner.title, state->set.name, what);
 	err_hint(err, "%s", hint);
 	return err_label(err, "refused");
@@ -171,9 +172,9 @@ static bool notify_other_owner(const struct cmd_context *context, const struct c
 	           "Warning: %s runs Consul servers in this namespace (statefulset.apps/%s). deploy does not change "
 	           "these servers; it creates a second, empty cluster.",
 	           owner.title, set.name);
-	cmd_notify(context, "You do not need deploy to operate the servers of %s. To check them: %s", owner.title,
-	           health);
-	cmd_notify(context, "To create a second cluster, specify its name with --name.");
+	cmd_notify(context, "The plugin can operate the servers of %s without `deploy`. To check their health, run: %s",
+	           owner.title, health);
+	cmd_notify(context, "If you do want a second cluster, specify its name with --name.");
 	return true;
 }
 

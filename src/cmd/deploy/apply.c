@@ -106,8 +106,8 @@ int deploy_record(struct deploy_run *run, bool is_required, struct err *err)
 			break;
 		if (deploy_is_news(run, "record"))
 			cmd_notify(run->context,
-			           "Warning: could not save a backup copy of statefulset.apps/%s, so this change will "
-			           "be lost if the StatefulSet is deleted: %s",
+			           "Warning: could not save a backup copy of statefulset.apps/%s. If the StatefulSet "
+			           "is deleted, this change will be lost. The error was: %s",
 			           name, err->message);
 		err_release(err);
 	}

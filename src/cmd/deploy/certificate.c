@@ -220,14 +220,13 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_rene
 		cmd_print_field(run->context, "renewal", "reissue the certificate before its CA expires on %.10s",
 		                authority_end);
 	else if (renewal->renewer && renewal->ends_s - run->request.now_s >= renewal->window_s)
-		cmd_print_field(
-		    run->context, "renewal",
-		    "handled by %s; the client agents' certificate expires on %.10s: run deploy after %.10s, "
-		    "with --tls-ca-cert and --tls-ca-key",
-		    renewal->renewer, end, from);
+		cmd_print_field(run->context, "renewal",
+		                "%s renews the servers' certificate; the client agents' certificate expires on %.10s: "
+		                "to renew it, run deploy after %.10s with --tls-ca-cert and --tls-ca-key",
+		                renewal->renewer, end, from);
 	else if (renewal->ends_s - run->request.now_s >= renewal->window_s)
-		cmd_print_field(run->context, "renewal", "run deploy after %.10s; a certificate expires on %.10s", from,
-		                end);
+		cmd_print_field(run->context, "renewal",
+		                "run deploy after %.10s to renew a certificate that expires on %.10s", from, end);
 	else if (renewal->ends_s > 0)
 		cmd_print_field(run->context, "renewal", "%s; a certificate expires on %.10s",
 		                renewal->has_failed ? "overdue" : "needs a new CA", end);
@@ -280,8 +279,9 @@ static int fail_not_issued(const struct deploy_run *run, const struct deploy_wan
 	if (status.request_failed)
 		return printed_hint(
 		    err, cluster_target(run->cluster),
-		    "no server was changed. cert-manager delays its next attempt, so fix the cause, delete "
-		    "the Certificate, and run deploy again: kubectl delete certificates.cert-manager.io %s {namespace}",
+		    "no server was changed. cert-manager waits before it retries a failed request. To retry sooner, "
+		    "fix the cause, delete the Certificate, and run deploy again. To delete the Certificate: kubectl "
+		    "delete certificates.cert-manager.io %s {namespace}",
 		    run->request.name);
 	return printed_hint(err, cluster_target(run->cluster),
 	                    "no server was changed, and the Certificate was kept. Fix the cause and run deploy again; "

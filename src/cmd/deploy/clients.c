@@ -77,7 +77,7 @@ static void print_dns(const struct deploy_run *run, enum manifest_acls acls)
 		if (deploy_observe(run, run->request.name, &state, &ignored) < 0 ||
 		    client_access_ask_dns(run->cluster->client, &state, deploy_deadline_ms(run), &ignored) < 0 ||
 		    !seen->dns_name || (seen->dns_code != 0 && seen->dns_code != DNS_NXDOMAIN))
-			text = ", not checked; with ACLs, run";
+			text = ", not checked; to allow DNS queries with ACLs enabled, run";
 		else if (seen->dns_code != 0)
 			text = ", no results; run";
 	}

@@ -46,7 +46,7 @@ static const cJSON *object_of(const struct kube_call *call, struct strv *notes)
 		return NULL;
 	if (!err_is_set(&call->err))
 		return call->json;
-	strv_addf(notes, "Cannot determine an address outside Kubernetes: %s", call->err.message);
+	strv_addf(notes, "Cannot determine an address for access from outside Kubernetes: %s", call->err.message);
 	return NULL;
 }
 

@@ -218,7 +218,7 @@ static int apply_pass(struct deploy_run *run, struct pass *pass, struct err *err
 
 	/* Without this check, an upgrade step that has no effect would be repeated forever. */
 	if (has_next && strv_contains(&run->history.steps, pass->steps.items[0])) {
-		err_set(err, ERR_FAILED, "the servers still report Consul %s after the update of %s",
+		err_set(err, ERR_FAILED, "the servers still report Consul %s after this image update: %s",
 		        pass->upgrade.from, pass->steps.items[0]);
 		return err_hint(err, "check which Consul version the image with this tag contains in your registry");
 	}

@@ -24,10 +24,11 @@ static const struct option cluster_options[] = {
 	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Values file (YAML or JSON), or - for standard input. Options override the file. See "
 	                      "`kubectl consul explain values`."),
-	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Additional Consul settings in HCL or JSON: a file, - for standard input, or text "
-	                      "('log_level = \"DEBUG\"'). Replaces earlier additional settings; {} removes them. "
-	                      "Consul validates the settings before servers restart."),
+	DEPLOY_OPTION(
+	    config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
+	    .help = "Additional Consul settings in HCL or JSON. Specify a file, - for standard input, or the text "
+	            "itself, such as 'log_level = \"DEBUG\"'. These settings replace all earlier additional settings; "
+	            "to remove them all, specify {}. Consul validates the settings before the servers restart."),
 	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
 	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	              .complete = COMPLETE_FILE,
@@ -62,8 +63,10 @@ static const struct option run_options[] = {
 	              .help = "Only print the objects, as yaml, json, or name. For a new cluster, the output includes "
 	                      "its keys and tokens. Existing Secrets are omitted."),
 	DEPLOY_OPTION(secrets, OPTION_CHOICE, "secrets", .choices = secrets_choices, .default_text = "all",
-	              .help = "For GitOps. \"none\" makes -o print reproducible objects without keys. \"only\" creates "
-	                      "and renews the keys. See `kubectl consul explain gitops`."),
+	              .help =
+	                  "How to handle Secrets, for GitOps. With \"none\", -o prints the objects without keys, so "
+	                  "the output is reproducible. With \"only\", deploy creates the missing Secrets and renews "
+	                  "certificates, but does not deploy the servers. See `kubectl consul explain gitops`."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voters, then show their health. Without --timeout, wait as "
 	                      "long as the servers make progress. Replacing running servers requires --wait."),
@@ -75,8 +78,9 @@ static const struct option run_options[] = {
 	                      "settings that users or other tools have made."),
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
-	              .help = "Only print the cluster's values, as a file for --values. With =all, include the number "
-	                      "of servers, image, TLS, ACLs, volumes and schedule."),
+	              .help = "Only print the cluster's values, in the file format that --values accepts. With "
+	                      "--show-values=all, also print the number of servers, the image, the TLS, ACL and volume "
+	                      "settings, and the snapshot schedule."),
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 
@@ -101,7 +105,7 @@ static const struct option diff_options[] = {
 	    via_versions, OPTION_FLAG, "via-versions",
 	    .help = "Show an upgrade through intermediate versions, as `upgrade --via-versions` would perform it."),
 	DEPLOY_OPTION(force, OPTION_FLAG, "force",
-	              .help = "Show an upgrade or downgrade that Consul does not support."),
+	              .help = "Show the differences even if Consul does not support the upgrade or downgrade."),
 	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Skip the preflight checks."),
 	{ 0 },
 };
@@ -232,7 +236,9 @@ static int check_alone(const struct cmd_context *context, struct err *err)
 	if (options->key_in_use_path && !options->rotate_certs && !options->rotate_authority)
 		return err_set(err, ERR_USAGE, "--tls-ca-key-in-use needs --rotate-certs or --rotate-ca");
 	if (rotates && options->snapshot_path)
-		return err_set(err, ERR_USAGE, "--%s does not change Consul's data: it cannot be used with --snapshot",
+		return err_set(err, ERR_USAGE,
+		               "--%s cannot be used with --snapshot: a rotation does not change Consul's data, so no "
+		               "snapshot is needed",
 		               one);
 	if (rotates && (options->preflight || options->diff || options->dry_run != CMD_DRY_RUN_NONE ||
 	                option_was_given(context->words, "output")))
@@ -290,7 +296,9 @@ static int check(const struct cmd_context *context, struct err *err)
 	    context->words->operands.count == 0)
 		return err_set(err, ERR_USAGE, "--via-versions needs --image or -f");
 	if (options->via_versions && !options->wait && option_was_given(context->words, "wait"))
-		return err_set(err, ERR_USAGE, "--via-versions waits for each version: omit --wait=false");
+		return err_set(err, ERR_USAGE,
+		               "--via-versions cannot be combined with --wait=false, because each upgrade must finish "
+		               "before the next one starts");
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	return check_alone(context, err) < 0 ? -1 : check_secrets(context, err);

@@ -71,12 +71,13 @@ static void warn_of_render(const struct deploy_run *run, const struct deploy_rou
 		return;
 	}
 	if (has_keys)
-		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
+		cmd_notify(context, "Warning: keep the output secret, because it contains newly generated keys");
 	if (round->wanted.sets_up_acls && round->observed.existing.state != DEPLOY_LIVE)
 		cmd_notify(context, "Warning: after you apply these objects, run deploy again to set up the ACLs");
-	cmd_notify(context, "Warning: %s. For GitOps, use --secrets=none: kubectl consul explain gitops",
-	           has_keys ? "each render has different keys, so a second sync would replace them"
-	                    : "existing Secrets are omitted, so a sync that prunes may delete them");
+	cmd_notify(
+	    context, "Warning: %s. For GitOps, use --secrets=none; see: kubectl consul explain gitops",
+	    has_keys ? "each run generates new keys, so syncing the output of a later run would replace the keys in use"
+	             : "the output omits existing Secrets, so a GitOps sync with pruning enabled may delete them");
 }
 
 static int prepare(struct deploy_run *run, struct deploy_round *round, struct err *err)
@@ -110,9 +111,12 @@ static int check_volumes(const struct deploy_round *round, struct err *err)
 	    !volumes_differ(&template, &(struct volume_spec){ definition->storage_size, definition->storage_class }))
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s has different volume settings, and an apply cannot change its PVC template",
+	        "the requested volume settings differ from those of statefulset.apps/%s, and applying a manifest "
+	        "cannot change its PVC template",
 	        round->wanted.request.name);
-	return err_hint(err, "omit -o to let deploy change the volumes in several steps; --dry-run shows the steps");
+	return err_hint(
+	    err,
+	    "omit -o, so that deploy itself changes the volumes in several steps; to preview the steps, use --dry-run");
 }
 
 static bool has_later_change(const struct deploy_plan *plan, const struct deploy_stage *stage)
@@ -134,10 +138,10 @@ static struct deploy_objects *first_objects(struct deploy_round *round)
 		if (stage->objects.applied.count == 0)
 			continue;
 		if (!stage->is_final && has_later_change(&round->plan, stage))
-			strv_addf(
-			    &round->plan.warnings,
-			    "this change needs several stages, and these are only the objects of the first stage: %s",
-			    stage->title);
+			strv_addf(&round->plan.warnings,
+			          "this change needs several stages, and the output contains only the objects of the "
+			          "first stage: %s",
+			          stage->title);
 		return &stage->objects;
 	}
 	return &round->wanted.objects;

@@ -100,8 +100,9 @@ static bool can_go_back(const struct deploy_run *run, const cJSON *former)
 static int hint_to_go_back(struct deploy_run *run, const cJSON *former, struct err *err)
 {
 	if (err->cause == ERR_CAUSE_REVERTED)
-		return printed_hint_command(err, cluster_target(run->cluster),
-		                            "Kubernetes may now replace servers; to wait for them", "health --wait");
+		return printed_hint_command(
+		    err, cluster_target(run->cluster),
+		    "Kubernetes may now replace server pods; to wait until the cluster is healthy", "health --wait");
 	/*
 	 * A rollback is not suggested after Ctrl-C or a lost connection, because the new template did not cause these
 	 * errors.

@@ -23,7 +23,7 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 
 	if (options->remove && present) {
 		strv_add(&wanted->changes, SCHEDULE_KEY ": removed, with its token; the saved snapshots are kept");
-		strv_add(&wanted->losses, SCHEDULE_KEY ": no more snapshots are saved");
+		strv_add(&wanted->losses, SCHEDULE_KEY ": scheduled snapshots will no longer be saved");
 	}
 	if (options->remove || !present)
 		return;
@@ -34,7 +34,9 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
 		if (options->request.says_period[period] &&
 		    options->request.periods[period] < json_int_at(present, keep_period_names[period].key, 0))
-			strv_addf(&wanted->losses, SCHEDULE_KEY ".%s: the next job deletes the older %s snapshots",
+			strv_addf(&wanted->losses,
+			          SCHEDULE_KEY
+			          ".%s: the next job deletes the oldest %s snapshots that exceed the new limit",
 			          keep_period_names[period].key, keep_period_names[period].word);
 	if (options->request.says_max_holds &&
 	    options->request.max_holds < json_int_at(present, "maxHolds", SCHEDULE_MAX_HOLDS))
@@ -43,9 +45,9 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 		    ".maxHolds: the next job may delete snapshots that are now held because of a suspected data loss");
 	if (options->request.prunes_remote && json_get(present, "pruneRemote"))
 		strv_add(&wanted->losses,
-		         SCHEDULE_KEY ".pruneRemote: the next job deletes older snapshots from the remote");
+		         SCHEDULE_KEY ".pruneRemote: the next job deletes old snapshots from the remote storage");
 	if (options->request.to.path && !*options->request.to.path && json_get(present, "to"))
-		strv_add(&wanted->losses, SCHEDULE_KEY ".to: no more snapshots are copied out of the cluster");
+		strv_add(&wanted->losses, SCHEDULE_KEY ".to: snapshots will no longer be copied to remote storage");
 	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
 		const cJSON *live = json_get(present, item->string);
 		_cleanup_free_ char *text = !live                  ? NULL

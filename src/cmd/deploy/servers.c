@@ -28,7 +28,8 @@ int deploy_await_servers(struct deploy_run *run, struct deploy_wait_options opti
 			run->exit_code = exit_code;
 	}
 	if (has_next && run->exit_code == CMD_EXIT_CRITICAL)
-		return err_set(err, ERR_REFUSED, "the next step was not started, because the cluster has no quorum");
+		return err_set(err, ERR_REFUSED,
+		               "the next step was not started, because the cluster's health is CRITICAL or UNKNOWN");
 	return 0;
 }
 

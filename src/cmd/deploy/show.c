@@ -72,7 +72,7 @@ static bool add_stages(const struct deploy_run *run, const struct deploy_round *
 	if (restarts || round->observed.existing.state != DEPLOY_LIVE)
 		return restarts;
 	restarts = is_updating(round->observed.existing.set);
-	buf_adds(out, restarts ? "Kubernetes is still replacing servers for an earlier change\n"
+	buf_adds(out, restarts ? "Kubernetes is still rolling out an earlier change to the servers\n"
 	                       : "no server is restarted\n");
 	return restarts;
 }
@@ -117,8 +117,8 @@ static int show_difference(struct deploy_run *run, struct deploy_round *round, s
 	differs |= add_stages(run, round, differs, &out);
 	add_list(run, "The values file omits these keys, so the cluster keeps their current values:", &wanted->unsaid,
 	         &out);
-	add_list(run, "These settings differ from the values or the defaults, and deploy keeps them:", &wanted->kept,
-	         &out);
+	add_list(run, "Deploy keeps these current settings, although they differ from the values file or the defaults:",
+	         &wanted->kept, &out);
 	deploy_print_differences(run, &out, differs,
 	                         volumes_plan_is_empty(&round->observed.volumes)
 	                             ? ""

@@ -210,13 +210,13 @@ int deploy_validate(struct deploy_run *run, const struct apply_list *objects, co
 		return set->live ? ask_server(run, set, err) : 0;
 	if (run->options->dry_run != CMD_DRY_RUN_NONE)
 		strv_addf(&run->unchecked,
-		          "not checked, because a dry run starts no pod: whether the nodes can pull %s, and whether it "
-		          "accepts the settings; use --preflight to check both",
+		          "not checked, because a dry run starts no pod: whether the nodes can pull %s, and whether "
+		          "Consul in that image accepts the settings; use --preflight to check both",
 		          image_of(set));
 	else if (waits_for)
 		cmd_notify(run->context,
-		           "Warning: the image was not checked in advance, because %s does not exist yet, and the "
-		           "nodes need it to pull the image",
+		           "Warning: the image was not checked in advance, because pulling it requires %s, which does "
+		           "not exist yet",
 		           waits_for);
 	else
 		return ask_pod(run, objects, set, err);

@@ -56,8 +56,8 @@ int deploy_show_values(struct deploy_run *run, struct err *err)
 	if (kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &set, err) < 0)
 		return -1;
 	if (!manifest_is_ours(set))
-		return err_set(err, ERR_REFUSED, "statefulset.apps/%s was not created by deploy: it has no values",
-		               name);
+		return err_set(err, ERR_REFUSED,
+		               "statefulset.apps/%s was not created by `deploy`, so there are no values to show", name);
 	if (run->options->show_values == DEPLOY_SHOW_ALL && add_options(run, file, err) < 0)
 		return -1;
 	if (print_values(set, file, run->context->output, err) < 0)

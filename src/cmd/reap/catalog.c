@@ -163,15 +163,16 @@ static void make_plan(struct reap_run *run, struct strv *notes)
 		          with_agents, PLURAL(with_agents));
 	if (by_address > 0)
 		strv_addf(notes,
-		          "%zu %s considered dead because no listed pod has %s. This is correct only if the pod list "
-		          "is complete. An access proxy that filters lists can hide a running pod. No such filter was "
-		          "detected, but detection is not always possible",
+		          "%zu %s considered dead because no listed pod has %s. This conclusion is correct only if the "
+		          "pod list is complete. A proxy in front of the Kubernetes API can filter the list and hide "
+		          "running pods. No filtering was detected, but filtering cannot always be detected",
 		          by_address, by_address == 1 ? "entry is" : "entries are",
 		          by_address == 1 ? "its address" : "their addresses");
 	if (plan->unused.count > 0)
 		strv_addf(notes,
-		          "--dead has no effect for %s: specify the name of an entry with the state \"unknown\", as "
-		          "shown by -o wide. Entries that are alive or are not pods are never removed",
+		          "--dead has no effect for %s: specify the name of an entry whose state is \"unknown\" in the "
+		          "output of -o wide. The option never applies to an entry that is alive, or to a service "
+		          "instance that does not belong to a pod",
 		          unused);
 	for (size_t i = 0; i < plan->catalog.unchecked.count; i++)
 		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);

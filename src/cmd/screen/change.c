@@ -351,7 +351,7 @@ static const char *goes_on(const struct reconcile_result *result)
 	case STEP_JOIN:
 		break;
 	}
-	return "Consul will continue this step if it received the request";
+	return "if Consul received the request, it will continue this step on its own";
 }
 
 /*

@@ -39,8 +39,8 @@ void failover_screen_plan(const struct cluster_state *state, const char *pod, bo
 	leads = assessment.leader && str_equal(assessment.leader->name, pod);
 	change_screen_head(state, &assessment, term, out);
 	buf_addf(&text,
-	         "%s, %s, will crash: its process is killed, and Kubernetes restarts it. Meanwhile %" PRId64
-	         " of %" PRId64 " voters are left, quorum %" PRId64,
+	         "%s, %s, will crash: its process will be killed, and Kubernetes will restart it. Until then, %" PRId64
+	         " of %" PRId64 " voters remain, and the quorum is %" PRId64,
 	         pod, leads ? "the leader" : "a follower", quorum->live_voters - 1, quorum->voters, quorum->quorum);
 	if (leads)
 		buf_adds(&text, "; writes will fail until they elect a new leader.");
@@ -60,7 +60,7 @@ char *failover_screen_crashed(const struct drill *drill, int64_t number)
 	_cleanup_free_ char *round = number > 0 ? xasprintf("round %" PRId64 ": ", number) : xstrdup("");
 	_cleanup_free_ char *line =
 	    xasprintf("%s%s (%s) %s", round, drill->victim, drill->led ? "the leader" : "a follower",
-	              drill->in_doubt ? "may have crashed, but the response was lost" : "has crashed");
+	              drill->in_doubt ? "may have crashed: the response to the crash request was lost" : "has crashed");
 
 	return str_visible(line, 0);
 }
@@ -191,8 +191,8 @@ char *failover_screen_probe(const struct kv_probe_result *probe)
 	struct buf out = BUF_TEXT;
 
 	buf_addf(&out,
-	         "no write was served for %s (%" PRId64 " of %" PRId64 " failed), no read for %s (%" PRId64
-	         " of %" PRId64 " failed); ",
+	         "the longest gap between successful writes was %s (%" PRId64 " of %" PRId64
+	         " writes failed), and between successful reads %s (%" PRId64 " of %" PRId64 " reads failed); ",
 	         no_write, writes->failed, writes->tried, no_read, reads->failed, reads->tried);
 	if (!probe->checked)
 		buf_addf(&out, "could not check whether any of the %" PRId64 " acknowledged writes is lost%s%s",
@@ -201,9 +201,9 @@ char *failover_screen_probe(const struct kv_probe_result *probe)
 	else if (probe->lost > 0)
 		buf_addf(&out, "LOST: %" PRId64 " of %" PRId64 " acknowledged writes", probe->lost, writes->served);
 	else
-		buf_addf(&out, "none of the %" PRId64 " acknowledged writes is lost", writes->served);
+		buf_addf(&out, "none of the %" PRId64 " acknowledged writes were lost", writes->served);
 	if (probe->left)
-		buf_addf(&out, "; some keys below %s could not be removed", probe->left);
+		buf_addf(&out, "; some test keys with the prefix %s could not be deleted", probe->left);
 	return buf_detach(&out);
 }
 
@@ -243,12 +243,17 @@ void failover_screen_left(const struct drill *drill, const struct term *term, st
 	drill_list_missing(drill, &marks);
 	missing = strv_join(&marks, "; ", "; ");
 	if (drill->observations == 0)
-		change_screen_linef(out, term, "%s may have crashed; the cluster was not observed after that",
+		change_screen_linef(out, term,
+		                    "%s may have crashed: the run ended before the cluster was checked again",
 		                    drill->victim);
 	else if (drill->in_doubt)
-		change_screen_linef(out, term, "%s may have crashed: the response was lost, and no crash was observed",
+		change_screen_linef(out, term,
+		                    "%s may have crashed: the response to the crash request was lost, and Kubernetes "
+		                    "has not reported a crash",
 		                    drill->victim);
 	else if (!drill_is_over(drill))
-		change_screen_linef(out, term, "%s crashed %s before the last observation; not seen yet: %s",
-		                    drill->victim, ago, missing);
+		change_screen_linef(
+		    out, term,
+		    "%s crashed %s before the cluster was last checked; these events had not been observed yet: %s",
+		    drill->victim, ago, missing);
 }

@@ -163,10 +163,12 @@ static void add_tidying(const struct recovery *recovery, const struct term *term
 			                   "recovery when that server restarts",
 			                   row->name));
 		if (recovery_gets_peers(recovery, row))
-			add_step(out, term, &number,
-			         xasprintf("write the leader's peers as raft/peers.json on %s, and kill its process; "
-			                   "Kubernetes restarts the container. The file will contain: %s",
-			                   row->name, recovery->peers_json));
+			add_step(
+			    out, term, &number,
+			    xasprintf(
+			        "write the leader's list of Raft peers to raft/peers.json on %s, and kill the Consul "
+			        "process there; Kubernetes restarts the container. The file will contain: %s",
+			        row->name, recovery->peers_json));
 	}
 }
 

@@ -123,7 +123,9 @@ static int check_no_loss(const struct fetch_options *options, const struct place
 		return 0;
 	before = clock_format_rfc3339(held->saved_at);
 	after = clock_format_rfc3339(newest->saved_at);
-	err_set(err, ERR_REFUSED, "you must select a snapshot, because data may have been lost: %s",
+	err_set(err, ERR_REFUSED,
+	        "the newest snapshot is not selected automatically, because the backup jobs detected a possible data "
+	        "loss: %s",
 	        held->held_because);
 	err_hint(err, "for a snapshot from before the loss, add --saved %s\nfor the newest snapshot, add --saved %s",
 	         before, after);
@@ -153,9 +155,9 @@ static int copy(const struct cmd_context *context, const struct places *places, 
 	                  &info, err) < 0)
 		return err_wrap(err, "cannot copy %s", item->name);
 	if (info.saved_at > 0 && info.saved_at != item->saved_at)
-		cmd_notify(context,
-		           "`snapshot list` shows a different time for this snapshot, because an earlier release named "
-		           "the file after the time at which its download finished. --saved accepts both times.");
+		cmd_notify(context, "`snapshot list` shows a different time for this snapshot: the time at which its "
+		                    "download finished. An earlier release of the plugin used that time in the file "
+		                    "name. --saved accepts both times.");
 	return snapshot_file_print_saved(context, path, &info, clock_wall_s(), err);
 }
 

@@ -149,12 +149,13 @@ static void notify_held(const struct cmd_context *context, const struct places *
 		cmd_notify(context, "Snapshots are held because %s.", reasons.items[i]);
 	for (size_t i = 0; i < unheld.count; i++)
 		cmd_notify(context,
-		           "Warning: the limit --max-holds %" PRId64
-		           " has been reached, so the snapshots from before this data loss are not protected from "
-		           "deletion: %s.",
+		           "Warning: the snapshots from before a data loss are not protected from deletion, because "
+		           "the limit --max-holds %" PRId64 " has been reached. The data loss was detected because %s.",
 		           places->settings.max_holds, unheld.items[i]);
 	if (places->settings.max_holds == 0)
-		cmd_notify(context, "Holds are disabled for this schedule (--max-holds 0).");
+		cmd_notify(
+		    context,
+		    "This schedule does not protect older snapshots from deletion after a data loss (--max-holds 0).");
 }
 
 static int run_list(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -170,7 +171,7 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 		places_print(context, &places.list, options->output == LIST_WIDE);
 	else
 		cmd_notify(context, "No snapshots found%s.",
-		           places.is_partial ? " in the location that could be read" : "");
+		           places.is_partial ? " in the readable location; the other location could not be read" : "");
 	if (options->output != LIST_JSON)
 		notify_held(context, &places);
 	if (options->output != LIST_JSON && !options->from.path)
@@ -181,7 +182,7 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 
 const struct command cmd_snapshot_list = {
 	.name = "snapshot list",
-	.summary = "List the scheduled snapshots in the PVC and the remote",
+	.summary = "List the scheduled snapshots in the PVC and in remote storage",
 	.options = list_option_table,
 	.options_size = sizeof(struct list_options),
 	.run = run_list,

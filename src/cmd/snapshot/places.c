@@ -108,7 +108,7 @@ static int use_schedule(const struct cmd_context *context, struct places *places
 		return make_template(NULL, places, err);
 	}
 	err_set(err, ERR_NOT_FOUND, "%s/%s has no snapshot schedule", cluster->namespace_name, cluster_name(cluster));
-	return err_hint(err, "to read a remote, add --from REMOTE and --remote-secret NAME");
+	return err_hint(err, "to read snapshots from an rclone remote, add --from REMOTE and --remote-secret NAME");
 }
 
 void places_close(struct places *places)
@@ -173,7 +173,8 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 		return -1;
 	ret->settings = snapshot_pod_settings(ret->template);
 	if (!ret->settings.has_claim && !ret->settings.remote.path)
-		return err_set(err, ERR_INVALID, "cronjob.batch/%s-snapshot has neither a PVC nor a remote",
+		return err_set(err, ERR_INVALID,
+		               "cronjob.batch/%s-snapshot has neither a PVC nor remote storage for its snapshots",
 		               cluster_name(ret->cluster));
 	if (!ret->settings.has_claim || !ret->settings.remote.path)
 		return list_place(context, ret, !ret->settings.has_claim, err);

@@ -38,8 +38,8 @@
 
 static const struct option restore_option_table[] = {
 	OPTION(struct restore_options, key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
-	       .help = "Restore only the keys with this prefix that are missing or differ. Use / for all keys. Other "
-	               "data is not changed. Can be repeated."),
+	       .help = "Restore only the KV keys that have this prefix and are missing or differ from the snapshot. "
+	               "Use / for all keys. Other data is not changed. Can be repeated."),
 	OPTION(struct restore_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help = "Save a snapshot of the current data to this new file before restoring."),
@@ -226,10 +226,10 @@ static void add_lacking_token(const struct restore_run *run, struct buf *out)
 	    "Consul does not recognize the token in secret/%s, which can happen after an interrupted restore. %s",
 	    secret,
 	    access_is_secured(&run->state.set)
-	        ? "The ACL bootstrap will be reset first, to recreate the token."
-	        : "The token will first be recreated as a management token, using a token from the snapshot. Tokens "
-	          "that agents lost in the earlier restore are not recreated. To recreate them, upgrade the Helm "
-	          "release, which runs the chart's ACL job again.");
+	        ? "To recreate the token, the plugin will first reset the ACL bootstrap."
+	        : "The plugin will first recreate this token as a management token, using a token from the snapshot. "
+	          "It will not recreate agent tokens that were lost in the earlier restore. To recreate the agent "
+	          "tokens, upgrade the Helm release, which runs the chart's ACL job again.");
 }
 
 static int print_plan(struct restore_run *run, struct err *err)

@@ -201,8 +201,8 @@ static void add_other_logins(const struct restore_clients *clients, struct strv 
 	list = list_names(&names);
 	if (names.count > 0)
 		strv_addf(lines,
-		          "The snapshot is missing %zu login token%s that no known workload holds: %s. Restart any "
-		          "client that still uses such a token.",
+		          "The snapshot is missing %zu login token%s for which the plugin found no workload: %s. "
+		          "Restart any client that still uses such a token.",
 		          names.count, PLURAL(names.count), list);
 }
 
@@ -250,7 +250,7 @@ static void describe_mesh(const struct restore_clients *clients, struct strv *li
 	else
 		strv_add(
 		    lines,
-		    "The snapshot has a different root certificate for the mesh CA, which replaces the current one.");
+		    "The root certificate of the mesh CA will be replaced, because the snapshot has a different one.");
 }
 
 void restore_clients_describe(const struct restore_clients *clients, struct strv *lines)

@@ -115,9 +115,10 @@ static void print_plan(const struct keys_run *run)
 	              PLURAL(keys->count), prefixes);
 	fputs(buf_text(&head), run->context->output);
 	print_keys(run, KEY_WAS_LOCKED, "Skipped, because they were locked when the snapshot was saved", SIZE_MAX);
-	print_keys(run, KEY_MISSING, "Missing, and will be created", most);
-	print_keys(run, KEY_DIFFERS, "Different now, and will be overwritten", most);
-	print_keys(run, KEY_LOCKED, "Different now, but skipped, because a session holds the lock", most);
+	print_keys(run, KEY_MISSING, "Missing from the cluster, and will be created", most);
+	print_keys(run, KEY_DIFFERS, "Different from the snapshot, and will be overwritten", most);
+	print_keys(run, KEY_LOCKED, "Different from the snapshot, but skipped, because they are locked by a session",
+	           most);
 	if (keys_count(keys, KEY_REJECTED) > 0 && will_write(run))
 		print_keys(run, KEY_REJECTED, "Skipped, because Consul refused to list them", most);
 	cmd_add_linef(
@@ -150,8 +151,8 @@ static int check_prefixes(const struct keys_run *run, struct err *err)
 	}
 	described = describe_prefixes(&unmatched, " or ");
 	err_set(err, ERR_NOT_FOUND, "%s has no key with %s; nothing was restored", run->file.shown, described);
-	return err_hint(err, "check the spelling, or use a snapshot from before the keys were lost\n"
-	                     "to compare all keys, use --key-prefix / --dry-run");
+	return err_hint(err, "check the spelling, or use a snapshot from before the keys were lost\nto compare all "
+	                     "keys with the snapshot, use the prefix \"/\": --key-prefix / --dry-run");
 }
 
 static int read_file(struct keys_run *run, struct err *err)
@@ -181,8 +182,8 @@ static int check_rejected(const struct saved_keys *keys, struct err *err)
 		const char *label, *text;
 	} remedies[] = {
 		[KEY_REJECTION_OTHER] = { "if Consul does not accept a key's name",
-		                          "restore the whole snapshot into a spare cluster, and copy the value from "
-		                          "there to a key with another name" },
+		                          "restore the whole snapshot into a spare cluster, read the value there, and "
+		                          "store it in this cluster under a different key name" },
 		[KEY_REJECTION_SIZE] = { "for values that are too large",
 		                         "raise limits.kv_max_value_size on the servers, and run this command again" },
 		[KEY_REJECTION_ACL] = { "where permission was denied",
@@ -226,7 +227,7 @@ static int write_keys(struct keys_run *run, struct err *err)
 	run->file.visitor.visit = keys_write;
 	status = snapshot_file_visit_again(run->context, &run->file, err) < 0 ? -1 : keys_flush(keys, err);
 	written = keys_count(keys, KEY_WRITTEN);
-	print_keys(run, KEY_CHANGED, "Changed since the comparison, and skipped", SIZE_MAX);
+	print_keys(run, KEY_CHANGED, "Skipped, because they changed in the cluster during this run", SIZE_MAX);
 	print_rejected(run);
 	if (status < 0) {
 		_cleanup_free_ char *words = resume_arguments(run->context, (const char *const[]){ "snapshot", NULL });

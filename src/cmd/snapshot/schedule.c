@@ -54,9 +54,9 @@ const struct option schedule_option_table[] = {
 	               "not counted."),
 	OPTION(struct schedule_options, request.max_holds, OPTION_INT, "max-holds", .shown_default = "4",
 	       .key = "maxHolds", .max = SCHEDULE_KEEP_MAX,
-	       .help =
-	           "Maximum number of data losses for which snapshots are held. A job that detects a data loss holds "
-	           "(does not delete) the snapshots from before the loss. Defaults to 4. Use 0 to disable holds."),
+	       .help = "Maximum number of data losses for which snapshots are held (protected from deletion). When a "
+	               "job detects that Consul has lost data, it holds the snapshots from before the loss. Defaults "
+	               "to 4. Use 0 to disable holds."),
 	OPTION(struct schedule_options, request.to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
 	       .help =
 	           "Copy each snapshot to this rclone remote, such as s3:bucket/folder. Use --to '' to stop copying."),
@@ -69,12 +69,11 @@ const struct option schedule_option_table[] = {
 	       .key = "verify",
 	       .help = "Test each snapshot by restoring it into a temporary server before storing it. Enabled by "
 	               "default. The test restore needs as much memory as a server; use --verify=false to skip it."),
-	OPTION(
-	    struct schedule_options, request.storage_size, OPTION_STRING, "storage-size",
-	    .shown_default = SCHEDULE_STORAGE_SIZE, .key = "storageSize", .value_name = "SIZE",
-	    .help =
-	        "Size of the PVC, which must fit all kept snapshots plus one more. Defaults to " SCHEDULE_STORAGE_SIZE
-	        ". A new schedule with --to has a PVC only if you specify a size. Use 0 to stop using the PVC."),
+	OPTION(struct schedule_options, request.storage_size, OPTION_STRING, "storage-size",
+	       .shown_default = SCHEDULE_STORAGE_SIZE, .key = "storageSize", .value_name = "SIZE",
+	       .help = "Size of the PVC, which must have room for all kept snapshots plus one more. Defaults "
+	               "to " SCHEDULE_STORAGE_SIZE ". A new schedule with --to gets a PVC only if you specify a size "
+	               "or a StorageClass. Use 0 to stop using the PVC."),
 	OPTION(struct schedule_options, request.storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
 	       .value_name = "CLASS", .complete = COMPLETE_STORAGE_CLASS,
 	       .help = "StorageClass of the PVC. Defaults to the default StorageClass of the Kubernetes cluster."),
@@ -85,9 +84,11 @@ const struct option schedule_option_table[] = {
 	       .help = "Allow the jobs to delete the snapshots that are held because of a data loss. Lists the "
 	               "snapshots and asks for confirmation."),
 	OPTION(struct schedule_options, yes, OPTION_FLAG, "yes", .letter = 'y',
-	       .help = "Do not ask for confirmation of --release."),
-	OPTION(struct schedule_options, skips_try, OPTION_FLAG, "skip-preflight",
-	       .help = "Skip the preflight checks, which test access to the servers and the remote from a pod."),
+	       .help = "With --release, do not ask for confirmation."),
+	OPTION(
+	    struct schedule_options, skips_try, OPTION_FLAG, "skip-preflight",
+	    .help =
+	        "Skip the preflight checks, which test whether a pod can access the servers and the remote storage."),
 	CMD_OPTION_DRY_RUN(struct schedule_options, dry_run),
 	{ 0 },
 };
@@ -206,7 +207,7 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	     preflight_pods(client, run->state.namespace_name, list, run->deadline_ms, err) < 0))
 		return -1;
 	if (options->dry_run != CMD_DRY_RUN_NONE && snapshot_pod_settings(template).remote.path)
-		cmd_notify(run->context, "A dry run does not test access to the remote.");
+		cmd_notify(run->context, "A dry run does not test access to the remote storage.");
 	if (options->dry_run != CMD_DRY_RUN_NONE || options->skips_try ||
 	    (options->request.is_of_file && apply_is_part(template, json_at(job->live, SCHEDULE_TEMPLATE))))
 		return 0;
@@ -266,7 +267,8 @@ static int hint_at_owner(const struct apply_object *object, struct err *err)
 	owner_read(object->live, &owner);
 	if (owner_syncs_render(&owner))
 		return err_hint(err,
-		                "%s owns %s: change " SCHEDULE_KEY " in the values file, and commit the new render",
+		                "%s owns %s: change " SCHEDULE_KEY
+		                " in the values file, and commit the newly rendered manifests",
 		                owner.title, object->resource);
 	return err_hint(err, "another tool or user has changed %s: make this change with that tool, or try again",
 	                object->resource);
@@ -331,8 +333,8 @@ static int warn_of_size(const struct schedule_run *run, int64_t keep, double roo
 	has = size_text((uint64_t)room);
 	needed = size_text(info.bytes * (uint64_t)(keep + 1));
 	cmd_notify(run->context,
-	           "Warning: the PVC's size is %s, but %" PRId64
-	           " snapshot%s of the current size (%s) plus one new snapshot need %s. When the PVC is full, the jobs "
+	           "Warning: the PVC is too small. Its size is %s, but %" PRId64
+	           " snapshot%s of the current size (%s) and one new snapshot need %s. When the PVC is full, the jobs "
 	           "delete the oldest snapshots. Increase --storage-size or reduce --keep.",
 	           has, keep, PLURAL(keep), size, needed);
 	return 0;

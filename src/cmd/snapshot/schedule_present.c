@@ -73,12 +73,13 @@ static void warn_of_old_scripts(const struct cmd_context *context, const struct 
 
 	if (!settings.image || settings.max_holds != SCHEDULE_HOLDS_UNLIMITED)
 		return;
-	cmd_notify(context,
-	           "Warning: the backup jobs run the scripts of an earlier release, which can store an incomplete file "
-	           "when two jobs overlap, and %s. To update the scripts and keep all settings:",
-	           settings.judges_by_size
-	               ? "detect a data loss only from the file size"
-	               : "never delete the snapshots from before a data loss, which can fill the storage");
+	cmd_notify(
+	    context,
+	    "Warning: the backup jobs use scripts from an earlier release of the plugin. These scripts can store an "
+	    "incomplete file when two jobs overlap. They also %s. To update the scripts and keep all settings:",
+	    settings.judges_by_size
+	        ? "rely only on the snapshot's file size to detect a data loss"
+	        : "can fill the storage, because they never delete the snapshots that were saved before a data loss");
 	cmd_notify(context, "  %s", command);
 }
 
@@ -288,7 +289,7 @@ static int measure(const struct cmd_context *context, struct consul_cluster *clu
 	                      err) < 0)
 		return -1;
 	if (!ret_info->counted || ret_info->saved_at <= 0)
-		return err_set(err, ERR_INVALID, "a snapshot of %s contains data that the plugin cannot read",
+		return err_set(err, ERR_INVALID, "the snapshot taken from %s contains data that the plugin cannot read",
 		               server->name);
 	return 0;
 }
@@ -309,10 +310,10 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (!*ret_is_known) {
-		cmd_notify(context, "Warning: cannot count the cluster's current data: %s", failure.message);
-		cmd_notify(context, "If you have restored the data and it is lost again before the next job, that job "
-		                    "will not detect the loss, and may delete these snapshots. To prevent that, run a "
-		                    "snapshot job before you release the snapshots.");
+		cmd_notify(context, "Warning: cannot measure how much data the cluster has now: %s", failure.message);
+		cmd_notify(context, "If you have restored the data and it is lost again before the next snapshot job "
+		                    "runs, that job will not detect the loss. The job may then delete these snapshots. "
+		                    "To prevent this, run a snapshot job before you release the snapshots.");
 		return 0;
 	}
 	cmd_notify(context,
@@ -320,11 +321,13 @@ static int read_present_data(const struct cmd_context *context, const struct pla
 	           ret_info->counts[SNAPSHOT_KEYS], ret_info->counts[SNAPSHOT_SERVICES],
 	           ret_info->counts[SNAPSHOT_TOKENS]);
 	if (places->settings.max_holds != SCHEDULE_HOLDS_UNLIMITED) {
-		cmd_notify(context, "If the next job finds that this data was lost, it holds the snapshots again.");
+		cmd_notify(context, "If the next snapshot job detects a loss of this data, the job protects the "
+		                    "snapshots from deletion again.");
 		return 0;
 	}
-	cmd_notify(context, "Warning: the jobs run the scripts of an earlier release, which cannot detect a loss of "
-	                    "this data before the next job. To update the scripts:");
+	cmd_notify(context,
+	           "Warning: the snapshot jobs use scripts from an earlier release of this plugin. If this data is "
+	           "lost before the next job runs, those scripts will not detect the loss. To update the scripts:");
 	cmd_notify(context, "  %s", command);
 	return 0;
 }
@@ -364,11 +367,12 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 			until_s = item->named_at;
 	}
 	if (count == 0) {
-		fputs("No snapshot of this schedule is held.\n", context->output);
+		fputs("No snapshot of this schedule is held (protected from deletion after a data loss).\n",
+		      context->output);
 		return 0;
 	}
 	places_print(context, &(struct stored_list){ held, count }, false);
-	fputs("\nAfter the release, the next job may remove these snapshots.\n", context->output);
+	fputs("\nAfter the hold on these snapshots is released, the next job may delete them.\n", context->output);
 	if (read_present_data(context, &places, &present, &is_known, err) < 0)
 		return -1;
 	if (options->dry_run != CMD_DRY_RUN_NONE) {

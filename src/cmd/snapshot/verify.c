@@ -137,11 +137,11 @@ static int report(const struct cmd_context *context, const struct snapshot_file 
 	if (lacks && !is_explained)
 		return err_set(err, ERR_INVALID, "the restored server has less data than %s", file->shown);
 	if (lacks)
-		cmd_notify(
-		    context,
-		    "Warning: the restored server has less data than the file. The temporary server cannot reach the "
-		    "snapshot's nodes, and had started to remove them, with their services and ephemeral keys, before "
-		    "the data was counted. Whether this explains the whole difference was not checked.");
+		cmd_notify(context,
+		           "Warning: the restored server has less data than the file. The temporary server cannot "
+		           "reach the nodes listed in the snapshot, so it started to remove them before the data was "
+		           "counted. Removing a node also deletes its services and ephemeral keys. The plugin did not "
+		           "check whether this explains all of the missing data.");
 	else if (restored->counts[SNAPSHOT_SERVICES] == saved->counts[SNAPSHOT_SERVICES] + 1)
 		cmd_notify(context, "The additional service instance is the temporary server, which registers itself.");
 	else if (!is_counted)

@@ -251,7 +251,7 @@ static int read_writes(struct collection *run, int64_t duration_ms, struct err *
 		request.duration_ms = left_ms < duration_ms ? left_ms : duration_ms;
 	}
 	if (request.duration_ms < SAMPLE_SHORTEST_MS) {
-		strv_add(&report->gaps, "writes: --timeout left no time for the sample");
+		strv_add(&report->gaps, "writes, because --timeout left too little time to watch for them");
 		return 0;
 	}
 	request.server = files->server;

@@ -252,7 +252,7 @@ static void add_data_heading(const struct top_screen *screen)
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	if (report->old_name)
-		buf_addf(&line, "Data: from %s in %s to %s in %s", old_size, report->old_name, size,
+		buf_addf(&line, "Data: %s in %s, compared with %s in %s", old_size, report->old_name, size,
 		         report->source_name);
 	else if (report->source == TOP_FILE)
 		buf_addf(&line, "Data: %s in %s", size, report->source_name);
@@ -274,7 +274,7 @@ static void explain_single_row(const struct top_screen *screen)
 {
 	const struct top_report *report = screen->report;
 	_cleanup_(prefix_rows_release) struct prefix_rows rows = { 0 };
-	const char *text = "No key or longer prefix stands out.";
+	const char *text = "No key or longer prefix is large enough to be listed separately.";
 
 	prefix_tree_rows(report->space.keys, SIZE_MAX, &rows);
 	if (rows.count == 0 && report->prefix[0] == '/')

@@ -82,8 +82,8 @@ static void add_health_advice(const struct top_screen *screen, struct buf *notes
 
 	if (!source_least_loaded(&report->volumes) && unexplained_log_bytes(report) > 0)
 		cmd_add_linef(notes, screen->term, "",
-		              "Much of the data may be only in the Raft log (%s), which can be analyzed only through a "
-		              "working server.",
+		              "Much of the data may exist only in the Raft log (%s). The plugin needs a working server "
+		              "to analyze that data.",
 		              size);
 	ARRAY_FOR_EACH (files, report->volumes.items, report->volumes.count)
 		if (!files->server || !server_is_running(files->server))

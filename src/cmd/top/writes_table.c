@@ -103,7 +103,7 @@ void top_add_writes(const struct top_screen *screen)
 		table_render(table, screen->term, screen->wide, screen->out);
 	if (writes_are_mostly_untraced(writes))
 		cmd_add_line(screen->out, screen->term,
-		             "The sender of most writes is unknown, because only HTTP requests to the sampled agents "
-		             "are visible.",
+		             "The source of most writes is unknown. The plugin can trace only HTTP requests that are "
+		             "sent to the agents that it samples.",
 		             "");
 }

@@ -7,7 +7,7 @@
 #include "util/str.h"
 
 #define KEY_MIGRATION "DisableUpgradeMigration"
-#define NO_SETTINGS   "not an autopilot configuration: it has no CleanupDeadServers"
+#define NO_SETTINGS   "the autopilot configuration has no valid CleanupDeadServers setting"
 
 /* -------------------------------------------------------------------------------------------- reading */
 
@@ -148,7 +148,9 @@ int operation_check_changed(const char *text, size_t length, struct err *err)
 		return 0;
 	if (cJSON_IsFalse(json))
 		return err_set(err, ERR_CONFLICT, "another user changed the settings at the same time");
-	return err_set(err, ERR_PROTOCOL, "Consul's response to the change is neither true nor false");
+	return err_set(
+	    err, ERR_PROTOCOL,
+	    "cannot tell whether the change was applied: Consul's response is neither \"true\" nor \"false\"");
 }
 
 int operation_check_transferred(const char *text, size_t length, struct err *err)

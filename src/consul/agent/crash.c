@@ -98,8 +98,9 @@ static int take_exit(struct command_target target, const struct crash_order *ord
 		return fail_to_write(order, words, err);
 	case EXIT_PEERS_WAIT:
 		err_set(err, ERR_FAILED,
-		        "pod %s: %s has a raft/peers.json, which would replace the raft peers at the next start", pod,
-		        order->data_dir);
+		        "pod %s: %s contains a raft/peers.json file, which would overwrite the server's list of Raft "
+		        "peers at its next start",
+		        pod, order->data_dir);
 		return printed_hint(err, target,
 		                    "if the cluster has a leader, delete the file with: kubectl consul recover {set}");
 	case EXIT_NOT_PERMITTED:

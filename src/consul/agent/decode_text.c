@@ -98,7 +98,7 @@ static int columns_begin(struct columns *columns, const char *text, size_t lengt
 		strv_release(&columns->headers);
 	}
 	if (!shown)
-		return err_set(err, ERR_INVALID, "no table of %s: the output is empty", what);
+		return err_set(err, ERR_INVALID, "expected a table of %s, but the output is empty", what);
 	return err_set(err, ERR_INVALID, "no table of %s in the output, which begins with \"%s\"", what, shown);
 }
 

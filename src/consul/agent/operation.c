@@ -386,7 +386,10 @@ static int add_argument(struct strv *words, struct attempt *attempt, struct err 
 		_cleanup_free_ char *shown = str_visible(argument, AGENT_SHOWN_BYTES);
 
 		attempt->untouched = true;
-		return err_set(err, ERR_INVALID, "\"%s\" cannot be passed to the consul command", shown);
+		return err_set(err, ERR_INVALID,
+		               "\"%s\" cannot be passed to the consul command, because it contains a control character "
+		               "or starts with \"-\"",
+		               shown);
 	}
 	strv_addf(words, "%s%s", flag, argument);
 	return 0;
@@ -584,7 +587,8 @@ static int check_argument(const struct operation_row *row, const char *argument,
 		_cleanup_free_ char *shown = str_visible(argument, AGENT_SHOWN_BYTES);
 
 		return err_set(err, ERR_INVALID,
-		               "cannot %s \"%s\": this name would change the path of the request to Consul's API",
+		               "cannot %s \"%s\": the name is not safe in a URL path, because it has an empty, \".\" "
+		               "or \"..\" segment",
 		               row->what, shown);
 	}
 	return 0;

@@ -241,7 +241,8 @@ static void on_script_done(void *context, struct kube_exec *exec)
 	if (exec_error_is_no_shell(&exec->err)) {
 		err_release(&exec->err);
 		err_set(&exec->err, ERR_FAILED,
-		        "pod %s: the container has no shell, which exec needs to read the ACL token; use --via tunnel",
+		        "pod %s: the container has no shell, which is needed to pass the ACL token through exec; use "
+		        "--via tunnel",
 		        exec->pod);
 	}
 	if (err_is_set(&exec->err)) {

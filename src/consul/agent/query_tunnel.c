@@ -207,7 +207,7 @@ static void proceed(struct query_tunnel *query)
 	if (query_knows_no_leader(view))
 		give_up_the_rest(query, "because it has no leader");
 	else if (query_token_is_unknown(view))
-		give_up_the_rest(query, "because it does not know the token");
+		give_up_the_rest(query, "because it does not recognize the ACL token");
 	if (is_answered(query, true) && !query->is_shaking &&
 	    (!query_has_autopilot(view) || query->autopilot.answered) &&
 	    (!query->mesh.question || !query_has_mesh(view) || query->mesh.answered)) {

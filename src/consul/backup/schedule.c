@@ -271,7 +271,10 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 		return 0;
 	if (!str_is_empty(to->secret) || !str_is_empty(to->image))
 		return err_set(err, ERR_USAGE, "the rclone Secret and image settings require a remote (--to)");
-	return settings->has_claim ? 0 : err_set(err, ERR_USAGE, "a schedule without a PVC requires a remote (--to)");
+	return settings->has_claim
+	           ? 0
+	           : err_set(err, ERR_USAGE,
+	                     "a schedule without a PVC requires remote storage for its snapshots (--to)");
 }
 
 /*
@@ -388,11 +391,12 @@ static void list_lost_holds(const struct schedule_settings *before, const struct
 	if (!before->image || before->judges_by_size || !is_lower)
 		return;
 	if (after->max_holds == 0)
-		strv_add(sentences, "holds are disabled, so the next job may remove snapshots that are held now");
+		strv_add(sentences, "--max-holds is 0, so the next job may delete snapshots that are now held because "
+		                    "of a suspected data loss");
 	else
 		strv_addf(sentences,
-		          "the jobs will hold snapshots for at most %" PRId64
-		          " data loss%s (--max-holds), and may remove other snapshots that are held now",
+		          "the jobs will protect snapshots for at most %" PRId64
+		          " suspected data loss%s (--max-holds), and may delete other snapshots that are protected now",
 		          after->max_holds, after->max_holds == 1 ? "" : "es");
 }
 
@@ -411,20 +415,24 @@ void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old
 		is_covered |= covers(period, after.periods[period], span_before, before.keep);
 	}
 	if (keeps_fewer)
-		strv_addf(sentences, "the next job will remove older snapshots, and keep %s instead of %s", kept,
-		          kept_before);
+		strv_addf(sentences,
+		          "the next job will remove older snapshots, because the number of snapshots to keep changes "
+		          "to %s (previously %s)",
+		          kept, kept_before);
 	else if (!is_covered && span > 0 && span * 2 <= span_before)
 		strv_addf(sentences,
-		          "the jobs will remove each snapshot after %s instead of %s; use --keep-daily to keep older "
+		          "the jobs will keep each snapshot for only %s instead of %s; use --keep-daily to keep older "
 		          "snapshots",
 		          age, age_before);
 	list_lost_holds(&before, &after, sentences);
 	if (has_old_claim && !before.has_claim)
 		strv_addf(sentences,
-		          "the PVC already exists: the next job will keep %s of this cluster's snapshots in it, and "
-		          "remove the older ones",
+		          "the PVC already exists and may contain snapshots of this cluster: the next job will keep %s "
+		          "of those snapshots, and remove the older ones",
 		          kept);
 	if (before.spares_remote && !after.spares_remote && after.remote.path)
 		strv_addf(sentences,
-		          "the next job will remove older snapshots from the remote, and keep %s instead of all", kept);
+		          "the next job will remove older snapshots from the remote, because the number of snapshots "
+		          "to keep there changes to %s (previously unlimited)",
+		          kept);
 }

@@ -129,7 +129,7 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, bool awaits_
 	    (is_last || !str_equal(reason, "ErrImagePull")))
 		return err_set(err, ERR_FAILED, "%s", container->waiting_message ? container->waiting_message : reason);
 	if (str_equal(server->pod.phase, "Failed") || (container && container->terminated_reason))
-		return err_set(err, ERR_FAILED, "pod %s has terminated (%s); its image must contain /bin/sh",
+		return err_set(err, ERR_FAILED, "pod %s has terminated (%s); check that its image contains /bin/sh",
 		               server->name,
 		               server->pod.status_reason                   ? server->pod.status_reason
 		               : container && container->terminated_reason ? container->terminated_reason

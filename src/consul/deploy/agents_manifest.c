@@ -52,7 +52,8 @@ static int try_to_keep(struct kube_batch *batch, const struct manifest_settings 
 	struct kube_pod_test test;
 
 	if (!clients_keep_registrations(settings, daemon_set)) {
-		*ret_reason = xstrdup("the pods do not set runAsUser, so the owner for a hostPath volume is unknown");
+		*ret_reason = xstrdup("the pods do not set runAsUser, so the plugin cannot determine which user must "
+		                      "own the hostPath volume that stores service registrations");
 		return 0;
 	}
 	if (try_pod(batch, daemon_set, &test, err) < 0)
@@ -89,8 +90,8 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 		                   ret_reason, err);
 	else
 		*ret_reason =
-		    xasprintf("%s; if the namespace allows a hostPath volume, add --keep-registrations, so that only "
-		              "the next rollout erases the registrations",
+		    xasprintf("%s; if the namespace allows a hostPath volume, add --keep-registrations: the rollout "
+		              "that adds the volume still erases the registrations, but later rollouts keep them",
 		              err_is_set(&live->err) ? "the DaemonSet cannot be read"
 		                                     : "the running agents store registrations only in their pods");
 	return 0;
@@ -175,8 +176,9 @@ static void tell_host_port(const struct manifest_settings *settings, const cJSON
 		                settings->acls == MANIFEST_ACLS_OFF ? "ACLs are disabled"
 		                                                    : "the default ACL policy is \"allow\"");
 	if (json_get(settings->values, VALUES_NETWORK_POLICY))
-		progress_notify(progress, "The cluster's NetworkPolicies allow this port for the pods in "
-		                          "networkPolicy.clients. Add your application to that list.");
+		progress_notify(progress,
+		                "The cluster's NetworkPolicies allow connections to this port from the pods that are "
+		                "listed in networkPolicy.clients. Add your application to that list.");
 }
 
 /* --------------------------------------------------------------------------------------------- rollout */
@@ -221,10 +223,10 @@ static void tell_rollout(struct command_target target, const cJSON *live, const 
 		                          "update strategy is OnDelete, so restart them after you apply it:");
 	else
 		progress_notify(progress,
-		                "Warning: this manifest has a different pod template than the running agents. When the "
-		                "template changes, Kubernetes restarts the agents, which releases their locks. It does "
-		                "not wait for an agent's services to recover before it restarts the next agent. To "
-		                "list the affected locks and services:");
+		                "Warning: this manifest has a different pod template than the running agents. When you "
+		                "apply it, Kubernetes restarts the agents, and the locks held through them are "
+		                "released. Kubernetes does not wait for an agent's services to recover before it "
+		                "restarts the next agent. To list the affected locks and services:");
 	progress_notify(progress, "  %s", command);
 }
 

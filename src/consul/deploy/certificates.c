@@ -129,11 +129,12 @@ static bool plan_age(const struct deploy_request *request, const struct deploy_e
 		          ? xstrdup(DEPLOY_RENEW_ISSUERS_CA)
 		          : printed_text(deploy_target(request), "to change the CA: kubectl consul rotate ca {set}");
 		strv_addf(&wanted->warnings,
-		          "secret/%s%s cannot be renewed beyond %.10s, because its CA expires by then; %s",
+		          "the certificate in secret/%s%s is valid only until %.10s, and renewing it would not help, "
+		          "because its CA is not valid beyond that date; %s",
 		          request->name, suffix, end, fix);
 		return false;
 	}
-	strv_addf(&wanted->changes, "secret/%s%s: a new certificate replaces the one that %s on %.10s%s", request->name,
+	strv_addf(&wanted->changes, "secret/%s%s: deploy renews the certificate, which %s on %.10s%s", request->name,
 	          suffix, ends_s < request->now_s ? "expired" : "expires", end,
 	          has_key ? "" : "; this requires --tls-ca-cert and --tls-ca-key");
 	return true;
@@ -198,9 +199,9 @@ static void warn_of_issuer(const struct deploy_existing *existing, const cJSON *
 	/* Only the suffix of the kind is compared, so that third-party kinds such as AWSPCAClusterIssuer also match. */
 	if (kind && str_ends_with(kind, "ClusterIssuer"))
 		strv_add(&wanted->warnings,
-		         "a ClusterIssuer signs for every namespace, and anyone who obtains a certificate with the "
-		         "servers' name from it has full access to Consul, regardless of ACLs; use an Issuer with a "
-		         "dedicated CA: kubectl consul explain certificates");
+		         "a ClusterIssuer signs certificates for every namespace. Anyone who obtains a certificate "
+		         "with the servers' name from it has full access to Consul, regardless of ACLs. Use an Issuer "
+		         "with a dedicated CA instead; see: kubectl consul explain certificates");
 	if (existing->renewer && tls_secret_is_own_ca(existing->certificate, existing->bundle))
 		strv_addf(&wanted->warnings,
 		          "the certificate in secret/%s is its own CA, so " TLS_SECRET_OWN_CA_EFFECT
@@ -252,8 +253,8 @@ static void plan_issuer(const struct deploy_existing *existing, struct manifest_
 		                            "tag is 1.12 or newer; run deploy after each renewal");
 	else if (existing->renewer && !settings->reloads && !cJSON_IsTrue(by_user))
 		strv_addf(&wanted->warnings,
-		          "%s renews secret/%s; the servers reload the renewed certificate automatically only with "
-		          "\"" VALUES_TLS_SECRET ": %s\" in the values",
+		          "%s renews secret/%s; to make the servers reload each renewed certificate automatically, add "
+		          "\"" VALUES_TLS_SECRET ": %s\" to the values",
 		          existing->renewer, wanted->tls_secret, wanted->tls_secret);
 	if (existing->renewer && existing->certificate &&
 	    !certificate_has_name(&(struct certificate){ .names = existing->certified_names }, service))
@@ -334,14 +335,13 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 		                     "explain certificates");
 	if (existing->mounted.name)
 		return printed_hint(err, deploy_target(request),
-		                    "no server uses it; if you delete it, deploy creates a new one: kubectl delete "
-		                    "secret %s {namespace}",
+		                    "no server uses this Secret; delete it so that deploy can create a new one: "
+		                    "kubectl delete secret %s {namespace}",
 		                    name);
-	return printed_hint(
-	    err, deploy_target(request),
-	    "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
-	    "secret %s-tls %s-ca {namespace}",
-	    request->name, request->name);
+	return printed_hint(err, deploy_target(request),
+	                    "if you do not need the existing certificate and CA, delete their Secrets so that deploy "
+	                    "can create new ones: kubectl delete secret %s-tls %s-ca {namespace}",
+	                    request->name, request->name);
 }
 
 int deploy_check_trust(const struct deploy_existing *existing, const struct manifest_settings *settings,

@@ -35,9 +35,11 @@ static int check_cluster(const struct deploy_request *request, const struct depl
 		return err_hint(err, "deploy the servers first, or select another cluster with -n and --name");
 	}
 	if (!manifest_is_ours(existing->set) || !existing->config) {
-		err_set(err, ERR_REFUSED, "%s was not created by kubectl consul, so its Secrets are unknown", resource);
-		return err_hint(err, "see the documentation of the tool that created it; HashiCorp's chart has "
-		                     "client.enabled for client agents");
+		err_set(err, ERR_REFUSED,
+		        "%s was not created by kubectl consul, so the plugin does not know which Secrets it uses",
+		        resource);
+		return err_hint(err, "to add client agents, see the documentation of the tool that created the "
+		                     "StatefulSet; in HashiCorp's chart, set client.enabled");
 	}
 	return 0;
 }
@@ -66,8 +68,8 @@ static int refuse_without_key(const struct deploy_request *request, const struct
 {
 	if (existing->renewer)
 		err_set(err, ERR_REFUSED,
-		        "%s issues the servers' certificate, so the plugin does not have the CA's key, which must sign "
-		        "the client agents' certificate",
+		        "the plugin needs the CA's key to sign the client agents' certificate, but does not have that "
+		        "key, because %s issues the servers' certificate",
 		        existing->renewer);
 	else
 		err_set(err, ERR_REFUSED,
@@ -124,12 +126,13 @@ static int choose_exclusion(struct kube_batch *batch, const struct deploy_reques
 		                "consul explain injector-blocks-servers",
 		                request->namespace_name);
 	else
-		progress_notify(progress,
-		                "Warning: the chart's injector webhook can keep the servers down permanently, because "
-		                "the injector and the servers each need the other to start. These values do not "
-		                "exclude namespace \"%s\" from the webhook, because the namespace has mesh pods. To "
-		                "exempt the servers, give them the label app=consul (they restart, one at a time): %s",
-		                request->namespace_name, command);
+		progress_notify(
+		    progress,
+		    "Warning: the chart's injector webhook can keep the servers down permanently, because the injector "
+		    "and the servers cannot start without each other. These Helm values do not exclude namespace "
+		    "\"%s\" from the webhook, because the namespace has mesh pods. To exclude only the servers, give "
+		    "them the label app=consul (they restart, one at a time): %s",
+		    request->namespace_name, command);
 	return 0;
 }
 
@@ -144,9 +147,9 @@ static int helm_text(struct kube_batch *batch, const struct deploy_request *requ
 	    choose_exclusion(batch, request, progress, &excludes, err) < 0)
 		return -1;
 	if (settings->acls != MANIFEST_ACLS_OFF)
-		progress_notify(
-		    progress, "Warning: the chart lets requests without an ACL token read all services and nodes, "
-		              "for its DNS. To prevent that, see \"Service mesh\" in: kubectl consul explain clients");
+		progress_notify(progress, "Warning: the Helm chart allows requests without an ACL token to read all "
+		                          "services and nodes, because DNS queries carry no token. To prevent this "
+		                          "access, see \"Service mesh\" in: kubectl consul explain clients");
 	values = clients_helm(settings, excludes);
 	*ret_text = yaml_text(values);
 	return 0;

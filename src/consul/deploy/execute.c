@@ -65,7 +65,8 @@ static int wait_for_growth(const struct deploy_ops *ops, const struct strv *clai
 			return claim ? give_up(&state, claim, ERR_TIMEOUT, err) : err_move(err, &state.claims_err);
 		if (!claim || !poller_wait(&poller, claim->name))
 			continue;
-		line = xasprintf("waiting: the volume of %s has %s of %s; some drivers need a new pod to expand it",
+		line = xasprintf("waiting: the volume of PVC %s still has a capacity of %s, not %s; some storage "
+		                 "drivers expand a volume only when its pod is recreated",
 		                 claim->name, claim->capacity, claim->requested);
 		ops->notify(ops->context, line);
 	}
@@ -115,7 +116,7 @@ static int check_claims(const struct deploy_ops *ops, const struct volume_spec *
 	claim = volumes_plan_claim(&left);
 	if (!claim)
 		return 0;
-	err_set(err, ERR_FAILED, "PVC %s still has a different size or StorageClass", claim);
+	err_set(err, ERR_FAILED, "PVC %s still does not have the requested size or StorageClass", claim);
 	return printed_hint(err, cluster_state_target(&state),
 	                    "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
 }
@@ -171,11 +172,9 @@ static int roll(const struct deploy_ops *ops, const struct deploy_round *round, 
 		return -1;
 	manifest_set_rolling(set, true);
 	if (ops->apply_set(ops->context, &stage->objects, err) < 0)
-		return err->hint
-		           ? -1
-		           : err_hint(
-		                 err,
-		                 "all servers were replaced; run deploy again to restore Kubernetes' rolling updates");
+		return err->hint ? -1
+		                 : err_hint(err, "all server pods were replaced; run deploy again to set the "
+		                                 "StatefulSet's update strategy back to RollingUpdate");
 	return ops->record(ops->context, false, err);
 }
 
@@ -212,8 +211,8 @@ static int note_start(struct executor *executor, const struct deploy_stage *stag
 		                           err);
 	if (stage->kind == STAGE_OBJECTS && !stage->is_final && strv_contains(&history->steps, stage->title)) {
 		err_set(err, ERR_FAILED, "the stage \"%s\" has had no effect", stage->title);
-		return err_hint(
-		    err, "check which version the image contains, and whether other settings override this change");
+		return err_hint(err, "check which Consul version the image contains, and whether other Consul settings "
+		                     "override the change that this stage makes");
 	}
 	history->kinds |= 1u << stage->kind;
 	history->has_new_tokens |= round->wanted.settings.secrets.tokens != NULL;

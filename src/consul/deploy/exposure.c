@@ -104,8 +104,9 @@ static void warn_of_acls(const struct manifest_settings *settings, const char *k
 		[MANIFEST_ACLS_OFF] = "ACLs are disabled. To require a token, enable ACLs with --acls",
 		[MANIFEST_ACLS_ALLOW] =
 		    "the default ACL policy is allow. To require a token, set --acl-default-policy deny",
-		[MANIFEST_ACLS_DENY] = ("the servers require a token only after they have restarted. To avoid this "
-		                        "gap, deploy the ACL settings before you expose Consul"),
+		[MANIFEST_ACLS_DENY] =
+		    ("the servers accept requests without a token until they restart with the new ACL settings. To "
+		     "avoid this, deploy the ACL settings first, and expose Consul in a second deploy"),
 	};
 
 	strv_addf(warnings,
@@ -195,7 +196,7 @@ static void describe_node_port(struct description *description, const cJSON *ser
 	const bool is_local = str_equal(json_string_at(service, "spec.externalTrafficPolicy"), "Local");
 
 	add_url(description, node ? node : "NODE_ADDRESS", port, service,
-	        is_local ? "on nodes with a server" : "on any node");
+	        is_local ? "on any node that runs a server" : "on any node");
 	if (node)
 		check_certificate(description, node);
 }
@@ -251,6 +252,9 @@ void exposure_describe(const struct manifest_settings *settings, const struct ex
 	describe_service(&description, observed->client_service);
 	unchecked = strv_join(&description.unchecked, "; ", "; ");
 	if (addresses->count > 0)
-		strv_addf(notes, "The plugin did not connect from outside. Not checked: %s.", unchecked);
+		strv_addf(
+		    notes,
+		    "The plugin did not test these addresses from outside the Kubernetes cluster. Not checked: %s.",
+		    unchecked);
 	strv_release(&description.unchecked);
 }

@@ -246,7 +246,7 @@ static int complete_set(struct apply_object *object, struct command_target targe
 		return 0;
 	if (json_get(spec, "template") && json_at(object->live, "metadata.annotations|" MANIFEST_ANNOTATION_VALUES) &&
 	    !json_at(object->json, "metadata.annotations|" MANIFEST_ANNOTATION_VALUES))
-		strv_addf(&files->losses, "%s: the values that `deploy --values` has set", object->resource);
+		strv_addf(&files->losses, "%s: the settings from an earlier `deploy --values`", object->resource);
 	apply_take_defaults(object->json, object->live);
 	object->is_part = !json_get(spec, "template");
 	if (!json_get(spec, "replicas"))
@@ -254,8 +254,8 @@ static int complete_set(struct apply_object *object, struct command_target targe
 	if (json_int_at(spec, "replicas", 0) == live)
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s has %" PRId64 " replica%s, not %" PRId64
-	        "; applying files does not change the number of servers",
+	        "statefulset.apps/%s has %" PRId64 " replica%s, but the files specify %" PRId64
+	        "; applying files cannot change the number of servers",
 	        target.set_name, live, PLURAL(live), wanted);
 	return printed_hint(err, target, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
 }
@@ -346,8 +346,8 @@ static void keep_replaced(struct apply_object *object, struct strv *warnings)
 		json_set(object->json, "stringData", NULL);
 	list = strv_join(&keys, ", ", " and ");
 	strv_addf(warnings,
-	          "%s keeps its current %s, which the plugin has changed. To apply the file's "
-	          "values, add --force-conflicts",
+	          "%s keeps its current data for %s, because the plugin has changed that data in the cluster. To apply "
+	          "the file's values anyway, add --force-conflicts",
 	          object->resource, list);
 }
 

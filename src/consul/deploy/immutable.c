@@ -36,14 +36,14 @@ static int refuse_new_key(const struct deploy_request *request, struct err *err)
 {
 	const char *name = request->name;
 
-	err_set(
-	    err, ERR_REFUSED,
-	    "statefulset.apps/%s exists, but its secret/%s-gossip does not; with a new key, new servers could not join",
-	    name, name);
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s exists, but secret/%s-gossip is missing; deploy cannot generate a new gossip key, "
+	        "because servers with a different key could not join",
+	        name, name);
 	return printed_hint(
 	    err, deploy_target(request),
-	    "the key in use is the first one printed by: kubectl exec {namespace} %s-0 -c consul -- cat "
-	    "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
+	    "the current gossip key is the first key printed by: kubectl exec {namespace} %s-0 -c consul -- cat "
+	    "/consul/data/serf/local.keyring; recreate the Secret with that key, stored as %s = {\"encrypt\": \"KEY\"}",
 	    name, MANIFEST_GOSSIP_FILE);
 }
 
@@ -56,12 +56,12 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	const char *name = request->name;
 
 	err_set(err, ERR_REFUSED,
-	        "the servers of statefulset.apps/%s use TLS, but neither secret/%s-tls nor secret/%s-ca exists; with a "
-	        "new CA, new servers could not join",
+	        "the servers of statefulset.apps/%s use TLS, but neither secret/%s-tls nor secret/%s-ca exists; deploy "
+	        "cannot generate a new CA, because the running servers would not trust it",
 	        name, name, name);
 	return err_hint(err,
-	                "before any server restarts, create secret/%s-tls again from ca.crt, tls.crt and tls.key, "
-	                "which a running server has in /consul/tls",
+	                "before any server restarts, copy ca.crt, tls.crt and tls.key from /consul/tls on a running "
+	                "server, and recreate secret/%s-tls from these files",
 	                name);
 }
 
@@ -79,7 +79,8 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 
 	if (existing->state == DEPLOY_LIVE) {
 		err_set(err, ERR_REFUSED,
-		        "statefulset.apps/%s has --datacenter \"%s\"; a Consul datacenter cannot be renamed",
+		        "statefulset.apps/%s already uses the datacenter name \"%s\", and a Consul datacenter cannot "
+		        "be renamed",
 		        request->name, shown);
 		err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 		return err_hint(err, "omit --datacenter to keep it");
@@ -89,8 +90,8 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 	        request->name, shown);
 	err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 	return printed_hint(err, deploy_target(request),
-	                    "omit --datacenter to keep it\n"
-	                    "if you do not need the data: kubectl consul uninstall --delete-data --delete-keys {set}");
+	                    "omit --datacenter to keep the current datacenter name\nif you do not need the data: "
+	                    "kubectl consul uninstall --delete-data --delete-keys {set}");
 }
 
 static int refuse_reset(const struct deploy_request *request, struct err *err)
@@ -186,7 +187,8 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
 		err_hint(err, "first deploy the servers with TLS, and without --cluster-domain");
 	words = xasprintf("rotate certs --cluster-domain %s", word);
-	return printed_hint_command(err, deploy_target(request), "to change the names without a restart", words);
+	return printed_hint_command(err, deploy_target(request),
+	                            "to change the cluster domain in the certificate without a restart", words);
 }
 
 /* Refuses --tls-ca-cert for a cluster without TLS, because the CA would sign nothing and would not be stored. */
@@ -269,11 +271,11 @@ static int check_address(const struct deploy_request *request, const struct appl
 			continue;
 		err_set(err, ERR_REFUSED, "%s has the clusterIP %s, which cannot be changed to %s", object->resource,
 		        live, wanted);
-		return printed_hint(
-		    err, deploy_target(request),
-		    "use the current address in the values, or delete the Service and deploy again, which disconnects "
-		    "its clients in the meantime: kubectl delete service %s-client {namespace}",
-		    request->name);
+		return printed_hint(err, deploy_target(request),
+		                    "set the current clusterIP in the values file, or delete the Service and deploy "
+		                    "again. Clients of the Service are disconnected until it is recreated. To delete "
+		                    "it: kubectl delete service %s-client {namespace}",
+		                    request->name);
 	}
 	return 0;
 }
@@ -306,7 +308,10 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 	if (request->given.acls == TRISTATE_NO && has_acls)
 		return refuse_open(request, err);
 	if (request->has_blank_file && json_first(existing->values)) {
-		err_set(err, ERR_CONFIG, "--values: the file is empty, and would remove all values of %s", resource);
+		err_set(err, ERR_CONFIG,
+		        "--values: the file is empty, so applying it would remove all values that were previously set "
+		        "for %s",
+		        resource);
 		return err_hint(err, "to remove all values, write {} in the file");
 	}
 	return deploy_has_servers(existing) && !request->awaits_keys ? check_secrets(request, existing, err) : 0;

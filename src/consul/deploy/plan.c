@@ -165,7 +165,9 @@ static void note_kept_claims(const struct deploy_observed *observed, const struc
 
 		if (strv_contains(added, cluster_state_claim_pod(&observed->servers, claim)))
 			strv_addf(&stage->losses,
-			          "%s still has a different size or StorageClass; the next deploy changes it", claim);
+			          "a new server reuses PVC %s, which does not have the requested size or StorageClass; "
+			          "run deploy again afterward to change the PVC",
+			          claim);
 	}
 }
 
@@ -284,8 +286,9 @@ static int judge_version(struct stage_planner *planner, struct err *err)
 	if (!planner->step.image || !image || str_equal(image, planner->step.image))
 		return 0;
 	if (is_live && !observed->has_servers) {
-		strv_add(&planner->plan->warnings,
-		         "the servers' versions are unknown, because the servers cannot be observed");
+		strv_add(
+		    &planner->plan->warnings,
+		    "the servers' versions are unknown, because the plugin could not read the state of the servers");
 		return 0;
 	}
 	return deploy_judge_image(planner->request, is_live ? &observed->servers : NULL, planner->step.image, image,

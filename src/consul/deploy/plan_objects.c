@@ -129,7 +129,7 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 		planner->step = final_step(planner->wanted);
 	stage = stage_add(planner, STAGE_RECREATE, "create statefulset.apps/%s again; %s", planner->request->name,
 	                  existing->state == DEPLOY_ORPHANED ? "its pods keep running"
-	                                                     : "the servers start with their data");
+	                                                     : "the servers start with their existing data");
 	copy_final_objects(is_unchanged ? &former : planner->wanted, &stage->objects);
 	/*
 	 * Rolling updates are disabled, because Kubernetes would otherwise replace the adopted pods that have a
@@ -139,7 +139,8 @@ int plan_recreation(struct stage_planner *planner, struct err *err)
 		manifest_set_rolling(apply_list_find(&stage->objects.applied, "StatefulSet", NULL)->json, false);
 	list_writes(planner, stage);
 	if (existing->state == DEPLOY_STOPPED)
-		stage->needs_wait = "the servers must start with their previous settings before they can be changed";
+		stage->needs_wait = "deploy must start the servers with their previous settings, and wait for them, "
+		                    "before it can apply changes";
 	return 0;
 }
 
@@ -227,11 +228,11 @@ static void add_address_losses(const struct stage_planner *planner, struct deplo
 	if (!host_ports_of(planner->wanted->settings.values).enabled)
 		strv_add(&stage->losses, "machines that cannot route to pod IPs lose their connection to the servers");
 	else if (host_ports_of(planner->existing->values).enabled)
-		strv_add(&stage->losses, "machines outside Kubernetes need the new ports in their Consul configuration "
-		                         "before their agents restart");
+		strv_add(&stage->losses, "on machines outside Kubernetes, you must put the new ports in the Consul "
+		                         "configuration before the agents restart");
 	if (planner->wanted->changeover.agents_must_follow)
-		strv_add(&stage->losses, "the client agents keep their own current gossip ports until you apply the "
-		                         "output of `client agent` again");
+		strv_add(&stage->losses, "the client agents keep their current gossip ports until you run `client "
+		                         "agent` again and apply its output");
 }
 
 /* Returns the purpose of a rollout from one step to the next, for the title of the stage, as a new string. */
@@ -253,7 +254,7 @@ static char *purpose_of(const struct stage_planner *planner, const struct deploy
 		strv_addf(&purposes, "%s", to->tls > from->tls ? enabling[to->tls] : disabling[to->tls]);
 	if (to->acls != from->acls)
 		strv_addf(&purposes, "%s %s",
-		          from->acls ? "set the default ACL policy to" : "enable ACLs with the policy", policy);
+		          from->acls ? "set the default ACL policy to" : "enable ACLs with the default policy", policy);
 	if (!str_equal(to->image, from->image))
 		strv_addf(&purposes, "run %s", to->image);
 	if (purposes.count == 0)

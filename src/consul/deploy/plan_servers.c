@@ -139,7 +139,8 @@ static void warn_of_tags(const char *former_image, const char *image, struct str
 	upgrade_judge_data(former_image, image, &by_tags);
 	if (by_tags.refusal)
 		strv_addf(warnings,
-		          "no server reports its version. If the servers ever ran %s, this change is not supported: %s",
+		          "no server reports its Consul version. If the servers have ever run %s, this image change is "
+		          "not supported: %s",
 		          former_image, by_tags.refusal);
 }
 

@@ -83,13 +83,14 @@ static char *title_of(const struct volumes_plan *volumes, const struct volume_sp
 	add_task(&tasks, &volumes->replaced, "delete", replacing);
 	if (volumes->replaced.count == 0)
 		add_task(&tasks, &volumes->sealed, "restart",
-		         ", because after a volume was full, the write-ahead log accepts no writes until the server "
-		         "restarts");
+		         ", because the write-ahead log rejects writes after a volume fills up, and only a restart "
+		         "clears that state");
 	if (volumes->has_former_id)
 		strv_add(&tasks, "remove a Raft peer that belongs to no server (it may be the old ID of a server whose "
 		                 "volume was replaced)");
 	if (volumes->has_registrations)
-		strv_add(&tasks, "restore the services and checks that an interrupted run saved from a server");
+		strv_add(&tasks, "finish an interrupted volume replacement by restoring the services and checks that "
+		                 "were registered on the server");
 	add_task(&tasks, &volumes->unused, "keep", " unchanged, because unused PVCs are not modified");
 	return strv_join(&tasks, "; ", "; ");
 }
@@ -112,7 +113,8 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 	 */
 	strv_add_all(&planner->plan->questions, uids);
 	write_claims(stage, claims);
-	strv_add(&stage->losses, "a PVC is replaced if it cannot be expanded, or has a different StorageClass");
+	strv_add(&stage->losses,
+	         "a PVC is replaced if it cannot be expanded, or if its StorageClass differs from the requested one");
 	stage->needs = NEED_NEW_VOLUMES | NEED_RESTART;
 	if (err_is_set(&observed->new_volumes_err)) {
 		err_copy(&reason, &observed->new_volumes_err);
@@ -123,8 +125,8 @@ static void plan_replacement(struct stage_planner *planner, struct deploy_stage 
 		                  "kubectl consul explain volumes");
 	} else if (!planner->can_predict && observed->has_servers) {
 		strv_add(&planner->plan->warnings,
-		         "you do not have permission to query the servers. Not checked: whether replacing their "
-		         "volumes is safe for the quorum and the data.");
+		         "you do not have permission to query the servers, so the plugin did not check whether their "
+		         "volumes can be replaced without a loss of quorum or data.");
 	}
 	if (err_is_set(&reason))
 		stage_refuse(planner, stage, OBSTACLE_REQUEST, &reason);
@@ -149,7 +151,7 @@ void plan_volume_stages(struct stage_planner *planner)
 	title = title_of(volumes, &planner->observed->volume);
 	stage = stage_add(planner, STAGE_VOLUMES, "%s", *title ? title : "check the volumes");
 	stage->is_routine = !*title;
-	stage->needs_wait = "the volumes change in several steps";
+	stage->needs_wait = "changing the volumes takes several steps, and deploy must wait for each step";
 	if (volumes->replaced.count > 0)
 		plan_replacement(planner, stage);
 	else

@@ -265,7 +265,7 @@ static int check_acls(const struct deploy_request *request, const struct deploy_
 	        "the recorded settings of cluster \"%s\" have ACLs disabled, but secret/%s-acl exists, so the data may "
 	        "require ACLs",
 	        request->name, request->name);
-	return err_hint(err, "specify --acls, or --acls=false if that Secret is not in use");
+	return err_hint(err, "specify --acls to enable ACLs; if that Secret is not in use, specify --acls=false");
 }
 
 int deploy_read_former(const struct deploy_source *source, const struct deploy_request *request,
@@ -283,7 +283,8 @@ int deploy_read_former(const struct deploy_source *source, const struct deploy_r
 		return -1;
 	ARRAY_FOR_EACH (call, reads.calls, reads.paths.count)
 		if (call->err.kind != ERR_NOT_FOUND && call->err.kind != ERR_FORBIDDEN && err_move(err, &call->err) < 0)
-			return err_wrap(err, "cannot look for an earlier cluster \"%s\"", request->name);
+			return err_wrap(err, "cannot check for pods and PVCs left by an earlier cluster named \"%s\"",
+			                request->name);
 	left = find_left(existing->record, reads.calls[PODS].json, reads.calls[REVISIONS].json, request->name);
 	existing->data.known = reads.calls[CLAIMS].err.kind != ERR_FORBIDDEN;
 	existing->data.claims = TAKE(reads.calls[CLAIMS].json);
@@ -346,15 +347,16 @@ static void add_unknown(const struct deploy_request *request, const struct deplo
 		strv_add(losses,
 		         "the default ACL policy \"allow\", if the cluster had it (specify --acl-default-policy)");
 	if (request->given.tls == TRISTATE_UNSET && !existing->tls.known)
-		strv_add(losses, "plain HTTP, if the cluster had no TLS (specify --tls or --no-tls)");
+		strv_add(losses,
+		         "access over plain HTTP, if the earlier cluster ran without TLS (specify --tls or --no-tls)");
 	if (!existing->data.known && !request->given.replicas)
 		strv_add(losses, "the number of servers, if it was not the default (specify --replicas)");
 	if (request->given.mesh == TRISTATE_UNSET)
-		strv_add(losses, "the service mesh, if the cluster had it (specify --mesh or --mesh=false)");
+		strv_add(losses, "the service mesh setting, if the mesh was enabled (specify --mesh or --mesh=false)");
 	if (!request->extra && !json_get(request->values, "config"))
 		strv_add(losses, "Consul settings, if the cluster had any (specify --set-config FILE or '{}')");
 	if (!request->values)
-		strv_add(losses, "values, if the cluster had any (specify --values FILE)");
+		strv_add(losses, "settings from a values file, if the cluster had any (specify --values FILE)");
 }
 
 int deploy_complete_request(const struct deploy_existing *existing, struct deploy_wanted *wanted, struct err *err)

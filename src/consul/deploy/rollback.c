@@ -23,19 +23,21 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 
 	if (manifest_next_tls(live, settings->tls) != settings->tls) {
 		err_set(err, ERR_REFUSED,
-		        "the earlier pod template has TLS %s, but the servers have TLS %s, so they could not "
-		        "communicate during the rollback",
+		        "the TLS mode is \"%s\" in the earlier pod template, but \"%s\" on the servers, so the "
+		        "rolled-back servers would be unable to communicate with the others during the rollback",
 		        manifest_tls_name(settings->tls), manifest_tls_name(live));
-		return printed_hint(err, deploy_target(request),
-		                    "change TLS step by step first: kubectl consul deploy %s {set}",
-		                    settings->tls == MANIFEST_TLS_OFF ? "--no-tls" : "--tls");
+		return printed_hint(
+		    err, deploy_target(request),
+		    "first change the TLS setting with deploy, which does so in stages: kubectl consul deploy %s {set}",
+		    settings->tls == MANIFEST_TLS_OFF ? "--no-tls" : "--tls");
 	}
 	if (!str_equal(then, now)) {
 		err_set(err, ERR_REFUSED,
-		        "the earlier pod template uses the certificate from secret/%s, not from secret/%s", then, now);
-		return err_hint(
-		    err,
-		    "deploy the earlier values instead, so that deploy checks whether the servers trust each other");
+		        "the earlier pod template uses the certificate in secret/%s, but the current template uses "
+		        "secret/%s",
+		        then, now);
+		return err_hint(err, "instead of rolling back, run deploy with the earlier values; deploy checks "
+		                     "whether servers with the two certificates trust each other");
 	}
 	if (settings->tls != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there)
 		return err_set(err, ERR_REFUSED, "the earlier pod template needs secret/%s, which does not exist",

@@ -57,7 +57,8 @@ static int make_authority(const struct deploy_request *request, const struct dep
 		                                  err);
 	}
 	if (!existing->authority_pair.certificate || !existing->authority_pair.key) {
-		err_set(err, ERR_REFUSED, "secret/%s-ca has no %s: the CA's key is stored elsewhere", request->name,
+		err_set(err, ERR_REFUSED, "secret/%s-ca has no %s, so the plugin cannot sign certificates with this CA",
+		        request->name,
 		        existing->authority_pair.certificate ? MANIFEST_KEY_KEY : MANIFEST_KEY_CERTIFICATE);
 		return err_hint(err, "specify the CA with --tls-ca-cert and --tls-ca-key");
 	}

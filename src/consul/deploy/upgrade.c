@@ -164,8 +164,8 @@ static char *untold_warning(const char *image, const struct running *running)
 		    "no server reports its version, so it is unknown whether an upgrade to \"%s\" is supported", image);
 	allowed = upgrade_followers(&running->oldest, &running->newest);
 	if (running->other_tag)
-		return xasprintf("the current image \"%s\" runs Consul %s, which does not match its tag. Check that "
-		                 "\"%s\" contains Consul %s",
+		return xasprintf("the current image \"%s\" runs Consul %s, which does not match its tag, so the new "
+		                 "tag may also be wrong. Check that \"%s\" contains Consul %s",
 		                 running->other_tag, running->other_version, image, allowed);
 	return xasprintf("\"%s\" has no version in its tag. Check that it contains Consul %s", image, allowed);
 }
@@ -216,9 +216,10 @@ static void note_versions(const struct running *running, const struct upgrade_ve
 		         "license from IBM, on 1.21.7 or later (your license was not checked)");
 	if (running->has_mesh && reaches(&running->oldest, target, 2, 1))
 		strv_add(&upgrade->notes,
-		         "with Consul 2.1, sidecars close long-lived connections once; gateways with TLS.Enabled and "
-		         "no certificate switch to HTTPS; and API gateways can return 503 for services with a router, "
-		         "until the feature gate api-gateway-upstream-routing is enabled");
+		         "the effects of the upgrade to Consul 2.1 include: (1) sidecars close their long-lived "
+		         "connections one time; (2) gateways that have TLS.Enabled but no certificate switch to HTTPS; "
+		         "(3) API gateways can return 503 for services that have a service router, until you enable "
+		         "the feature gate api-gateway-upstream-routing");
 }
 
 static void note_proxies(const struct running *running, const struct upgrade_version *next, struct upgrade *upgrade)
@@ -231,14 +232,14 @@ static void note_proxies(const struct running *running, const struct upgrade_ver
 	names = list_names(&running->proxies->names);
 	if (has_proxies(running))
 		strv_addf(&upgrade->before,
-		          "the mesh's proxies (%s) must first run the Envoy or dataplane version for Consul %s, which "
-		          "the servers run now (the proxies' versions were not checked). Consul %s may reject older "
-		          "proxies, and the upgrade cannot be undone",
+		          "before you upgrade, make sure that the mesh proxies (%s) run the Envoy or dataplane version "
+		          "for the servers' current version, Consul %s. The plugin did not check the proxies' "
+		          "versions. Consul %s may reject older proxies, and the upgrade cannot be undone",
 		          names, from, to);
 	else if (err_is_set(&running->proxies->err))
 		strv_addf(&upgrade->notes,
-		          "could not check whether the service mesh has proxies, which limit upgrades to one minor "
-		          "version at a time: %s",
+		          "could not check whether the service mesh has proxies (if it does, upgrade only one minor "
+		          "version at a time): %s",
 		          running->proxies->err.message);
 }
 
@@ -268,8 +269,8 @@ static void note_agents(const struct running *running, const struct upgrade_vers
 	list = list_names(&versions);
 	if (is_too_far)
 		strv_addf(&upgrade->notes,
-		          "client agents run Consul %s, more than one supported step behind %s: upgrade them after "
-		          "each server upgrade step",
+		          "client agents run Consul %s, and at least one agent cannot be upgraded to %s in one step: "
+		          "upgrade the agents each time the servers reach the next version",
 		          list, to);
 	else if (versions.count > 0)
 		strv_addf(&upgrade->notes, "client agents run Consul %s: upgrade them after the servers", list);

@@ -56,13 +56,19 @@ static const struct {
 	  0,
 	  11,
 	  true,
-	  "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only, not to an earlier 1.10 release" },
-	{ { 1, 13 }, 0, 0, true, "1.13.0 cannot load data from older versions that contains mesh proxies; 1.13.9 can" },
+	  "Consul's documentation covers upgrades from 1.8 and 1.9 to 1.10.12, but not to an earlier 1.10 release" },
+	{ { 1, 13 },
+	  0,
+	  0,
+	  true,
+	  "1.13.0 cannot load data from an older version if the data contains mesh proxies; 1.13.9 can load such "
+	  "data" },
 	{ { 1, 15 },
 	  0,
 	  1,
 	  false,
-	  "1.15.0 and 1.15.1 can break a service mesh after 72 hours, when its certificates expire; 1.15.10 does not" },
+	  "1.15.0 and 1.15.1 can break a service mesh after 72 hours, when the mesh certificates expire; 1.15.10 does "
+	  "not have this bug" },
 	{ { 1, 16 },
 	  0,
 	  1,
@@ -70,7 +76,11 @@ static const struct {
 	  "1.16.0 and 1.16.1 can fail to restore a snapshot if the service mesh is in use; 1.16.6 does not" },
 	{ { 1, 16 }, 5, 5, false, "1.16.5 can break terminating gateways; 1.16.6 does not" },
 	{ { 1, 17 }, 2, 2, false, "1.17.2 can break terminating gateways; 1.17.3 does not" },
-	{ { 1, 22 }, 4, 4, false, "1.22.4 truncates long responses after 30 s, including snapshots; 1.22.7 does not" },
+	{ { 1, 22 },
+	  4,
+	  4,
+	  false,
+	  "1.22.4 cuts off responses that take longer than 30 s, including snapshot downloads; 1.22.7 does not" },
 };
 
 static int compare_numbers(int64_t a, int64_t b)
@@ -193,7 +203,8 @@ const char *upgrade_warning(const struct upgrade_version *from, const struct upg
 	if (!arrives && upgrade_version_compare(target, from) < 0)
 		return "the target is an older patch release, without the later fixes";
 	if (compare_lines(line_of(target), lines[ARRAY_SIZE(lines) - 1].line) > 0 && arrives)
-		return "the target version is newer than this plugin knows; read its upgrade notes first";
+		return "the target version is newer than any Consul version that this plugin knows; read Consul's "
+		       "upgrade notes for that version first";
 	return NULL;
 }
 

@@ -305,14 +305,15 @@ static int check_former(const struct deploy_existing *existing, struct deploy_wa
 
 	if (deploy_starts_unchanged(request, existing) && deploy_moves_certificate(existing)) {
 		err_set(err, ERR_REFUSED,
-		        "the StatefulSet of cluster \"%s\" was deleted; the cluster must start with its previous "
-		        "certificate (secret/%s) before the certificate can change",
+		        "cannot change the certificate yet: the StatefulSet of cluster \"%s\" was deleted, and must "
+		        "first be recreated with the previous certificate (secret/%s)",
 		        request->name, existing->mounted.name);
 		return err_hint(err, "run deploy without --values first");
 	}
 	if (existing->known_by_pod && !request->values)
-		strv_add(&wanted->losses, "values and edits to the pod template, if the cluster had any (specify "
-		                          "--values FILE, or grant permission to list controllerrevisions)");
+		strv_add(&wanted->losses,
+		         "any custom values and edits to the pod template (to keep the values, specify --values FILE; "
+		         "if you lack permission to list controllerrevisions, obtaining it may let deploy keep both)");
 	return 0;
 }
 

@@ -188,8 +188,8 @@ static int choose_found(const struct workload_input *input, const struct found *
 	        "DaemonSet",
 	        found->unsupported, input->namespace_name);
 	return printed_hint(err, (struct command_target){ input->connection, input->namespace_name, NULL },
-	                    "only these three kinds of workload are supported; to query the server directly: kubectl "
-	                    "exec %s {namespace} -- consul operator raft list-peers",
+	                    "only StatefulSets, Deployments and DaemonSets are supported; to query the server "
+	                    "directly: kubectl exec %s {namespace} -- consul operator raft list-peers",
 	                    found->unsupported);
 }
 
@@ -216,6 +216,6 @@ int workload_refuse(const struct workload_input *input, const struct workload *w
 	        "%s \"%s\" runs the Consul servers in namespace \"%s\", and this command works with "
 	        "StatefulSets only",
 	        kube_workload_kind(workload->kind), workload->name, input->namespace_name);
-	return err_hint(err, "kubectl consul explain no-statefulset shows how to change such servers, and how to "
-	                     "move them to a StatefulSet");
+	return err_hint(err, "to learn how to change these servers, or how to move them to a StatefulSet, run: kubectl "
+	                     "consul explain no-statefulset");
 }

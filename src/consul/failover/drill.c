@@ -154,7 +154,7 @@ static bool refuse_disagreement(struct planner *planner)
 			continue;
 		plan_refuse(planner, RULE_AGREEMENT, true, info, "not all servers list %s as alive",
 		            info->server->name);
-		return plan_hint_health(planner, "the servers must agree first");
+		return plan_hint_health(planner, "all servers must list each other as alive first");
 	}
 	return false;
 }

@@ -176,7 +176,8 @@ static int explain_timeout(struct drill_run *run, struct err *err)
 	}
 	drill_list_missing(drill, &missing);
 	list = strv_join(&missing, "; ", "; ");
-	return err_set(err, ERR_TIMEOUT, "timed out after the crash of %s; not seen yet: %s", drill->victim, list);
+	return err_set(err, ERR_TIMEOUT, "timed out after the crash of %s; these events have not been observed yet: %s",
+	               drill->victim, list);
 }
 
 int drill_run(const struct cluster_ops *ops, const struct drill_options *options, struct drill *ret_drill,

@@ -181,7 +181,7 @@ static bool add_quorum_lost(struct diagnosis *diagnosis)
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
 	                        "no leader, and at most %zu of %zu Raft peers are running with data", others, peers);
-	finding_set_cause(finding, "%s run%s without data, in place of lost voters", group_names(&empty),
+	finding_set_cause(finding, "%s run%s without Raft data and cannot replace the lost voters", group_names(&empty),
 	                  empty.count == 1 ? "s" : "");
 	remedy_plugin(diagnosis, "recover", finding);
 	return true;

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <inttypes.h>
+#include <math.h>
 
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/user_config.h"
@@ -122,7 +123,7 @@ static int check_storage(const struct manifest_settings *settings, struct err *e
 		return bad(err, "storage-size", settings->storage_size, "use a number with a unit, such as 10Gi");
 	if (bytes < STORAGE_SMALLEST)
 		return bad(err, "storage-size", settings->storage_size,
-		           "too small for Consul's data; use Mi, Gi or Ti");
+		           "too small for Consul's data; specify the size with the unit Mi, Gi or Ti, such as 10Gi");
 	if (!str_is_empty(settings->storage_class) && !is_subdomain(settings->storage_class))
 		return bad(err, "storage-class", settings->storage_class, "use lowercase letters, digits, '-' and '.'");
 	return 0;
@@ -165,8 +166,8 @@ int manifest_check_volume(const struct manifest_settings *settings, struct err *
 	if (!has_wal || kube_quantity(settings->storage_size) >= WAL_SEGMENTS_MIN * mebibytes * 0x1p20)
 		return 0;
 	what = xasprintf(
-	    "Consul allocates its Raft log in files of %.0f MiB, and needs space for three of them; use 1Gi or more",
-	    mebibytes);
+	    "Consul allocates its Raft log in files of %.0f MiB, and needs space for three of them; use %.0fGi or more",
+	    mebibytes, ceil(WAL_SEGMENTS_MIN * mebibytes / 1024));
 	return bad(err, "storage-size", settings->storage_size, what);
 }
 

@@ -31,8 +31,7 @@ static const char *const policies[] = { "allow", "deny", NULL };
 const struct setting settings_table[] = {
 	{ WITH_OPTION("replicas", replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
 	              .shown_default = "3",
-	              .help = "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled after all "
-	                      "other changes, as by `kubectl consul scale`."),
+	              .help = "Number of servers, usually 3 (the default) or 5. An existing cluster is scaled in the same way as with `kubectl consul scale`, after all other changes are applied."),
 	  .default_text = "3" },
 	{ WITH_OPTION("image", image, OPTION_STRING, "image", .value_name = "IMAGE",
 	              .shown_default = MANIFEST_IMAGE,
@@ -59,7 +58,7 @@ const struct setting settings_table[] = {
 	              .help = "Policy for requests that no ACL rule covers: deny (the default for a new cluster) or allow. "
 	                      "Implies --acls. A change restarts the servers."),
 	  .targets = SETTING_SERVER_POD | SETTING_AGENTS,
-	  .strong_text = "deny", .weakening = "requests without a token may read and write" },
+	  .strong_text = "deny", .weakening = "requests without a token will be allowed to read and write" },
 	{ WITH_OPTION("mesh", mesh, OPTION_FLAG, "mesh",
 	              .help = "Enable the service mesh: Consul's CA for services and client agents, and gRPC ports for "
 	                      "consul-dataplane. A change restarts the servers."),
@@ -93,7 +92,7 @@ const struct setting settings_table[] = {
 	             .help = "CPU and memory of snapshot jobs and temporary pods. Defaults to the servers' limits." },
 	  .targets = SETTING_SNAPSHOT_JOBS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = "nodeSelector", .kind = VALUES_TEXTS,
-	             .help = "Labels of the nodes that may run servers." },
+	             .help = "Labels that a node must have to run servers." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.nodeSelector" },
 	{ .field = { .name = "tolerations", .kind = VALUES_OBJECT, .is_list = true, .fields = values_toleration,
 	             .help = "Node taints that the servers tolerate." },
@@ -118,8 +117,7 @@ const struct setting settings_table[] = {
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS, .path = "spec.imagePullSecrets", .is_inherited = true },
 	{ .field = { .name = "securityContext", .kind = VALUES_OBJECT, .fields = values_pod_security,
 	             .keeps_null = true,
-	             .help = "Security context of the pods: user, groups and profiles. Each key overrides its "
-	                     "default, and null removes the default." },
+	             .help = "Security context of the pods: user, groups and profiles. Each key that you set overrides the default for that key. Set a key to null to remove its default." },
 	  .targets = SETTING_SERVER_POD | SETTING_JOBS | SETTING_AGENTS, .path = "spec.securityContext",
 	  .merge = SETTING_ADD_ENTRIES, .is_inherited = true },
 	{ .field = { .name = "containerSecurityContext", .kind = VALUES_OBJECT, .fields = values_container_security,
@@ -174,7 +172,7 @@ const struct setting settings_table[] = {
 	                     "certificate." },
 	  .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_TLS_SECRET, .kind = VALUES_TEXT,
-	             .help = "A Secret with tls.crt, tls.key and ca.crt for the servers, which another tool renews." },
+	             .help = "Name of a Secret that contains tls.crt, tls.key and ca.crt for the servers. Another tool must renew the certificate in this Secret." },
 	  .targets = SETTING_SERVER_POD | SETTING_SNAPSHOT_JOBS | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NODE_ADDRESSES, .kind = VALUES_FLAG,
 	             .help = "Make the servers and client agents reachable at their nodes' addresses, through host ports, "
@@ -184,8 +182,7 @@ const struct setting settings_table[] = {
 	             .help = "The port numbers for " VALUES_NODE_ADDRESSES "." },
 	  .targets = SETTING_SERVER_POD | SETTING_AGENTS, .merge = SETTING_CUSTOM },
 	{ .field = { .name = VALUES_NETWORK_POLICY, .kind = VALUES_OBJECT, .fields = values_network_policy,
-	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key \"clients\" "
-	                     "lists the peers that may connect." },
+	             .help = "Creates NetworkPolicies for servers, client agents and jobs. The key \"clients\" lists the NetworkPolicy peers (pods, namespaces or IP blocks) that are allowed to connect." },
 	  .merge = SETTING_CUSTOM },
 	{ .field = { .name = "config", .kind = VALUES_SETTINGS,
 	             .help = "Additional Consul settings, as with --set-config: either a map of keys and values, or "

@@ -26,7 +26,10 @@ static const struct values_field tls_fields[] = {
 static const struct values_field ingress_fields[] = {
 	{ .name = "host", .kind = VALUES_TEXT, .is_required = true, .help = "DNS name of the UI and the HTTP API." },
 	{ .name = "className", .kind = VALUES_TEXT, .help = "IngressClass. Defaults to the default IngressClass." },
-	{ .name = "tls", .kind = VALUES_OBJECT, .fields = tls_fields, .help = "Serve the host over HTTPS." },
+	{ .name = "tls",
+	  .kind = VALUES_OBJECT,
+	  .fields = tls_fields,
+	  .help = "Serve the UI and the HTTP API over HTTPS at the Ingress." },
 	{ .name = "annotations", .kind = VALUES_TEXTS, .help = "Additional annotations for the Ingress." },
 	{ 0 },
 };

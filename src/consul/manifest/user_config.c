@@ -265,8 +265,9 @@ static int refuse_extra(const struct refusals *refusals, struct err *err)
 		err_set(err, ERR_USAGE, "cannot override settings that deploy manages: %s", reserved_keys);
 	else
 		err_set(err, ERR_USAGE,
-		        "%s contain%s a secret, but all users who can read pods can read these settings", secret_keys,
-		        refusals->secrets.count == 1 ? "s" : "");
+		        "%s contain%s a secret; secrets are not allowed in these settings, because all users who can "
+		        "read pods can read them",
+		        secret_keys, refusals->secrets.count == 1 ? "s" : "");
 	if (refusals->reserved.count > 0 && refusals->secrets.count > 0)
 		return err_hint(err,
 		                "also remove %s: these settings must not contain secrets, because all users who can "
@@ -321,8 +322,8 @@ int user_config_check_backend(const cJSON *before, const cJSON *extra, struct er
 	        BACKEND " cannot change from %s to %s: the servers already have data, and Consul does not convert it "
 	                "to another backend",
 	        from, to);
-	return err_hint(err,
-	                "keep the current setting, or move the data to a new cluster with a snapshot\nConsul documents "
-	                "this procedure, for one server at a time: stop the server, remove its whole raft directory, "
-	                "change the setting, start the server\nsee: kubectl consul explain settings");
+	return err_hint(
+	    err, "keep the current setting, or move the data to a new cluster with a snapshot\nalternatively, Consul "
+	         "documents a manual procedure for one server at a time: stop the server, delete its whole raft "
+	         "directory, change the setting, and start the server\nsee: kubectl consul explain settings");
 }

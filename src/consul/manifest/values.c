@@ -57,7 +57,7 @@ static void say_unknown(const struct values_field *fields, const char *path, con
 	const char *nearest;
 
 	if (str_equal(path, "name") || str_equal(path, "namespace")) {
-		add_problem(problems, path, "\"%s\" is not a key of this file: use --%s", path, path);
+		add_problem(problems, path, "\"%s\" cannot be set in a values file: use --%s", path, path);
 		return;
 	}
 	for (const struct values_field *field = fields; field->name; field++)
@@ -323,7 +323,8 @@ static void check_items(const cJSON *values, const char *list, const char *key, 
 		_cleanup_free_ char *shown = str_visible(value ? value : "", 128);
 
 		if (has_item(own, key, value))
-			strv_addf(problems, "%s: \"%s\" is set by deploy: choose another %s", list, shown, key);
+			strv_addf(problems, "%s: \"%s\" is already used by the deploy command: choose another %s", list,
+			          shown, key);
 		else if (strv_contains(&seen, value))
 			strv_addf(problems, "%s: \"%s\" is listed twice", list, shown);
 		strv_add(&seen, value ? value : "");
@@ -416,7 +417,8 @@ static void check_tls_secret(const cJSON *values, struct strv *problems)
 	if (name && json_get(values, VALUES_ISSUER))
 		strv_add(problems, VALUES_TLS_SECRET " and " VALUES_ISSUER " cannot be combined");
 	if (name && json_get(values, VALUES_NAMES))
-		strv_add(problems, VALUES_NAMES ": configure these names in the tool that renews " VALUES_TLS_SECRET);
+		strv_add(problems, VALUES_NAMES ": remove this key, and configure the names in the tool that renews "
+		                                "the Secret named in " VALUES_TLS_SECRET);
 }
 
 static void check_config(const cJSON *values, struct strv *problems)
@@ -533,11 +535,12 @@ int values_parse(const char *text, size_t length, const struct values_options *o
 	if (!values)
 		values = cJSON_CreateObject();
 	if (!cJSON_IsObject(values))
-		return err_set(err, ERR_CONFIG, "the file must contain keys with values, such as \"resources:\"");
+		return err_set(err, ERR_CONFIG,
+		               "the file must contain a mapping of keys to values, with keys such as \"resources:\"");
 	if (json_get(values, "kind") && json_get(values, "apiVersion")) {
 		err_set(err, ERR_CONFIG, "this is a Kubernetes object, not a values file");
-		return err_hint(
-		    err, "use -f to apply objects; to list the keys of a values file: kubectl consul explain values");
+		return err_hint(err, "to apply Kubernetes objects, use -f; to list the keys that a values file "
+		                     "accepts, run: kubectl consul explain values");
 	}
 	if (key_of_chart(values)) {
 		err_set(err, ERR_CONFIG,

@@ -63,7 +63,7 @@ int access_check_token(const char *text, struct err *err)
 			return err_set(err, ERR_INVALID, "the ACL token has more than %d characters", TOKEN_MAX);
 		if (text[length] <= ' ' || text[length] >= 0x7f)
 			return err_set(err, ERR_INVALID,
-			               "character %zu of the ACL token is not allowed: a token may contain only "
+			               "character %zu of the ACL token is not allowed: a token must contain only "
 			               "printable ASCII characters and no spaces",
 			               length + 1);
 	}

@@ -194,7 +194,8 @@ int applications_read(struct kube_client *client, const struct access *access, b
 	for (size_t i = 0; status == 0 && i < count; i++)
 		if (!take_lists(&calls[i * LISTS], owners[i]) && !err_is_set(&owners[i]->err))
 			err_set(&owners[i]->err, ERR_UNAVAILABLE,
-			        "the server does not respond, and the catalog has no node with its name");
+			        "the server was not queried directly, and Consul's catalog has no node with the "
+			        "server's name");
 	agent_calls_release(calls, count * LISTS);
 	if (status < 0 || of_catalog)
 		return status;

@@ -36,10 +36,10 @@ static int read_nodes(const struct catalog_request *request, const struct server
 
 	if (!leader->view.members_known)
 		return err_set(err, ERR_UNAVAILABLE, "%s did not return its member list", leader->name);
-	if (read_list(request, &call, &stream, "read on all services and nodes", err) < 0)
+	if (read_list(request, &call, &stream, "read access to all services and nodes", err) < 0)
 		return err_wrap(err, "cannot read the catalog");
 	if (call.is_filtered)
-		err_set(&catalog->hidden, ERR_FORBIDDEN, "ACLs hide them from the token");
+		err_set(&catalog->hidden, ERR_FORBIDDEN, "the ACL token is not allowed to read all services and nodes");
 	else if (version && strstr(version, "+ent"))
 		err_set(&catalog->hidden, ERR_REFUSED,
 		        "with Consul Enterprise, only the token's namespace and partition are read");
@@ -149,8 +149,8 @@ static int index_page(void *context, const cJSON *page, struct err *err)
 
 	reader->count += cJSON_GetArraySize(json_get(page, "items"));
 	if (json_int_at(page, "metadata.remainingItemCount", 0) > CATALOG_MAX - reader->count)
-		return err_set(err, ERR_TOO_LARGE, "there are more than %d %s, which is the limit", CATALOG_MAX,
-		               kube_resource_type(reader->resource)->plural);
+		return err_set(err, ERR_TOO_LARGE, "the number of objects exceeds the plugin's limit of %d %s",
+		               CATALOG_MAX, kube_resource_type(reader->resource)->plural);
 	JSON_FOR_EACH (item, json_get(page, "items"))
 		add_item(reader->index, reader->resource, item);
 	return 0;
@@ -202,7 +202,7 @@ static int read_pods(const struct catalog_request *request, struct catalog *cata
 	for (size_t i = 0; i < namespaces.count; i++) {
 		if (read_pages(request, KUBE_PODS, namespaces.items[i], index, err) == 0)
 			strv_add(&index->namespaces, namespaces.items[i]);
-		else if (go_without(catalog, "pods in some of the namespaces that entries refer to", err) < 0)
+		else if (go_without(catalog, "pods in some of the namespaces that Consul's entries refer to", err) < 0)
 			return -1;
 	}
 	return 0;

@@ -27,7 +27,9 @@ static void lookup_release(struct lookup *lookup)
 static void mark_filtered(struct catalog *catalog, struct pod_index *index, char *evidence)
 {
 	if (!index->is_filtered)
-		strv_addf(&catalog->unchecked, "addresses of hidden pods: lists appear to be filtered, because %s",
+		strv_addf(&catalog->unchecked,
+		          "addresses of pods that are hidden from you: the lists from the Kubernetes API appear to be "
+		          "filtered, because %s",
 		          evidence);
 	index->is_filtered = true;
 	free(evidence);
@@ -129,7 +131,8 @@ static void take_results(const struct lookup *lookup, const struct kube_batch *b
 		const char *key = lookup->keys.items[i];
 
 		if (!err_is_set(failure)) {
-			mark_filtered(lookup->catalog, index, xasprintf("%s %s exists but was not listed", noun, key));
+			mark_filtered(lookup->catalog, index,
+			              xasprintf("%s %s exists but was missing from the list", noun, key));
 		} else if (kube_status_is_missing(failure, kube_resource_type(lookup->resource)->plural,
 		                                  name_in(lookup, key))) {
 			strv_add(is_pod ? &index->gone_pods : &index->gone_nodes, key);
@@ -276,13 +279,17 @@ static int search_namespaces(const struct catalog_request *request, const struct
 		const struct kube_call *call = batch.calls[i];
 
 		if (is_refusal(&call->err))
-			mark_filtered(catalog, index,
-			              xasprintf("the pods of namespace %s cannot be listed", names->items[i]));
+			mark_filtered(
+			    catalog, index,
+			    xasprintf("the request to list the pods in namespace %s was refused", names->items[i]));
 		else if (json_first(json_get(call->json, "items")))
 			mark_filtered(catalog, index,
-			              xasprintf("namespace %s has a pod that was not listed", names->items[i]));
+			              xasprintf("namespace %s has a pod that is missing from the list of all pods",
+			                        names->items[i]));
 		else if (err_is_set(&call->err))
-			strv_add_once(&catalog->unchecked, "whether the list of pods is filtered: a request failed");
+			strv_add_once(
+			    &catalog->unchecked,
+			    "whether the list of pods is complete: a request for the pods of a namespace failed");
 	}
 	return 0;
 }
@@ -302,7 +309,8 @@ int catalog_detect_filter(const struct catalog_request *request, struct catalog 
 		return -1;
 	if (!json_bool_at(review->json, "status.allowed", true)) {
 		mark_filtered(catalog, index,
-		              xstrdup("pods were listed although you are not allowed to list them in all namespaces"));
+		              xstrdup("a request for the pods of all namespaces succeeded, although Kubernetes reports "
+		                      "that you lack that permission"));
 		return 0;
 	}
 	find_empty_namespaces(index, namespaces->json, &empty);

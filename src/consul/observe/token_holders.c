@@ -194,7 +194,9 @@ static int read_logins(struct holders_check *check, struct token_holders *holder
 	const char *version = check->server->view.self.version;
 
 	if (version && strstr(version, "+ent"))
-		return err_set(err, ERR_REFUSED, "Consul Enterprise lists the tokens of only one namespace");
+		return err_set(err, ERR_REFUSED,
+		               "login tokens cannot be checked on Consul Enterprise, because its token list covers "
+		               "only one Consul namespace");
 	if (list_tokens(check, err) < 0)
 		return -1;
 	login_tokens_sort(&holders->logins);

@@ -153,7 +153,10 @@ static int choose_node(const struct cluster_state *state, const char *name, stru
 	}
 	strv_sort(&known);
 	list = list_names(&known);
-	err_set(err, ERR_NOT_FOUND, "\"%s\" is neither a node with a client agent nor a scheduled agent pod", name);
+	err_set(
+	    err, ERR_NOT_FOUND,
+	    "\"%s\" is not the name of a node that has a client agent, or of an agent pod that is assigned to a node",
+	    name);
 	return known.count > 0 ? err_hint(err, "client agents run on %s", list) : -1;
 }
 
@@ -281,7 +284,8 @@ static void note_services(const struct agent_step *step, const char *place, stru
 {
 	static const char *const effects[] = {
 		[STORAGE_KEPT] = "unavailable until the agent is back",
-		[STORAGE_ERASED] = "lost until registered again, because the agent stores registrations in its pod",
+		[STORAGE_ERASED] =
+		    "lost until registered again, because the agent's data is erased when its pod is deleted",
 		[STORAGE_UNKNOWN] = "unavailable until the agent is back, and may have to be registered again",
 	};
 	const struct strv *services = &step->registrations.services;
@@ -313,8 +317,8 @@ void agents_plan_finish(struct agents_plan *plan, struct strv *notes)
 		}
 	}
 	if (has_sessions)
-		strv_add(notes, "an application that loses its lock can fail over, so consider pausing its automatic "
-		                "failover first");
+		strv_add(notes, "an application that loses its lock may start a failover, so consider pausing its "
+		                "automatic failover first");
 	ARRAY_FOR_EACH (step, plan->steps, plan->count)
 		applications_note_locks_gap(&step->registrations, notes);
 	list = list_names(&unchecked);
@@ -396,7 +400,7 @@ static char *pod_wait(const struct cluster_state *state, const struct inventory_
 		return xasprintf("%s is not ready", name);
 	if (!leader_view(state))
 		return xstrdup("the servers have no leader");
-	return alive_member(state, pod) ? NULL : xasprintf("%s is not an alive member of the cluster", name);
+	return alive_member(state, pod) ? NULL : xasprintf("gossip does not report the agent in %s as alive", name);
 }
 
 /*

@@ -206,7 +206,7 @@ static bool has_no_leader(struct planner *planner)
 	plan_refuse(planner, RULE_AGREEMENT, true, NULL,
 	            diagnosis->leaders_disagree ? "the servers report different leaders"
 	                                        : "there is no leader that all servers agree on");
-	return plan_hint_health(planner, "the servers must agree first");
+	return plan_hint_health(planner, "the servers must agree on a leader first");
 }
 
 /*
@@ -270,7 +270,7 @@ bool plan_check_agreement(struct planner *planner)
 		return false;
 	plan_refuse(planner, RULE_AGREEMENT, true, dissenter, "%s and %s do not have the same Raft peers",
 	            dissenter->server->name, diagnosis->peers_of->name);
-	return plan_hint_health(planner, "the servers must agree first");
+	return plan_hint_health(planner, "the servers must first agree on the list of Raft peers");
 }
 
 /* ------------------------------------------------------------------------------ changes in progress */
@@ -304,7 +304,9 @@ static bool wait_to_be_stopped(struct planner *planner, const struct server_info
 	FOR_EACH_SERVER (below, &planner->diagnosis)
 		if (below->server->other == info->server->other && below->wanted && !below->server->pod.ready &&
 		    !str_equal(cluster_state_set_of(planner->state, info->server)->pod_management, "Parallel"))
-			return plan_wait(planner, below, "%s: Kubernetes will stop it when %s is ready (OrderedReady)",
+			return plan_wait(planner, below,
+			                 "%s: Kubernetes will stop this pod only after %s is ready "
+			                 "(podManagementPolicy: OrderedReady)",
 			                 info->server->name, below->server->name);
 	return plan_wait(planner, info, "%s: waiting for Kubernetes to stop it", info->server->name);
 }
@@ -458,8 +460,8 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
 	plan_refuse(planner, RULE_STORES, true, info, "%s is a voter but %s", info->server->name,
 	            condition_is_sealed(planner->state, info->server)
 	                ? "cannot store any data until it restarts"
-	                : "is missing committed entries, and was not seen to store any new entry");
-	return plan_hint_health(planner, "all remaining servers must be able to write first");
+	                : "is missing committed entries, and no growth of its Raft log was observed during the check");
+	return plan_hint_health(planner, "all remaining servers must first be able to store new Raft entries");
 }
 
 /*
@@ -475,12 +477,12 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 	const struct member *own;
 
 	if (!info->member || info->member->status != MEMBER_ALIVE)
-		return plan_wait(planner, info, "%s: %s, but gossip reports it as %s", name, role,
+		return plan_wait(planner, info, "%s is %s, but gossip reports it as %s", name, role,
 		                 member_status_name(status->member));
 	/* A server that is leaving knows its status before the other servers do. */
 	own = agent_view_member_by_name(&info->server->view, info->member->name);
 	if (own && own->status != MEMBER_ALIVE)
-		return plan_wait(planner, info, "%s: %s, but it reports itself as %s", name, role,
+		return plan_wait(planner, info, "%s is %s, but reports its own gossip status as %s", name, role,
 		                 member_status_name(own->status));
 	doubter = find_doubter(planner, info->member);
 	if (doubter)
@@ -489,7 +491,7 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 		return plan_wait(planner, info, "%s: Raft still has its previous address, %s", name,
 		                 info->peer->address);
 	if (!info->server->view.self.leader_address)
-		return plan_wait(planner, info, "%s: %s, but it reports no leader", name, role);
+		return plan_wait(planner, info, "%s is %s, but reports that there is no leader", name, role);
 	/* A server that is far behind might be loading a snapshot, so wait for it. */
 	if (status->lag_known && status->lag > LAG_MAX_ENTRIES && !condition_is_sealed(planner->state, info->server))
 		return plan_wait(planner, info, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
@@ -520,8 +522,9 @@ static bool joins_again(struct planner *planner, const struct server_info *info)
 		return false;
 	if (!server_has_settled(&planner->diagnosis, info))
 		return plan_wait(planner, info, "%s: %s lists it as left", info->server->name, believer->name);
-	step = plan_step(planner, STEP_JOIN, info->server->name, "%s rejoins, because %s lists it as left",
-	                 info->server->name, believer->name);
+	step = plan_step(planner, STEP_JOIN, info->server->name,
+	                 "rejoin %s to the cluster: %s lists it with the status \"left\"", info->server->name,
+	                 believer->name);
 	step->through = xstrdup(info->server->name);
 	step->object = node_addresses_join_server(info->server, to);
 	return true;

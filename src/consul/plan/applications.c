@@ -52,12 +52,18 @@ static void note_services(const struct server *server, enum agent_fate fate, str
 	add_part(&parts, "check", &own->checks);
 	what = strv_join(&parts, ", ", ", and ");
 	if (fate == AGENT_REMOVED)
-		strv_addf(notes, "%s has %s: lost until registered with another agent", server->name, what);
+		strv_addf(notes,
+		          "%s has %s; these registrations will be lost until you register them with another agent",
+		          server->name, what);
 	else if (!returns(server, fate))
-		strv_addf(notes, "%s has %s: lost until registered again, because no copy can be made: %s",
-		          server->name, what, own->copy_err.message);
+		strv_addf(
+		    notes,
+		    "%s has %s: these registrations cannot be copied, so they are lost until registered again (%s)",
+		    server->name, what, own->copy_err.message);
 	else if (fate == AGENT_ERASED && own->can_copy)
-		strv_addf(notes, "%s has %s: missing from lookups until copied to the server's new volume",
+		strv_addf(notes,
+		          "%s has %s: missing from service discovery until the plugin copies the registrations to the "
+		          "server's new volume",
 		          server->name, what);
 	else
 		strv_addf(notes, "%s has %s: %s until the server is back", server->name, what,
@@ -93,7 +99,8 @@ void applications_note_sessions(const char *agent, const struct registrations *o
 	if (locks)
 		effect = xasprintf(", with %s", locks);
 	else
-		effect = xstrdup(own->locks_gap ? ", with any locks" : "; no key is locked now");
+		effect = xstrdup(own->locks_gap ? ", with any locks"
+		                                : "; the sessions on this agent currently hold no locks");
 	strv_addf(notes, "%s has %zu session%s (%s): %s%s", agent, sessions->count, PLURAL(sessions->count), list,
 	          may_stay ? "may be lost" : "lost", effect);
 }
@@ -124,8 +131,9 @@ static void note_duplicates(const struct cluster_state *state, const enum agent_
 
 		if (fates[i] == AGENT_STAYS || !returns(server, fates[i]) || server->registrations.services.count == 0)
 			continue;
-		strv_add(notes, "if an application registers its service again and reaches another server, the catalog "
-		                "lists the instance twice, until it is deregistered on the first server");
+		strv_add(notes,
+		         "if an application registers its service again through a different server, the catalog lists "
+		         "the instance twice; to remove the duplicate, deregister the instance on the original server");
 		return;
 	}
 }
@@ -133,9 +141,9 @@ static void note_duplicates(const struct cluster_state *state, const enum agent_
 static void note_only_server(const struct cluster_state *state, const struct server *server, struct strv *notes)
 {
 	if (cluster_state_size(state) == 1 && agent_view_has_client(&server->view))
-		strv_add(notes,
-		         "applications that use client agents have no server during this time, and may lose their "
-		         "locks; agents that were not created by `client agent` may need a restart afterward");
+		strv_add(notes, "while the only server is down, applications that use client agents cannot reach a "
+		                "server and may lose their locks; afterward, you may need to restart agents that were "
+		                "not created by `kubectl consul client agent`");
 }
 
 /* Adds one note for each distinct error that prevented reading a server's registrations. */
@@ -193,7 +201,8 @@ void applications_goal_notes(const struct cluster_state *state, const struct goa
 		fates[i] = goal_fate_of(goal, state, server);
 		if (server->registrations.copy_waits)
 			strv_addf(notes,
-			          "the services and checks of %s were copied %s ago by a command that did not finish",
+			          "the services and checks of %s have not been restored yet; a command saved a copy of "
+			          "them %s ago, but did not finish",
 			          server->name, age);
 	}
 	applications_notes(state, fates, notes);

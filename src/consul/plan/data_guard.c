@@ -222,8 +222,9 @@ static int check_return(const struct cluster_state *state, const struct goal *go
 		               server->name, state->claims_err.message);
 	err_set(err, ERR_REFUSED,
 	        "%s would restart without data and, with bootstrap_expect 1, start a separate cluster", server->name);
-	return err_hint(err, "first set bootstrap_expect to 3%s%s; servers that have data ignore it",
-	                expect->place ? " in " : "", expect->place ? expect->place : "");
+	return err_hint(
+	    err, "first set bootstrap_expect to 3%s%s; this setting does not affect servers that already have data",
+	    expect->place ? " in " : "", expect->place ? expect->place : "");
 }
 
 /* In a cluster of two servers, refuses to replace a server that would restart without its data. */
@@ -269,10 +270,10 @@ static int check_erasing(const struct cluster_state *state, const struct goal *g
 	                    step->after.live_voters >= step->after.quorum;
 
 	if (!is_forgotten && !others_have_it(state, step, server))
-		return err_set(
-		    err, ERR_UNAVAILABLE,
-		    "%s may have the last copy of the data: the other servers do not form a quorum of its cluster",
-		    server->name);
+		return err_set(err, ERR_UNAVAILABLE,
+		               "%s may have the last copy of the data: cannot confirm that the other servers belong to "
+		               "the same cluster and have a quorum",
+		               server->name);
 	return check_return(state, goal, step, server, err);
 }
 

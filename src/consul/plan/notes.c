@@ -30,8 +30,8 @@ static void note_old_data(const struct cluster_state *state, const struct goal *
 			    set->name, set->ordinal_start + i, claim->name, age);
 	}
 	if (list->count > before)
-		strv_add(list, "a server with old data cannot join if the gossip key has since been changed manually; "
-		               "this was not checked");
+		strv_add(list, "a server that reuses old data cannot join if the gossip key was changed manually after "
+		               "that server stopped; the plugin did not check for such a change");
 }
 
 /* Adds notes about the PVCs of servers that were or will be removed by scaling down. */
@@ -97,7 +97,7 @@ static void note_leader(const struct diagnosis *diagnosis, const struct goal *go
 static void note_unknown(const struct cluster_state *state, struct strv *list)
 {
 	if (!state->claims_known)
-		strv_addf(list, "cannot check for old data, because PVCs cannot be listed: %s",
+		strv_addf(list, "cannot check for data left by earlier servers, because PVCs cannot be listed: %s",
 		          state->claims_err.message ? state->claims_err.message : "unknown reason");
 	if (err_is_set(&state->expect.err))
 		strv_addf(
@@ -106,8 +106,8 @@ static void note_unknown(const struct cluster_state *state, struct strv *list)
 		    state->expect.err.message);
 	if (!state->autopilot.known)
 		strv_addf(list,
-		          "min_quorum will be updated only if the autopilot configuration can be read at the end of "
-		          "the run: %s",
+		          "min_quorum will not be updated unless the autopilot configuration becomes readable by the "
+		          "end of this run; it cannot be read now: %s",
 		          state->autopilot.err.message ? state->autopilot.err.message : "unknown reason");
 }
 
@@ -141,7 +141,8 @@ static void note_size(const struct cluster_state *state, const struct goal *goal
 	if (size < 3)
 		strv_addf(list, "a cluster of %" PRId64 " server%s tolerates no failure", size, PLURAL(size));
 	else if (size % 2 == 0)
-		strv_addf(list, "%" PRId64 " servers tolerate no more failures than %" PRId64 " would", size, size - 1);
+		strv_addf(list, "%" PRId64 " servers tolerate only as many failures as %" PRId64 " servers", size,
+		          size - 1);
 }
 
 /* Members that have left are only mentioned in a note, because they do no harm and Consul eventually removes them. */
@@ -183,8 +184,9 @@ static void note_agent_token(const struct cluster_state *state, struct strv *lis
 	for (size_t i = 0; i < state->server_count; i++)
 		has_acls |= state->servers[i].view.self.acls_enabled == 1;
 	if (has_acls && !statefulset_is_ours(&state->set))
-		strv_add(list, "a server that starts without data loses its agent token if the token was set through "
-		               "the API, as HashiCorp's chart does; to set it again: kubectl consul explain volumes");
+		strv_add(list, "a server that starts without data loses an agent token that was set through the API "
+		               "(HashiCorp's chart sets the token that way); to learn how to set the token again: "
+		               "kubectl consul explain volumes");
 }
 
 /* Adds notes about servers that lose their data when their pods are replaced. */
@@ -200,7 +202,7 @@ static void note_data(const struct cluster_state *state, const struct goal *goal
 			strv_add(&empty, server->name);
 	names = list_names(&empty);
 	if (empty.count > 0)
-		strv_addf(list, "%s restart%s without data and cop%s it from the leader", names,
+		strv_addf(list, "%s restart%s without data and cop%s the data from the leader", names,
 		          empty.count == 1 ? "s" : "", empty.count == 1 ? "ies" : "y");
 	if (empty.count > 0 || (goal->kind == GOAL_SCALE && goal->replicas > state->set.replicas))
 		note_agent_token(state, list);
@@ -239,10 +241,10 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 	 * `health` checks for such pods.
 	 */
 	command = printed_command(cluster_state_target(diagnosis->state), "health");
-	strv_addf(list,
-	          "%zu client agent%s failed; without --agents, reap removes only servers; to see the cause and "
-	          "the fix: %s",
-	          names.count, names.count == 1 ? " has" : "s have", command);
+	strv_addf(
+	    list,
+	    "%zu client agent%s failed. Without --agents, reap removes only servers. To see the cause and the fix: %s",
+	    names.count, names.count == 1 ? " has" : "s have", command);
 }
 
 void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)

@@ -27,16 +27,16 @@ const char *rule_name(enum rule rule)
 		[RULE_NONE] = "none",
 		[RULE_QUORUM] = "every step must preserve the quorum",
 		[RULE_ONE_CHANGE] = "one change at a time",
-		[RULE_COULD_RETURN] = "a server that could return is never removed",
-		[RULE_AGREEMENT] = "no change without a leader that all servers agree on",
+		[RULE_COULD_RETURN] = "a server that could rejoin the cluster is never removed",
+		[RULE_AGREEMENT] = "changes require a leader that all servers agree on",
 		[RULE_UNKNOWN] = "a server that does not respond is treated as dead",
 		[RULE_SIZE] = "an odd number of servers, 3 or more",
 		[RULE_OLD_DATA] = "no server starts with data that is too old",
 		[RULE_DATA] = "the last copy of the data is never erased",
 		[RULE_COMES_BACK] = "no server is stopped or added if its new pod cannot start",
 		[RULE_WRITES] = "no server is stopped while writes cannot be committed",
-		[RULE_CONNECTS] = "no server is stopped if it could not reconnect",
-		[RULE_STORES] = "a voter counts only while it stores the leader's entries",
+		[RULE_CONNECTS] = "no server is stopped if it would be unable to reconnect to the other servers",
+		[RULE_STORES] = "a voter counts toward the quorum only while it stores the leader's log entries",
 		[RULE_IN_USE] = "a PVC that another pod uses is not deleted",
 		[RULE_ONE_CLUSTER] = "a joining server never starts a separate cluster",
 	};
@@ -234,11 +234,13 @@ static bool is_wrong_size(struct planner *planner)
 		            PLURAL(size));
 	else
 		plan_refuse(planner, RULE_SIZE, false, NULL,
-		            "%" PRId64 " servers tolerate no more failures than %" PRId64 " would", size, size - 1);
+		            "%" PRId64 " servers tolerate the same number of failures as %" PRId64 " servers", size,
+		            size - 1);
 	if (others > 0)
-		planner->decision->hint = xasprintf("the other StatefulSets have %" PRId64
-		                                    " of these servers: choose %s number here, or add --force",
-		                                    others, others % 2 == 0 ? "an odd" : "an even");
+		planner->decision->hint =
+		    xasprintf("this total includes the servers of the cluster's other StatefulSets (%" PRId64
+		              "): choose %s number of servers for this StatefulSet, or add --force",
+		              others, others % 2 == 0 ? "an odd" : "an even");
 	else
 		planner->decision->hint = xasprintf("choose %s, or add --force", size < 3 ? "3" : "an odd number");
 	return true;

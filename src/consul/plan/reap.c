@@ -108,10 +108,10 @@ static bool refuses_shared_id(struct planner *planner, const struct member *memb
 
 	if (!info || !info->live)
 		return false;
-	return plan_refuse(
-	    planner, RULE_COULD_RETURN, false, info,
-	    "the removed server %s has the same node ID as %s, which is alive: removing one would remove both",
-	    member->name, info->server->name);
+	return plan_refuse(planner, RULE_COULD_RETURN, false, info,
+	                   "%s cannot be removed, because it has the same node ID as the live server %s: Consul would "
+	                   "also remove the live server from Raft",
+	                   member->name, info->server->name);
 }
 
 /* Plans the next step to remove this member. Returns false if there is nothing left to do. */
@@ -209,7 +209,8 @@ static bool has_live_leftover(struct planner *planner)
 			continue;
 		word = shell_quote(member->address);
 		plan_refuse(planner, RULE_COULD_RETURN, true, NULL,
-		            "%s has no pod here, but gossip reports it as alive (%s)", member->name, member->address);
+		            "%s matches none of the server pods that were checked, but gossip reports it as alive (%s)",
+		            member->name, member->address);
 		plan_hint(planner,
 		          "find the pod with this address: kubectl get pods -A -o wide "
 		          "--field-selector=status.podIP=%s {context}",
@@ -263,9 +264,10 @@ bool plan_reap_peers(struct planner *planner)
 			return remove_peer(planner, peer);
 		if (planner->goal->kind != GOAL_REAP)
 			continue; /* the peer might belong to `peerless`, for which a later check waits */
-		plan_refuse(planner, RULE_COULD_RETURN, true, peerless,
-		            "peer %s (unknown) may belong to %s, which does not respond or is not in Raft",
-		            peer->address, peerless->server->name);
+		plan_refuse(
+		    planner, RULE_COULD_RETURN, true, peerless,
+		    "the unnamed Raft peer %s may belong to %s, which does not respond or has no known Raft peer",
+		    peer->address, peerless->server->name);
 		plan_hint(planner, "if you are sure that no server uses it: kubectl consul reap %s {set}", word);
 		return true;
 	}
@@ -301,16 +303,17 @@ static bool clean_member_of(struct planner *planner, const struct server_info *v
 		return true;
 	}
 	if (member->status == MEMBER_LEFT && planner->goal->prune) {
-		struct step *step = plan_step(planner, STEP_PRUNE, member->name, "prune %s on %s, which still lists it",
-		                              member->name, name);
+		struct step *step =
+		    plan_step(planner, STEP_PRUNE, member->name,
+		              "prune %s from the member list of %s, which still lists that member", member->name, name);
 
 		step->object = xstrdup(member->name);
 		step->through = xstrdup(name);
 		return true;
 	}
 	if (member->status == MEMBER_ALIVE || member->status == MEMBER_LEAVING)
-		return plan_wait(planner, NULL, "%s: removed, but %s still sees it as %s", member->name, name,
-		                 member_status_name(member->status));
+		return plan_wait(planner, NULL, "%s was removed from the cluster, but %s still sees it as %s",
+		                 member->name, name, member_status_name(member->status));
 	return false;
 }
 
@@ -463,7 +466,7 @@ bool plan_reap(struct planner *planner)
 		    planner, RULE_UNKNOWN, true, unheard,
 		    "%s is running but does not respond, and the responding servers do not list it as a Raft peer",
 		    unheard->server->name);
-		plan_hint_health(planner, "it may belong to another cluster");
+		plan_hint_health(planner, "this server may belong to another cluster");
 		return true;
 	}
 	if (is_selective(planner))
@@ -490,7 +493,7 @@ bool plan_check_orphan_voter(struct planner *planner)
 		word = shell_quote(member ? member->name : str_is_empty(peer->id) ? peer->address : peer->id);
 		plan_refuse(planner, RULE_QUORUM, true, NULL, "Raft voter %s (%s) is dead and has no pod",
 		            peer->name ? peer->name : "(unknown)", peer->address);
-		plan_hint(planner, "if it will not return: kubectl consul reap %s {set}", word);
+		plan_hint(planner, "if that server will not return, remove it: kubectl consul reap %s {set}", word);
 		return true;
 	}
 	return false;

@@ -349,9 +349,11 @@ static bool refuses_in_order(struct planner *planner, const struct server_info *
 	if (all.count == 1 && cluster_state_size(planner->state) > 2)
 		return false;
 	plan_refuse(planner, RULE_COMES_BACK, false, sealed,
-	            "%s must restart, but with OrderedReady, Kubernetes might not recreate a deleted pod",
+	            "%s must restart, but the podManagementPolicy is OrderedReady, so Kubernetes might not recreate a "
+	            "deleted pod while another pod is not ready",
 	            group_names(&all));
-	return plan_hint(planner, "restart the containers in their pods instead: kubectl consul explain store-sealed");
+	return plan_hint(planner, "restart the Consul containers without deleting their pods; for instructions: "
+	                          "kubectl consul explain store-sealed");
 }
 
 /*
@@ -421,13 +423,14 @@ static bool are_too_few(struct planner *planner)
 	if (size >= 3)
 		return false;
 	plan_refuse(planner, RULE_DATA, false, NULL,
-	            "a server's volume can be replaced only while two other servers have the data, but %s",
+	            "replacing a server's volume requires two other servers that have the data, but %s",
 	            size == 2 ? "there are only 2 servers" : "there is only one server");
 	if (state->expect.known && state->expect.expect == 1 && !state->expect.can_change)
 		planner->decision->hint = plan_expect_hint(state, 3, true);
 	else
 		plan_hint(planner,
-		          "add servers first, and remove them afterward: kubectl consul scale %" PRId64 " {set}",
+		          "scale up first, and scale back down after the volumes are replaced; to scale up: kubectl "
+		          "consul scale %" PRId64 " {set}",
 		          state->set.replicas + 3 - size);
 	return true;
 }

@@ -63,11 +63,10 @@ static bool delete_claim(struct planner *planner, const struct kube_claim *claim
 		    planner, RULE_COULD_RETURN, false, NULL,
 		    "cannot determine whether a pod mounts PVC %s: the namespace has too many pods to list at once",
 		    claim->name);
-		return plan_hint(
-		    planner,
-		    "kubectl describe persistentvolumeclaim %s {namespace} shows which pods mount it; if none "
-		    "does, delete it with kubectl",
-		    claim->name);
+		return plan_hint(planner,
+		                 "if no pod mounts the PVC, delete it with kubectl; to see which pods mount it: "
+		                 "kubectl describe persistentvolumeclaim %s {namespace}",
+		                 claim->name);
 	}
 	return may_be_of_a_voter(planner, claim) || plan_deletes_claim(planner, claim, server);
 }
@@ -127,11 +126,13 @@ static bool refuses_old_data(struct planner *planner)
 				continue;
 			age = plan_claim_age(planner->state, claim);
 			plan_refuse(planner, RULE_OLD_DATA, false, NULL,
-			            "PVC %s is %s old, and Consul no longer knows %s: a server that was down for more "
-			            "than 168 hours might not start with its old data",
+			            "PVC %s is %s old, and %s is not in Consul's member list, so that server may have "
+			            "been down for more than 168 hours; after such a downtime, Consul can refuse to "
+			            "start with the old data",
 			            claim->name, age, server);
 			planner->decision->hint =
-			    xstrdup("--delete-claims starts the server without the old data; --force uses the data");
+			    xstrdup("add --delete-claims to delete the old data before the server starts, or --force "
+			            "to start the server with the old data");
 			return true;
 		}
 	}
@@ -155,8 +156,8 @@ static bool refuses_old_key(struct planner *planner)
 		    !cluster_state_would_want(state, ordinal, goal->replicas))
 			continue;
 		plan_refuse(planner, RULE_COMES_BACK, false, NULL,
-		            "%s would be unable to join: `rotate` has marked PVC %s as containing a gossip key that "
-		            "has since been rotated",
+		            "%s would be unable to join: PVC %s is marked as containing an old gossip key, which "
+		            "`rotate` has replaced",
 		            cluster_state_claim_pod(state, claim->name), claim->name);
 		return plan_hint(
 		    planner,
@@ -211,8 +212,8 @@ static bool set_replicas(struct planner *planner, int64_t replicas, const char *
 
 char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds)
 {
-	_cleanup_free_ char *rest =
-	    xasprintf("set it to 3%s; servers that have data ignore it", adds ? ", and add servers first" : "");
+	_cleanup_free_ char *rest = xasprintf("set it to 3%s; servers that already have data ignore bootstrap_expect",
+	                                      adds ? ", and add servers first" : "");
 	const char *place = state->expect.place;
 
 	if (state->owner.kind != OWNER_NONE) {
@@ -226,7 +227,8 @@ char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool
 		return xasprintf("%s manages that setting: %s", state->owner.title, way);
 	}
 	if (!place)
-		return xasprintf("bootstrap_expect is in the configuration or the arguments of the servers: %s", rest);
+		return xasprintf("bootstrap_expect is set in the servers' configuration or command-line arguments: %s",
+		                 rest);
 	return xasprintf("bootstrap_expect is in %s: %s", place, rest);
 }
 
@@ -255,7 +257,8 @@ static bool settles_expect(struct planner *planner, const char *server)
 		return true;
 	}
 	step = plan_step(planner, STEP_EXPECT, NULL,
-	                 "bootstrap_expect 1 -> %d, so that no server starts a separate cluster", EXPECT_OF_JOINING);
+	                 "change bootstrap_expect from 1 to %d, so that no joining server starts a separate cluster",
+	                 EXPECT_OF_JOINING);
 	step->number = EXPECT_OF_JOINING;
 	return true;
 }
@@ -274,8 +277,8 @@ static bool scales_up(struct planner *planner)
 	plan_arithmetic(&after, 1, 0);
 	if (after.live_voters < after.quorum && after.voters > 2) {
 		plan_refuse(planner, RULE_QUORUM, true, NULL,
-		            "with %s there would be %" PRId64 " voters: only %" PRId64
-		            " are known to be alive, fewer than the quorum of %" PRId64 "",
+		            "adding %s would make %" PRId64 " voters, but only %" PRId64
+		            " are known to be alive, which is fewer than the new quorum of %" PRId64,
 		            server, after.voters, after.live_voters, after.quorum);
 		return plan_hint_health(planner, "dead voters must be removed first");
 	}
@@ -349,8 +352,8 @@ static bool matches_render(struct planner *planner)
 	    wanted == 1)
 		return false;
 	step = plan_step(planner, STEP_EXPECT, NULL,
-	                 "bootstrap_expect %" PRId64 " -> %" PRId64
-	                 ", to match the manifests once you render them for the new size",
+	                 "change bootstrap_expect from %" PRId64 " to %" PRId64
+	                 ", to match the manifests once you render them for the new number of servers",
 	                 expect->expect, wanted);
 	step->number = wanted;
 	return true;

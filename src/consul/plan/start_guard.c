@@ -104,7 +104,8 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 		if (!prevents_crash(state, blocker))
 			continue;
 		err_set(err, ERR_REFUSED, "%s would not start again: %s%s (rule: %s)", server->name, blocker->text,
-		        blocker->object ? ", and its container needs it to start" : "", rule_name(RULE_COMES_BACK));
+		        blocker->object ? ", and the server's container cannot start without it" : "",
+		        rule_name(RULE_COMES_BACK));
 		err_hint(err, "%s", blocker->hint);
 		return err_label(err, "refused");
 	}
@@ -128,8 +129,8 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 		}
 	}
 	if (state->blockers.is_key_unchecked && starts_empty(state, goal, NULL))
-		strv_add(list, "could not check whether a server without data would get the current gossip key: Consul "
-		               "did not list its keys");
+		strv_add(list, "could not check whether a server that starts without data would get the current gossip "
+		               "key, because Consul did not list its gossip keys");
 	start_blockers_unchecked(&state->blockers, goal->new_volumes, list);
 }
 
@@ -138,7 +139,9 @@ void start_guard_crash_notes(const struct cluster_state *state, struct strv *lis
 	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (blocker->kind != BLOCKER_POD)
 			continue;
-		strv_addf(list, "servers restart in their existing pods, but a deleted pod would not start again: %s",
+		strv_addf(list,
+		          "this command restarts servers inside their existing pods; do not delete a server pod, "
+		          "because its replacement would not start: %s",
 		          blocker->text);
 		break;
 	}

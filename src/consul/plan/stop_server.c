@@ -93,7 +93,8 @@ static bool refuse_to_kill(struct planner *planner, const struct stop_target *ta
 	    planner, RULE_QUORUM, is_transient, target->info,
 	    "%s %s, and stopping it would leave %" PRId64 " of %" PRId64 " voters, fewer than the quorum of %" PRId64,
 	    target->info->server->name, why, quorum->live_voters - target->voter, quorum->voters, quorum->quorum);
-	return plan_hint_health(planner, "the server must be running and able to leave");
+	return plan_hint_health(
+	    planner, "the server can be stopped safely only if it is running and can leave the cluster gracefully");
 }
 
 /*
@@ -124,7 +125,8 @@ bool plan_stop_server(struct planner *planner, const struct stop_target *target,
 		return end(planner, target, "stops", false);
 	/* If Raft still has the server's previous address, only the server's own state shows whether it is alive. */
 	if (!info->live && info->running && info->answered && !info->server->view.self_known)
-		return plan_wait(planner, info, "%s did not report its own state", info->server->name);
+		return plan_wait(planner, info, "%s responded, but its own report of its Raft state could not be read",
+		                 info->server->name);
 	if (!target->live && !silent)
 		return target->may_die ? end(planner, target, "is dead", false)
 		                       : refuse_to_kill(planner, target, "cannot be told to leave", true);

@@ -34,11 +34,11 @@ static bool refuses_writes(struct planner *planner, const struct server_info *ta
 	         count_writers(planner, target) < planner->assessment.quorum.quorum)
 		plan_refuse(
 		    planner, RULE_WRITES, true, NULL,
-		    "without %s, writes could not be committed: there is no free space on the data volume of %s",
+		    "if %s stops, too few voters can commit writes: there is no free space on the data volume of %s",
 		    target->server->name, group_names(&full));
 	else
 		return false;
-	return plan_hint_health(planner, "a quorum of the voters must be able to write first");
+	return plan_hint_health(planner, "a quorum of the voters must first be able to commit writes");
 }
 
 static bool refuses_certificates(struct planner *planner)

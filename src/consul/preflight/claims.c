@@ -179,8 +179,8 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 
 	if (makes_new(input, leftovers->set, "-gossip")) {
 		check_say(check, PREFLIGHT_PROBLEM,
-		          "data from an earlier cluster is in %s: servers with its gossip key could not join servers "
-		          "with the new key",
+		          "data from an earlier cluster is in %s: servers that start with this data would use the old "
+		          "gossip key, and could not join servers that use the new key",
 		          shown);
 		hint_delete(input, leftovers, "to use the data, first restore the Secrets of that cluster", check);
 	} else if (may_be_too_old(input, leftovers) && away > rejoin_age_max_s(input)) {
@@ -194,12 +194,14 @@ static void say_of_new(const struct preflight_input *input, const struct leftove
 	} else if (leftovers->servers <= servers / 2) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "data from an earlier cluster is in %s, but at most half of the %" PRId64
-		          " servers would have data: the servers with data and those without would wait for each other",
+		          " servers would have that data. The servers with data may be too few to elect a leader, and "
+		          "the servers without data would then wait for them",
 		          shown, servers);
 		check_hint(check, PREFLIGHT_NOTE, "delete the PVCs if you do not need that data");
 	} else if (input->request->acls && makes_new(input, leftovers->set, "-acl-bootstrap")) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "data from an earlier cluster is in %s; if that cluster had ACLs, its tokens are lost",
+		          "data from an earlier cluster is in %s; if that cluster used ACLs, the Secret with its "
+		          "management token is missing",
 		          shown);
 		check_hint(check, PREFLIGHT_NOTE, "delete the PVCs if you do not need that data");
 	} else if (may_be_too_old(input, leftovers) && away < 0) {
@@ -222,7 +224,8 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
 
 	check_say(check, PREFLIGHT_UNKNOWN,
-	          "found %s, but it is unknown whether statefulset.apps/%s exists: its servers may need this data",
+	          "found %s, but cannot determine whether statefulset.apps/%s exists; if it does, its servers may need "
+	          "this data",
 	          shown, preflight_name(leftovers->set));
 	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete the PVCs until you know whether they are in use");
 }
@@ -235,13 +238,14 @@ static void say_of_existing(const struct preflight_input *input, const struct le
 
 	if (may_be_too_old(input, leftovers)) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "servers without a pod will use their own data: %s; Consul does not start with that data if "
-		          "the servers were down for more than %" PRId64 " hours",
+		          "servers that have no pod now will start with the data in their existing PVCs: %s; Consul "
+		          "does not start with that data if the servers were down for more than %" PRId64 " hours",
 		          shown, rejoin_age_max_s(input) / HOUR_S);
 		check_hint(check, PREFLIGHT_NOTE,
 		           "`kubectl consul health {set}` shows how long a server has been down");
 	} else {
-		check_say(check, PREFLIGHT_FINE, "servers without a pod will use their own data: %s", shown);
+		check_say(check, PREFLIGHT_FINE, "servers that have no pod now will reuse their existing data: %s",
+		          shown);
 	}
 }
 

@@ -76,8 +76,9 @@ static void judge_servers(const struct preflight_input *input, const struct appl
 	if (room >= servers || start_facts_list(&input->facts, START_NODES).is_cut)
 		check_say(check, PREFLIGHT_NOTE, "%s, so no server can run there", text);
 	else
-		check_say(check, PREFLIGHT_PROBLEM, "%s, which leaves %" PRId64 " node%s for %" PRId64 " server%s",
-		          text, room, PLURAL(room), servers, PLURAL(servers));
+		check_say(check, PREFLIGHT_PROBLEM,
+		          "%s; this leaves only %" PRId64 " usable node%s for %" PRId64 " server%s", text, room,
+		          PLURAL(room), servers, PLURAL(servers));
 	check_hint(check, check->outcome, CHOOSE_OTHER_PORTS);
 }
 

@@ -35,8 +35,8 @@ void check_issuer(const struct preflight_input *input, struct preflight_check *c
 		check_say(check, input->request->needs_ready_issuer ? PREFLIGHT_PROBLEM : PREFLIGHT_NOTE, "%s",
 		          status->problems.items[0]);
 		check_hint(check, check->outcome,
-		           "no certificate is issued or renewed until you fix the issuer, or correct certificateIssuer "
-		           "in the values");
+		           "no certificate can be issued or renewed; fix the issuer, or correct certificateIssuer in "
+		           "the values file");
 		check->is_warning = check->outcome == PREFLIGHT_NOTE;
 	} else if (status->is_ready) {
 		check_say(check, PREFLIGHT_FINE, "%s is ready", status->issuer);

@@ -89,10 +89,10 @@ void check_network(const struct preflight_input *input, struct preflight_check *
 	} else {
 		check_say(check, removes_own ? PREFLIGHT_PROBLEM : PREFLIGHT_NOTE, "NetworkPolicy %s would block %s",
 		          names, connections);
-		check_hint(
-		    check, check->outcome,
-		    "%s networkPolicy in the values, or allow these ports yourself: kubectl consul explain network",
-		    removes_own ? "keep" : "set");
+		check_hint(check, check->outcome,
+		           "%s networkPolicy in the values file, or allow these ports in your own NetworkPolicy; see: "
+		           "kubectl consul explain network",
+		           removes_own ? "keep" : "set");
 		check->is_warning = !removes_own;
 	}
 }

@@ -338,8 +338,8 @@ static void judge_owner(const struct apply_object *object, struct preflight_chec
 	joined = strv_join(&managers, ", ", " and ");
 	check_say(check, PREFLIGHT_NOTE, "%s: parts of the pod template were set by %s", object->resource, joined);
 	check_hint(check, PREFLIGHT_NOTE,
-	           "their settings are kept; if a setting conflicts with this deploy, the deploy stops: add "
-	           "--force-conflicts to overwrite that setting");
+	           "deploy keeps those settings, and stops if one of them conflicts with its own changes; to overwrite "
+	           "a conflicting setting, add --force-conflicts");
 }
 
 /* Returns whether the user lacks permission to read the object. Objects that are created only once are ignored. */

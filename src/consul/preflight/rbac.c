@@ -70,7 +70,7 @@ static const struct row {
 	  "settings and images cannot be tested in a temporary pod first" },
 	{ NEED_RESTART, "list", "apps", "controllerrevisions", 0, PERMISSION_OPTIONAL,
 	  "upgrade --rollback does not work" },
-	{ ALWAYS, "list", "", "events", 0, PERMISSION_OPTIONAL, "the reason why a pod does not start is not shown" },
+	{ ALWAYS, "list", "", "events", 0, PERMISSION_OPTIONAL, "the plugin cannot show why a pod does not start" },
 	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, PERMISSION_OPTIONAL,
 	  "PVCs with existing data cannot be detected" },
 	{ ALWAYS, "list", "policy", "poddisruptionbudgets", 0, PERMISSION_OPTIONAL,
@@ -564,7 +564,8 @@ static void say_wished(const struct preflight_input *input, struct preflight_che
 	loss = strv_join(&losses, "; ", "; ");
 	check_say(check, PREFLIGHT_NOTE,
 	          "all required permissions are granted, but these optional ones are missing: %s", joined);
-	check_hint(check, PREFLIGHT_NOTE, "without them: %s; an administrator can grant them:", loss);
+	check_hint(check, PREFLIGHT_NOTE,
+	           "without these permissions, %s. An administrator can grant the permissions:", loss);
 	paste_roles(input, true, misses_of_cluster(input, false, PERMISSION_OPTIONAL),
 	            misses_of_cluster(input, true, PERMISSION_OPTIONAL), check);
 }

@@ -81,12 +81,12 @@ static char *class_names(const cJSON *classes, bool defaults_only)
 static void say_class(const struct preflight_input *input, const struct wanted *wanted,
                       const struct volume_supply *supply, struct preflight_check *check)
 {
-	const char *which = wanted->class ? "" : ", the default class";
+	const char *which = wanted->class ? "" : " (the default class)";
 
 	if (supply->kind == SUPPLY_TOO_FEW) {
 		check_say(check, PREFLIGHT_NOTE,
-		          "%s: \"%s\"%s does not create volumes, and there are too few (%" PRId64 " available, %" PRId64
-		          " required)",
+		          "%s: \"%s\"%s does not create volumes, and there are too few PersistentVolumes (%" PRId64
+		          " available, %" PRId64 " required)",
 		          wanted->name, supply->name, which, supply->free_count, wanted->count);
 	} else if (!str_equal(json_string_at(supply->class, "volumeBindingMode"), "WaitForFirstConsumer") &&
 	           cJSON_GetArraySize(start_facts_list(&input->facts, START_NODES).items) > 1) {
@@ -95,8 +95,9 @@ static void say_class(const struct preflight_input *input, const struct wanted *
 		    "%s: \"%s\"%s creates volumes before the servers' nodes are chosen (volumeBindingMode Immediate)",
 		    wanted->name, supply->name, which);
 		check_hint(check, PREFLIGHT_NOTE,
-		           "with zonal volumes, all volumes may be in the same zone, or unreachable from a server's "
-		           "node; a StorageClass with WaitForFirstConsumer avoids this");
+		           "if each volume is tied to a zone, all volumes may be created in the same zone, or in a "
+		           "zone that a server's node cannot reach; to avoid this, use a StorageClass with "
+		           "volumeBindingMode WaitForFirstConsumer");
 	} else {
 		check_say(check, PREFLIGHT_FINE, "%s: \"%s\"%s", wanted->name, supply->name, which);
 	}
@@ -112,7 +113,9 @@ static void say_unread_volumes(const struct preflight_input *input, const struct
 		return;
 	}
 	start_facts_require(&input->facts, START_VOLUMES, input->start);
-	check_say(check, PREFLIGHT_UNKNOWN, "%s: volumes are created manually, and you have no permission to read them",
+	check_say(check, PREFLIGHT_UNKNOWN,
+	          "%s: the PersistentVolumes must be created manually, and you have no permission to check whether "
+	          "enough exist",
 	          wanted->name);
 }
 
@@ -129,7 +132,7 @@ static void say_no_class(const struct wanted *wanted, const cJSON *classes, stru
 	if (wanted->set->source)
 		check_hint(check, PREFLIGHT_PROBLEM,
 		           "set the StorageClass in spec.volumeClaimTemplates in %s; `kubectl get storageclass "
-		           "{context}` lists them",
+		           "{context}` lists the StorageClasses",
 		           wanted->set->source);
 	else
 		check_hint(
@@ -165,8 +168,10 @@ static void judge_class(const struct preflight_input *input, const struct wanted
 		enum preflight_outcome outcome = newest ? PREFLIGHT_NOTE : PREFLIGHT_PROBLEM;
 		_cleanup_free_ char *names = class_names(classes, true);
 
-		check_say(check, outcome, "%s: several StorageClasses are the default: %s%s", wanted->name, names,
-		          newest ? "; the newest is used" : "; this version of Kubernetes then uses none");
+		check_say(check, outcome, "%s: several StorageClasses are marked as the default: %s%s", wanted->name,
+		          names,
+		          newest ? "; the newest is used"
+		                 : "; with several defaults, this version of Kubernetes uses none of them");
 		check_hint(check, outcome, "choose one with --storage-class");
 	}
 }
@@ -341,7 +346,8 @@ static void hint_host_ports(const struct preflight_input *input, struct prefligh
 	    input->request->namespace_name);
 
 	check_hint(check, PREFLIGHT_PROBLEM,
-	           "host ports need the Pod Security level privileged; to allow it for all pods in the namespace:");
+	           "host ports require the Pod Security level \"privileged\"; to set this level for all pods in the "
+	           "namespace:");
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
@@ -372,12 +378,13 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 	}
 	check_hint(check, PREFLIGHT_PROBLEM, "%s, or choose another namespace with -n",
 	           trial->object->source ? "change the pod template"
-	                                 : "set the fields that the namespace requires in a file for --values, such as "
-	                                   "runAsUser and fsGroup under securityContext");
+	                                 : "use a --values file to set the fields that the namespace requires (such as "
+	                                   "securityContext.runAsUser and securityContext.fsGroup)");
 	if (!account)
 		return;
 	check_hint(check, PREFLIGHT_PROBLEM,
-	           "if the ServiceAccount of the pods is exempt from this rule, create it first:");
+	           "the pods were tested without their ServiceAccount, which does not exist yet; if that "
+	           "ServiceAccount is exempt from the rule that rejected the pods, create it first:");
 	command = printed_text(check->target, "kubectl create serviceaccount %s {namespace}", account);
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
@@ -425,16 +432,19 @@ void check_pod_security(const struct preflight_input *input, struct preflight_ch
 			    level, trial->object->resource);
 			hint_host_ports(input, check);
 		} else if (err_is_set(err) && may_be_unfit(trial->object)) {
-			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
+			check_say(check, PREFLIGHT_UNKNOWN,
+			          "could not check whether the API server would accept the pods of %s: %s",
 			          trial->object->resource, err->message);
 		}
 	}
 	if (check->text)
 		return;
 	check_say(check, PREFLIGHT_FINE,
-	          all_answered ? "the API server accepts the pods" : "the pods meet the Pod Security level restricted");
+	          all_answered ? "the API server accepts the pods"
+	                       : "the pods meet the \"restricted\" Pod Security level");
 	if (untested)
-		check_say(check, PREFLIGHT_FINE, "the API server did not test them: %s", untested->message);
+		check_say(check, PREFLIGHT_FINE, "the pods could not be tested with a dry run on the API server: %s",
+		          untested->message);
 }
 
 /* --------------------------------------------------------------------------------------------- nodes */
@@ -450,7 +460,7 @@ static void say_too_few(const struct kube_capacity *capacity, int64_t pods, stru
 	    "used",
 	    str_equal(capacity->rule, KUBE_RULE_HOST_PORTS)
 	        ? "or add nodes (an autoscaler may do that)"
-	        : "add nodes (an autoscaler may do that), or make this scheduling rule a preference");
+	        : "add nodes (an autoscaler may do that), or change this scheduling rule from required to preferred");
 }
 
 /* Reports how many servers would share a node when no scheduling rule separates them. */
@@ -485,16 +495,17 @@ static void judge_set(const struct preflight_input *input, const struct apply_ob
 	} else if (pods == 0) {
 		check_say(check, PREFLIGHT_FINE, "no servers are requested");
 	} else if (places == 0) {
-		check_say(check, PREFLIGHT_PROBLEM, "no node can run a server of %s (%d checked)", preflight_name(set),
-		          cJSON_GetArraySize(nodes));
+		check_say(check, PREFLIGHT_PROBLEM, "no node can run a server of %s (nodes checked: %d)",
+		          preflight_name(set), cJSON_GetArraySize(nodes));
 		check_hint(check, PREFLIGHT_PROBLEM,
-		           "they are cordoned or too small, have taints that the pods do not tolerate, or do not match "
-		           "nodeSelector "
-		           "and nodeAffinity: see `kubectl describe nodes {context}` (an autoscaler may add nodes)");
+		           "the nodes are cordoned, are too small, have taints that the pods do not tolerate, or do "
+		           "not match the pods' nodeSelector and nodeAffinity: see `kubectl describe nodes {context}` "
+		           "(an autoscaler may add nodes)");
 	} else if (capacity.pods < pods) {
 		say_too_few(&capacity, pods, check);
 	} else if (capacity.apart) {
-		check_say(check, PREFLIGHT_FINE, "%" PRId64 " can run the servers, one on each", places);
+		check_say(check, PREFLIGHT_FINE,
+		          "%" PRId64 " suitable for the servers, with at most one server per node", places);
 	} else {
 		say_shared(pods, places, check);
 	}

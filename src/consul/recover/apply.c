@@ -258,7 +258,7 @@ static int crash_all(const struct recovery_run *run, const struct recovery_obser
 	_cleanup_free_ struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
 	size_t count = make_orders(&seen->recovery, false, orders);
 	_cleanup_free_ char *names = list_of(orders, count);
-	_cleanup_free_ char *text = xasprintf("write raft/peers.json on %s, and kill %s process%s", names,
+	_cleanup_free_ char *text = xasprintf("write raft/peers.json on %s, and kill %s Consul process%s", names,
 	                                      count == 1 ? "its" : "their", count == 1 ? "" : "es");
 	_cleanup_err_ struct err failure = ERR_INIT;
 	int status = ops->check_lease(ops->context, err);
@@ -329,11 +329,11 @@ static char *missing_of(const struct recovery_server *row, const struct cluster_
 	const char *leader = assessment->leader_name;
 
 	if (!recovery_peer(peers, row->id))
-		return xasprintf("%s is not a raft peer of %s yet", row->name, leader);
+		return xasprintf("%s is not yet listed as a Raft peer by the leader, %s", row->name, leader);
 	if (!view || (!view->peers_known && row->server->view.peers_known))
 		return xasprintf("%s has not reported its raft peers yet", row->name);
 	if (view->peers_known && !(recovery_has_ids(view, peers) && recovery_has_ids(peers, view)))
-		return xasprintf("%s does not have the raft peers of %s yet", row->name, leader);
+		return xasprintf("%s does not have the same Raft peers as %s yet", row->name, leader);
 	dir += server - now->servers;
 	if (!dir->known)
 		return xasprintf("cannot determine whether a raft/peers.json is left on %s: %s", row->name,

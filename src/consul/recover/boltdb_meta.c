@@ -97,7 +97,7 @@ static bool has_votes_inline(const struct bolt_piece *root)
 
 static int fail_format(struct err *err)
 {
-	return err_set(err, ERR_INVALID, "the file is not a BoltDB file in raft's format");
+	return err_set(err, ERR_INVALID, "the file is not in the BoltDB format that the plugin expects for Raft data");
 }
 
 int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, struct err *err)

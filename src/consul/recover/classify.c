@@ -148,7 +148,9 @@ static bool claim_may_have_data(const struct recovery_planner *planner, const st
 	else if (claim->phase && !str_equal(claim->phase, "Bound"))
 		buf_addf(why, "its PVC %s is %s: it has no volume yet", claim->name, claim->phase);
 	else if (claim_age_is_newer(claim->created_at, planner->heard_at) && has_its_first_pod(claim, server))
-		buf_addf(why, "its PVC %s has no data: it was created %s after the last contact with a leader",
+		buf_addf(why,
+		         "its PVC %s has no data: the PVC was created %s after the surviving servers last heard from a "
+		         "leader",
 		         claim->name, age);
 	else {
 		buf_addf(why, "its PVC %s exists", claim->name);
@@ -175,7 +177,7 @@ static bool pod_may_have_data(const struct recovery_planner *planner, const stru
 		buf_adds(why, "it has no PVC, and its pod was created after the last contact with a leader");
 		return false;
 	}
-	buf_adds(why, "it has no PVC, but its data may be in its pod");
+	buf_adds(why, "it has no PVC, but its pod may still contain its data");
 	return true;
 }
 
@@ -241,7 +243,9 @@ static enum recovery_role judge_speaker(struct recovery_planner *planner, const 
 	}
 	if (recovery_peer(planner->peers, recovery_id(planner, server))) {
 		if (server->view.status.known)
-			buf_adds(why, "is running with data, but needs an ACL token to report how recent the data is");
+			buf_adds(
+			    why,
+			    "is running with data, but the plugin needs an ACL token to read how recent the data is");
 		else
 			buf_adds(why,
 			         server == planner->best ? "is running with the newest data" : "is running with data");
@@ -477,7 +481,7 @@ static void add_placeless(struct recovery_planner *planner, const struct peer *p
 		buf_adds(&why, "was removed by a scale-down; ");
 		returns = recovery_may_have_data(planner, node, NULL, &why);
 	} else {
-		buf_addf(&why, "no pod has its name%s: cannot determine where its data is",
+		buf_addf(&why, "none of the checked pods has its name%s, so the location of its data is unknown",
 		         member && member->status == MEMBER_LEFT ? " and it has left" : "");
 	}
 	row = recovery_add(planner, returns ? ROLE_RETURNS : ROLE_GONE, node);
@@ -539,8 +543,8 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 			continue;
 		if (!must_be && !may_still_vote(planner, name)) {
 			strv_addf(&planner->doubts,
-			          "%s was removed by a scale-down, but its PVC %s exists: if the PVC holds a voter's "
-			          "data, that data will be lost",
+			          "%s was removed by a scale-down, but its PVC %s still exists. If that server is "
+			          "still a voter, the recovery loses any data that is only in this PVC",
 			          name, state->claims[i].name);
 			strv_add_once(&planner->scaled_away, name);
 			continue;
@@ -615,7 +619,7 @@ static void place_nameless(struct recovery_planner *planner, const struct peer *
 	if (places.returning + leftovers > 0)
 		return;
 	for (size_t i = 0; i < count; i++)
-		add_gone(planner, peers[i], NULL, "no server of this StatefulSet has its data");
+		add_gone(planner, peers[i], NULL, "no server of this StatefulSet has the data of this Raft peer");
 }
 
 /* ------------------------------------------------------------------------------------------------ all */
@@ -634,7 +638,7 @@ static void place_named(struct recovery_planner *planner, const struct peer *pee
 		take_peer(row, peer);
 	} else if (row) {
 		is_predecessor_known[row - planner->recovery->servers] = true;
-		why = row->role == ROLE_EMPTY ? "its data is lost: a server without data has replaced it"
+		why = row->role == ROLE_EMPTY ? "its data is lost: it was replaced by a new server that has no data"
 		                              : "another server has replaced it";
 		add_gone(planner, peer, node, why);
 	} else {

@@ -145,8 +145,8 @@ static void note_behind(struct recovery *recovery, const struct recovery_server 
 		          row->behind, row->behind == 1 ? "entry" : "entries", best->name);
 	else
 		strv_addf(&recovery->notes,
-		          "%s has older data than %s: it becomes a voter when it has copied the newer data, and any "
-		          "writes that only it has are lost",
+		          "%s has older data than %s. It becomes a voter after it has copied the newer data. Any "
+		          "writes that exist only in the older data will be lost",
 		          row->name, best->name);
 }
 
@@ -170,8 +170,8 @@ static void note_second_leader(struct recovery *recovery)
 		voters += recovery->servers[i].role == ROLE_RETURNS && recovery->servers[i].voter;
 	if (voters >= recovery->quorum.quorum)
 		strv_add(&recovery->notes,
-		         "the servers that may return are enough for a quorum: if they start with their old data, they "
-		         "will elect a second leader, and later writes can be lost");
+		         "the servers that may come back could form their own quorum: if they start with their old "
+		         "data, they will elect a second leader, and writes made after the recovery can be lost");
 }
 
 static char *whose_data(const struct recovery *recovery)
@@ -198,8 +198,9 @@ void recovery_note(struct recovery_planner *planner)
 		strv_addf(&recovery->notes, "--force ignores this: %s", planner->objections.items[i]);
 	strv_add_all(&recovery->notes, &planner->doubts);
 	if (lost > 0)
-		losses = xasprintf("; data that only the lost voters had (%" PRId64 " of %" PRId64 ") is lost", lost,
-		                   quorum->voters);
+		losses = xasprintf("; any data that exists only on the lost voters (%" PRId64 " of %" PRId64
+		                   ") will be lost",
+		                   lost, quorum->voters);
 	strv_addf(&recovery->notes,
 	          "all servers will have the data of %s, including writes that were never committed%s", whose,
 	          losses ? losses : "");

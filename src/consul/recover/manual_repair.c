@@ -175,7 +175,8 @@ static void start_empty(struct strv *commands, const struct repair_target *targe
 	                 target->claim_word, target->pod);
 
 	strv_addf(commands,
-	          "# %s: save a copy of its data, and restart it without data; it joins when the others have a leader",
+	          "# %s: save a copy of this server's data, and restart the server without data; it rejoins when the "
+	          "other servers have a leader",
 	          target->row->name);
 	add_block(commands, target, guard, steps);
 }
@@ -207,12 +208,16 @@ static void add_commands(struct recovery_planner *planner, const struct recovery
 		                       row->name, target.pod));
 	else if (row->dir->startup_error == STARTUP_TOO_OLD)
 		remove_file(commands, &target,
-		            "was offline for too long: remove the file that records its last activity",
+		            "was offline for too long, so Consul refuses to start: delete the file that records when "
+		            "the server was last active",
 		            "server_metadata.json");
 	else if (row->dir->startup_error == STARTUP_BAD_PEERS)
-		remove_file(commands, &target, "can start after this file is removed", "raft/peers.json");
+		remove_file(commands, &target, "can start after the commands below delete its unusable raft/peers.json",
+		            "raft/peers.json");
 	else if (row->dir->startup_error == STARTUP_BAD_METADATA)
-		remove_file(commands, &target, "can start after this file is removed", "server_metadata.json");
+		remove_file(commands, &target,
+		            "can start after the commands below delete its unreadable server_metadata.json",
+		            "server_metadata.json");
 	else
 		start_empty(commands, &target);
 }

@@ -178,7 +178,7 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 	if (run->what->on_bytes)
 		run->what->on_bytes(run->what->context, run->bytes);
 	if (tar_feed(&run->tar, piece, length, err) < 0)
-		return err_wrap(err, "the copy of pod %s is incomplete", run->what->server->name);
+		return err_wrap(err, "the copy of the Raft data from pod %s is incomplete", run->what->server->name);
 	return private_file_write(run->file, piece, length, err);
 }
 
@@ -242,10 +242,10 @@ static int copy(struct copy_run *run, struct err *err)
 		if (err_is_set(err))
 			return -1;
 	}
-	err_set(err, ERR_CONFLICT, "pod %s: the log in %s/raft changed during each of %d attempts to copy it",
+	err_set(err, ERR_CONFLICT, "pod %s: the Raft log in %s/raft changed during each of %d attempts to copy it",
 	        run->what->server->name, run->what->data_dir, COPY_TRIES);
-	return err_hint(err, "the log grows only if there is a leader, so a recovery may no longer be needed; run the "
-	                     "command without --yes to see the current plan");
+	return err_hint(err, "the Raft log grows only while there is a leader, so the cluster may have a leader again "
+	                     "and need no recovery; run the command without --yes to see the current plan");
 }
 
 /* ---------------------------------------------------------------------------------------- directory */

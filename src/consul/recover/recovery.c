@@ -125,7 +125,8 @@ static bool refuse_two_clusters(struct recovery_planner *planner)
 				continue;
 			one = side_of(state, a);
 			other = side_of(state, b);
-			planner->recovery->hint = xstrdup("how to choose one: kubectl consul explain CON403");
+			planner->recovery->hint =
+			    xstrdup("to learn how to choose which cluster to keep: kubectl consul explain CON403");
 			if (!a->view.self_known || !b->view.self_known)
 				return refuse(planner, false, ERR_REFUSED,
 				              "there may be two clusters: the raft peers of %s and the raft peers of "
@@ -211,7 +212,9 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 		if (!row->dir->writable) {
 			replace_string(&recovery->hint,
 			               xstrdup("the container must run as the same user as Consul's process"));
-			return refuse(planner, false, ERR_FAILED, "cannot write raft/peers.json on %s using exec",
+			return refuse(planner, false, ERR_FAILED,
+			              "cannot write raft/peers.json on %s: a command run with exec has no write access "
+			              "to the raft directory",
 			              row->name);
 		}
 		replace_string(&recovery->hint, NULL);
@@ -276,13 +279,12 @@ static bool refuse_second_leader(struct recovery_planner *planner)
 		return false;
 	names = list_names(&pods);
 	command = printed_command(cluster_state_target(planner->state), "health --watch");
-	replace_string(
-	    &recovery->hint,
-	    xasprintf(
-	        "to see what is delaying the restart: %s\nto recover without a server's data, delete its PVC first",
-	        command));
+	replace_string(&recovery->hint, xasprintf("to see what is delaying the restart: %s\nto exclude a server's data "
+	                                          "from the recovery, first delete that server's PVC",
+	                                          command));
 	return refuse(planner, true, ERR_REFUSED,
-	              "Kubernetes is restarting enough voters for a quorum (%s): a recovery would lead to two leaders",
+	              "Kubernetes is restarting enough voters (%s) to elect their own leader, so a recovery now would "
+	              "result in two leaders",
 	              names);
 }
 
@@ -364,7 +366,7 @@ static void object_to_scaled_away(struct recovery_planner *planner)
 	object(planner, "cannot determine whether the %s of %s (removed by a scale-down) %s newer data, because %s %s",
 	       servers->count == 1 ? "PVC" : "PVCs", names, servers->count == 1 ? "has" : "have", planner->best->name,
 	       planner->peers->self_known ? "has restarted and no longer knows what Raft had committed"
-	                                  : "needs an ACL token to report what was committed");
+	                                  : "requires an ACL token to report which Raft log entries were committed");
 	recovery_hint_scale_back(planner);
 }
 
@@ -415,7 +417,7 @@ static void object_to_peers(struct recovery_planner *planner, const struct recov
 	    same_peers(&row->server->view, planner->peers))
 		return;
 	if (is_earlier_set(planner, row))
-		strv_addf(&planner->doubts, "%s is missing the last change to the raft peers of %s", row->name, best);
+		strv_addf(&planner->doubts, "%s has an older list of Raft peers than %s", row->name, best);
 	else
 		object(planner, "%s and %s do not have the same raft peers", row->name, best);
 }
@@ -436,8 +438,8 @@ static void object_to_row(struct recovery_planner *planner, const struct recover
 	if (row->role == ROLE_STRANGER && !row->log_known)
 		object(planner, "%s may have newer data than %s (%s)", row->name, best->name, row->why);
 	if (row->role == ROLE_REMAINS && row != best && !row->log_known)
-		object(planner, "cannot determine how recent the data of %s is: %s may have older data", row->name,
-		       best->name);
+		object(planner, "cannot determine how recent the data of %s is, so it may be newer than the data of %s",
+		       row->name, best->name);
 }
 
 /* ---------------------------------------------------------------------------------------- peers.json */
@@ -620,7 +622,8 @@ static void tidy(struct recovery_planner *planner, const struct server *leader, 
 	/* The difference may be temporary, because the leader may be about to send its peers. */
 	recovery->is_transient = true;
 	recovery->peers_json = peers_of(&leader->view);
-	strv_addf(&recovery->notes, "%s did not get the raft peers of the leader %s", differing, leader->name);
+	strv_addf(&recovery->notes, "the list of Raft peers on %s differs from the list on the leader %s", differing,
+	          leader->name);
 	if (!stands_without(planner, leader))
 		strv_addf(&recovery->notes, "restarting %s will leave the cluster without a leader for a few seconds",
 		          differing);
@@ -674,8 +677,8 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 		recovery->hint =
 		    xasprintf("use --force to restart %s; there will be no leader for a few seconds", differing);
 		refuse(planner, true, ERR_REFUSED,
-		       "%s did not get the raft peers of the leader %s and must restart with them, but the restart "
-		       "would briefly cause a loss of quorum",
+		       "%s must restart to load the same raft peers as the leader %s, but the restart would briefly "
+		       "cause a loss of quorum",
 		       differing, assessment->leader_name);
 		recovery->forceable = true;
 	} else if (differing || has_waiting_peers(planner)) {
@@ -734,7 +737,9 @@ static bool refuse_unwanted(struct recovery_planner *planner)
 	command = remedy_scale_back(state, &pods);
 	replace_string(&recovery->hint, xasprintf("scale up first, so that Kubernetes keeps %s: %s", names, command));
 	return refuse(planner, true, ERR_REFUSED,
-	              "Kubernetes will stop %s, whose data is needed: the StatefulSet has too few replicas", names);
+	              "the recovery needs the data of %s, which Kubernetes will stop because the StatefulSet has too "
+	              "few replicas",
+	              names);
 }
 
 static void decide(struct recovery_planner *planner, bool force)
@@ -745,7 +750,7 @@ static void decide(struct recovery_planner *planner, bool force)
 		if (planner->hints.count == 0)
 			strv_take(&planner->hints, printed_command(cluster_state_target(planner->state), "health"));
 		strv_add(&planner->hints,
-		         "use --force to recover anyway; data that only these servers have will be lost");
+		         "use --force to recover anyway; any data that the new leader does not have will be lost");
 		recovery->kind = RECOVERY_REFUSED;
 		recovery->forceable = true;
 		recovery->is_transient = planner->is_transient;

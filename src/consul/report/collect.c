@@ -226,7 +226,7 @@ static void take(struct collect_run *run, size_t index, const char *title, const
 {
 	if (err_is_set(&call->err))
 		report_miss(run->archive, &call->err, "%s%s", title,
-		            index == KIND_SECRETS ? " (needed to redact its values in logs)" : "");
+		            index == KIND_SECRETS ? " (needed to redact the Secret's values from the logs)" : "");
 	else if (index == KIND_SECRETS)
 		redactor_read_secret(&run->archive->redactor, call->json);
 	else if (kinds[index].find_names && call->json)

@@ -226,14 +226,14 @@ int agents_restart_plan(struct agents_restart *restart, const struct strv *names
 
 		if (services)
 			strv_addf(&restart->notes,
-			          "the restart will wait for %s to be healthy, because an earlier run stopped that "
-			          "node's agent",
+			          "the restart will wait for %s to be healthy, because an earlier run of this command "
+			          "stopped the agent on that node",
 			          services);
 	}
 	agents_next(&restart->state, &restart->plan, &is_broken);
 	obstacle = is_broken ? NULL : agents_obstacle(&restart->state, &restart->plan);
 	if (obstacle)
-		strv_addf(&restart->notes, "the restart must wait before it starts, because %s", obstacle);
+		strv_addf(&restart->notes, "the restart will not start immediately, because %s", obstacle);
 	return 0;
 }
 
@@ -281,10 +281,11 @@ static int record_awaited(struct rollout *rollout, struct err *err)
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (!rollout->has_warned)
-		progress_notify(&rollout->options->progress,
-		                "Warning: cannot record on the DaemonSet which services must become healthy again, so "
-		                "if this restart is interrupted, the next run may not wait for them: %s",
-		                failure.message);
+		progress_notify(
+		    &rollout->options->progress,
+		    "Warning: if this restart is interrupted, the next run may not wait for services to become healthy "
+		    "again, because the list of those services cannot be saved on the DaemonSet: %s",
+		    failure.message);
 	rollout->has_warned = true;
 	return 0;
 }
@@ -469,8 +470,8 @@ static int explain_timeout(struct rollout *rollout, struct err *err)
 		return printed_hint_command(err, target, "to find the cause", "health");
 	if (forget_awaited(rollout, node, &ignored) < 0)
 		return -1;
-	return err_hint(err, "Check the application, and restart it if it registers its service only when it starts. "
-	                     "The next run does not wait for this service.");
+	return err_hint(err, "Check the application. If it registers its service only at startup, restart it. If you "
+	                     "run this command again, it will not wait for this service.");
 }
 
 int agents_restart_run(struct agents_restart *restart, const struct agents_restart_options *options, struct err *err)

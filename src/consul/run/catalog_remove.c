@@ -7,7 +7,7 @@
 #include "util/json.h"
 
 #define REQUEST_MS ((int64_t)60 * 1000)
-#define WRITES     "write on these services and nodes"
+#define WRITES     "write permission for these services and nodes"
 
 /* Older Consul versions accept at most this many operations in one transaction. */
 enum { BATCH_MAX = 64 };

@@ -113,10 +113,11 @@ static int explain_scale(const struct cluster_state *seen, int64_t replicas, str
 		             "a Role must allow \"patch\" on \"statefulsets/scale\" of API group \"apps\"; check: "
 		             "kubectl auth can-i patch statefulsets.apps --subresource=scale {namespace}");
 	if (err->kind == ERR_NOT_FOUND)
-		printed_hint(err, cluster_state_target(seen),
-		             "the StatefulSet existed a moment ago, and scaling it requires \"patch\" on "
-		             "\"statefulsets/scale\"; check: kubectl get statefulset %s {namespace}",
-		             seen->set.name);
+		printed_hint(
+		    err, cluster_state_target(seen),
+		    "the StatefulSet existed a moment ago, so it may have just been deleted, or you may lack the "
+		    "permission \"patch\" on \"statefulsets/scale\"; check: kubectl get statefulset %s {namespace}",
+		    seen->set.name);
 	return err_wrap(err, "cannot scale statefulset.apps/%s to %" PRId64, seen->set.name, replicas);
 }
 
@@ -151,8 +152,9 @@ static int explain_expect(const struct cluster_state *seen, int64_t expect, stru
 		/* Refuse instead of forcing the apply, because the field's manager would revert the change. */
 		err->kind = ERR_REFUSED;
 		printed_hint(err, cluster_state_target(seen),
-		             "another user or program owns this field; set bootstrap_expect to %" PRId64
-		             " at its source, or else: kubectl edit configmap %s-server {namespace}",
+		             "another user or program manages this field; set bootstrap_expect to %" PRId64
+		             " in the tool or file that manages it, or edit it directly: kubectl edit configmap "
+		             "%s-server {namespace}",
 		             expect, seen->set.name);
 	}
 	return err_wrap(err, "cannot change bootstrap_expect in configmap/%s-server", seen->set.name);

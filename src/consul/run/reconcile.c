@@ -396,8 +396,9 @@ static void finish_step(struct run *run)
 	if (!run->result->pending)
 		return;
 	if (!step_shows(&run->result->last, run->result->pending)) {
-		_cleanup_free_ char *text = xasprintf("%s: no effect was observed, and a different step is needed now",
-		                                      run->result->pending->text);
+		_cleanup_free_ char *text =
+		    xasprintf("%s: this step had no visible effect, and the plan no longer includes it",
+		              run->result->pending->text);
 
 		notify(run, RECONCILE_NOTE, text);
 		drop_pending(run);
@@ -456,7 +457,7 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 	_cleanup_free_ char *text = NULL;
 
 	if (pace.without_ms > 0 && now_ms - run->begun_ms >= pace.without_ms) {
-		text = xasprintf("%s: no effect, continuing without it", pending->text);
+		text = xasprintf("%s: this step had no effect; continuing without it", pending->text);
 		notify(run, RECONCILE_NOTE, text);
 		go_without(run, pending);
 		drop_pending(run);
@@ -467,8 +468,9 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 
 		if (run->conflicted)
 			return err_set(err, ERR_CONFLICT,
-			               "%s: another user or program has kept changing the object for %s", pending->text,
-			               waited);
+			               "%s: the change could not be applied, because another user or program kept "
+			               "modifying the object for %s",
+			               pending->text, waited);
 		return err_set(err, ERR_TIMEOUT, "%s: no effect after %s", pending->text, waited);
 	}
 	if (run->conflicted || now_ms - run->ordered_ms >= pace.again_ms)

@@ -495,7 +495,8 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 	                                               .deadline_ms = setup->deadline_ms },
 	                         setup->reset_index, err) < 0)
 		return err_wrap(err, "cannot reset the ACL bootstrap in pod %s", setup->leader->name);
-	progress_notify(&setup->progress, "ACL bootstrap reset on the leader %s, because the management token was lost",
+	progress_notify(&setup->progress,
+	                "The ACL bootstrap was reset on the leader %s, because the management token was lost",
 	                setup->leader->name);
 	setup->acls.bootstrapped = false;
 	return 0;
@@ -627,8 +628,10 @@ static int update_policies(struct acl_setup *setup, struct err *err)
 			continue;
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		progress_notify(&setup->progress, "ACL policy %s may have old rules: %s", acl_policy_name(which),
-		                failure.message);
+		progress_notify(&setup->progress,
+		                "could not check or update ACL policy %s, so it may still have the rules from an "
+		                "earlier release of the plugin: %s",
+		                acl_policy_name(which), failure.message);
 	}
 	return 0;
 }
@@ -671,7 +674,9 @@ static int missing(struct acl_setup *setup, struct err *err)
 	bool is_gone = setup->missing.kind == ERR_NOT_FOUND;
 
 	err_move(err, &setup->missing);
-	err_wrap(err, "Consul does not know the servers' tokens, and creating them needs a management token");
+	err_wrap(
+	    err,
+	    "Consul does not recognize the servers' ACL tokens, and a management token is required to create them");
 	if (!is_gone)
 		return -1;
 	return err_hint(err, "pass your management token with --token-file; if it is lost, create a new one: %s",

@@ -136,7 +136,7 @@ int acl_decode_policies(const char *text, size_t length, bool has[ACL_TOKENS], s
 	_cleanup_json_ cJSON *list = NULL;
 
 	if (json_parse(text, length, &list, err) < 0)
-		return err_wrap(err, "the list of ACL policies");
+		return err_wrap(err, "cannot parse the list of ACL policies");
 	if (!cJSON_IsArray(list))
 		return err_set(err, ERR_PROTOCOL, "the response is not a list of ACL policies");
 	JSON_FOR_EACH (item, list)
@@ -193,7 +193,7 @@ static int take_token(const char *token, const char *key, char **ret_token, stru
 	_cleanup_err_ struct err cause = ERR_INIT;
 
 	if (!token || access_check_token(token, &cause) < 0)
-		return err_set(err, ERR_INVALID, "the key \"%s\" contains no token", key);
+		return err_set(err, ERR_INVALID, "the Secret key \"%s\" contains no valid ACL token", key);
 	*ret_token = xstrdup(token);
 	return 0;
 }

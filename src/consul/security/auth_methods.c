@@ -166,15 +166,17 @@ static void add_note(struct strv *notes, const char *text, const cJSON *objects)
 
 void auth_methods_describe(const struct auth_methods *methods, struct strv *notes)
 {
-	add_note(
-	    notes,
-	    "These auth methods keep their current Kubernetes address, CA and reviewer JWT (the snapshot's settings "
-	    "are used instead if they work and the current ones do not)",
-	    methods->configs);
 	add_note(notes,
-	         "Pods use these auth methods, which are not in the snapshot. They are kept with their binding rules",
+	         "These auth methods keep their current Kubernetes address, CA and reviewer JWT (if these settings "
+	         "fail a test after the restore, the snapshot's settings are tested, and are used if they work)",
+	         methods->configs);
+	add_note(notes,
+	         "The snapshot does not contain the following auth methods. Because pods use them, the auth methods "
+	         "and their binding rules are kept",
 	         methods->missing.methods);
-	add_note(notes, "Logins need these ACL roles, which are not in the snapshot. They are kept with their policies",
+	add_note(notes,
+	         "These ACL roles are not in the snapshot, but are kept with their policies because auth method logins "
+	         "need them",
 	         methods->missing.roles);
 }
 
@@ -260,7 +262,9 @@ static int keep_settings(const struct acl_caller *caller, const char *name, cons
 		if (second.result != TEST_PASSED)
 			return acl_method_write(caller, kept, err);
 		test->result = TEST_PASSED;
-		progress_notify(progress, "auth method %s uses the settings from the snapshot, because only those work",
+		progress_notify(progress,
+		                "auth method %s now uses the settings from the snapshot, because its settings from "
+		                "before the restore failed the login test",
 		                name);
 		return 0;
 	}
@@ -297,9 +301,10 @@ static int take_step(const struct acl_caller *caller, struct auth_methods *metho
 	if (!name) {
 		strv_release(&methods->failures);
 		if (acl_objects_write(caller, &methods->missing, &methods->failures, err) < 0)
-			return err_wrap(err, "Auth methods or roles that are not in the snapshot could not be kept");
+			return err_wrap(
+			    err, "Could not recreate the auth methods or roles that are missing from the snapshot");
 	} else if (repair_method(caller, methods, name, progress, err) < 0) {
-		return err_wrap(err, "Auth method %s did not keep its current reviewer JWT", name);
+		return err_wrap(err, "Auth method %s may not have a working reviewer JWT after the restore", name);
 	}
 	return 0;
 }

@@ -370,7 +370,7 @@ static int check_authority(X509 *certificate, int64_t now_s, struct err *err)
 
 	ERR_clear_error();
 	if (flags & EXFLAG_INVALID)
-		return err_set(err, ERR_INVALID, "its extensions cannot be read");
+		return err_set(err, ERR_INVALID, "the certificate has invalid X.509 extensions");
 	if (!(flags & EXFLAG_CA)) {
 		err_set(err, ERR_INVALID, "it is not a CA certificate (CA:TRUE is missing)");
 		return err_hint(err, "pass the CA that signs the server certificates, not a server certificate");
@@ -412,7 +412,7 @@ static int try_authority(const struct key_pair *authority, int64_t now_s, struct
 
 	if (authority->key && certificate_issue(authority, &request, now_s, &leaf, &ignored) == 0 &&
 	    certificate_verify(leaf.certificate, authority->certificate, now_s, err) < 0)
-		return err_wrap(err, "certificates that it signs would not be trusted");
+		return err_wrap(err, "certificates signed by this CA would not be trusted");
 	return 0;
 }
 

@@ -114,10 +114,10 @@ static int join(struct consul_cluster *cluster, const struct progress *progress,
 			continue;
 		err_release(err);
 		if (join_all(cluster, &state, json_string_at(pod, "status.podIP"), port, err) == 0) {
-			progress_notify(
-			    progress,
-			    "the servers have joined the client agent %s, which was missing from their member list",
-			    json_string_at(pod, "metadata.name"));
+			progress_notify(progress,
+			                "the client agent %s was missing from the servers' member list, so the plugin "
+			                "reconnected the servers to it",
+			                json_string_at(pod, "metadata.name"));
 			return 0;
 		}
 		if (err->kind == ERR_INTERRUPTED)
@@ -230,8 +230,9 @@ static int take_result(struct reload *reload, struct kube_exec *exec, bool is_la
 	strv_add(&reload->failed, exec->pod);
 	if (!err_is_set(&reload->reason) && err_move(&reload->reason, &exec->err) == 0)
 		err_set(&reload->reason, ERR_FAILED, "pod %s %s", exec->pod,
-		        exec->exit_code == EXIT_OLD_FILES ? "still has the old files"
-		                                          : "could not send SIGHUP to Consul as process 1");
+		        exec->exit_code == EXIT_OLD_FILES
+		            ? "still has the old certificate files"
+		            : "could not send SIGHUP to Consul, which is expected to run as PID 1");
 	return 0;
 }
 

@@ -60,7 +60,9 @@ static int find(const struct client_secret *secret, struct found *found, struct 
 		return -1;
 	object = &found->list.items[0];
 	if (object->live && !apply_is_part(object->json, object->live)) {
-		err_set(err, ERR_REFUSED, "%s in namespace %s was not created for this client of %s/%s",
+		err_set(err, ERR_REFUSED,
+		        "%s already exists in namespace %s, but was not created for this client of the Consul cluster "
+		        "%s/%s",
 		        object->resource, secret->namespace_name, secret->state->namespace_name,
 		        secret->state->set.name);
 		if (str_equal(secret->kind, CLIENT_KIND_UI))
@@ -164,8 +166,10 @@ static int apply(const struct client_secret *secret, struct apply_object *object
 	if (err->kind == ERR_NOT_FOUND)
 		replace_string(&err->hint, xstrdup("create the namespace, or change --to-namespace"));
 	if (err->kind == ERR_CONFLICT)
-		replace_string(&err->hint,
-		               xstrdup("that key was edited: remove it from the Secret, and run this command again"));
+		replace_string(
+		    &err->hint,
+		    xstrdup(
+		        "the conflicting key was edited: remove that key from the Secret, and run this command again"));
 	return -1;
 }
 
@@ -199,10 +203,11 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 	if (is_new)
 		report(secret, "ACL token", "created", false);
 	if (is_new && found.accessors.count > 0)
-		progress_notify(
-		    secret->progress,
-		    "Warning: earlier tokens of this client are still valid (%zu); %s revokes all of its tokens",
-		    found.accessors.count, str_equal(secret->kind, CLIENT_KIND_UI) ? "--revoke-token" : "--remove");
+		progress_notify(secret->progress,
+		                "Warning: this client still has earlier tokens that are valid (%zu in total); to "
+		                "revoke all of the client's tokens, use %s",
+		                found.accessors.count,
+		                str_equal(secret->kind, CLIENT_KIND_UI) ? "--revoke-token" : "--remove");
 	if (token && add_policies(secret, token, err) < 0)
 		return -1;
 	if (!secret->dry_run)

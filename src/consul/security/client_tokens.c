@@ -107,7 +107,9 @@ static int note_unread(struct client_tokens *tokens, struct err *err)
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	if (err->kind != ERR_NOT_FOUND)
-		strv_addf(&tokens->unchecked, "a client's ACL token may stop working: %s", err->message);
+		strv_addf(&tokens->unchecked,
+		          "could not check a client's ACL token, which may stop working after the restore: %s",
+		          err->message);
 	err_release(err);
 	return 0;
 }
@@ -130,8 +132,8 @@ static int add_machine_tokens(const struct acl_caller *caller, const struct clus
 			};
 		} else if (machine->has_token) {
 			strv_addf(&tokens->unchecked,
-			          "the ACL token of machine %s is missing from Consul, so it will work after the "
-			          "restore only if the snapshot contains it",
+			          "the ACL token of machine %s does not currently exist in Consul; after the restore, "
+			          "the token will work only if the snapshot contains it",
 			          machine->name);
 		}
 	}
@@ -210,7 +212,7 @@ static int check_known(const struct acl_caller *caller, struct client_token *tok
 		return -1;
 	token->needs_reissue = !accessor;
 	if (!accessor)
-		progress_notify(progress, "Warning: Consul does not know the token of %s.", token->place);
+		progress_notify(progress, "Warning: Consul does not recognize the ACL token for %s.", token->place);
 	return 0;
 }
 
@@ -235,8 +237,10 @@ int client_tokens_repair(const struct acl_caller *caller, struct client_tokens *
 		if (status < 0 && poller_retries(&poller, &failure))
 			continue;
 		if (status < 0) {
-			progress_notify(progress, "Warning: the token of %s may not work as before: %s", token->place,
-			                failure.message);
+			progress_notify(progress,
+			                "Warning: the token of %s could not be checked or repaired, and may have "
+			                "stopped working or lost permissions: %s",
+			                token->place, failure.message);
 			token->needs_reissue = true;
 		}
 		poller.at_once = true;

@@ -198,25 +198,29 @@ void owner_acls_describe(const struct owner_acls *acls, const struct saved_token
 		logins += !str_is_empty(json_string_at(token, "AuthMethod"));
 	if (acls->is_reinstalled)
 		strv_addf(notes,
-		          "The snapshot does not contain your ACL token, which is typical after a new installation. So "
-		          "that you and the agents keep access, all current tokens that are not in the snapshot (%d) "
-		          "are recreated after the restore, with their policies and roles. All tokens in the snapshot "
-		          "also become valid, even if they have since been revoked.",
+		          "The snapshot does not contain your ACL token, which is typical after a new installation. "
+		          "After the restore, the plugin recreates the current tokens that are not in the snapshot (%d "
+		          "in total), with their policies and roles. This preserves access for you and the agents. All "
+		          "tokens in the snapshot also become valid, even those that were revoked after it was saved.",
 		          tokens);
 	else
 		strv_addf(notes,
-		          "Your own token and the tokens of a Helm chart's servers are kept. Those that are not in the "
-		          "snapshot (%d) are recreated after the restore.",
+		          "You keep your own ACL token, and servers installed by a Helm chart keep their tokens. Any "
+		          "of these tokens that are missing from the snapshot (%d) are recreated after the restore.",
 		          tokens);
 	if (methods > 0)
-		strv_addf(notes, "The current auth methods (%d) keep their settings and binding rules.", methods);
+		strv_addf(notes,
+		          "The current auth methods (%d) keep their settings and binding rules after the restore.",
+		          methods);
 	if (logins > 0)
 		strv_addf(notes,
-		          "Tokens created by a login (%d) become ordinary tokens, which a logout does not delete.",
+		          "Recreated tokens that came from an auth method login (%d) become ordinary tokens, so a "
+		          "logout no longer deletes them.",
 		          logins);
 	if (saved->management.count == 0)
-		strv_add(notes, "Warning: the snapshot contains no management token, so ACLs are bootstrapped again in "
-		                "order to recreate the tokens. This may need pods/exec on the leader.");
+		strv_add(notes,
+		         "Warning: the snapshot contains no management token, so ACLs will be bootstrapped again to "
+		         "recreate the tokens. This may require the pods/exec permission for the leader's pod.");
 }
 
 /* ----------------------------------------------------------------------------------- after the restore */

@@ -257,8 +257,8 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	if (facts->given.known && !is_same(&facts->given, &facts->next) && !is_same(&facts->given, &facts->authority)) {
 		err_set(err, ERR_REFUSED, "a change to another CA (%s, fingerprint %.16s) is in progress",
 		        facts->next.subject, facts->next.fingerprint);
-		return err_hint(
-		    err, "finish that change first: run this command either with the CA named above or with no CA");
+		return err_hint(err, "finish that change first: run this command again without --tls-ca-cert and "
+		                     "--tls-ca-key, or pass the CA named above in those options");
 	}
 	/*
 	 * An expired CA is replaced in a single step, because it cannot sign anything, and no connection depends on it
@@ -310,8 +310,9 @@ static int check_fit(const struct renew_state *state, const struct renew_order *
 	if (!facts->trusts_authority) {
 		err_set(err, ERR_REFUSED, "ca.crt in secret/%s-tls does not contain the CA from secret/%s-ca",
 		        order->name, order->name);
-		return err_hint(err, "one of the Secrets was changed manually: find the CA that signed tls.crt in the "
-		                     "-tls Secret, and write that CA's certificate to tls.crt in the -ca Secret");
+		return err_hint(
+		    err, "one of the Secrets was changed manually; find the CA that signed the server certificate "
+		         "(tls.crt in the -tls Secret), then store that CA's certificate as tls.crt in the -ca Secret");
 	}
 	if (certificate_verify(state->certificate, state->authority.certificate, CERTIFICATE_ANY_TIME, &reason) < 0)
 		return err_set(err, ERR_REFUSED, "the CA in secret/%s-ca did not sign tls.crt in secret/%s-tls",
@@ -356,9 +357,9 @@ static int check_pause(const struct renew_order *order, const struct facts *fact
 {
 	if (!order->request->pauses || !(facts->has_expired || facts->by_next))
 		return 0;
-	err_set(err, ERR_REFUSED, "the change cannot pause after its first step: %s",
-	        facts->by_next ? "it is past that step"
-	                       : "the current CA has expired, and is replaced in a single step");
+	err_set(err, ERR_REFUSED, "the CA rotation cannot pause after its first step: %s",
+	        facts->by_next ? "the servers' certificate is already signed by the new CA"
+	                       : "the current CA has expired, so it must be replaced in a single step");
 	return err_hint(err, "omit --pause");
 }
 
@@ -378,7 +379,7 @@ static int load(const struct renew_state *state, const struct renew_order *order
 
 	if (wants_new && !request->only_loads) {
 		err_set(err, ERR_REFUSED, "%s renews secret/%s%s", state->renewer, name,
-		        order->settled ? ", and all servers present its certificate" : "");
+		        order->settled ? ", and all servers already use the certificate in that Secret" : "");
 		return err_hint(err, "renew it with that tool%s",
 		                state->authority.certificate ? "; to overwrite it anyway, add --force" : "");
 	}
@@ -531,7 +532,7 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 		const char *secret, *has;
 	} rows[] = {
 		[RENEW_CERTIFICATE] = { "tls", "has a new certificate" },
-		[RENEW_PREPARE] = { "ca", "now contains the next CA" },
+		[RENEW_PREPARE] = { "ca", "now also contains the new CA, which is not in use yet" },
 		[RENEW_TRUST_BOTH] = { "tls", "now trusts both the old CA and the new CA (step 1 of 3)" },
 		[RENEW_USE_NEW] = { "tls", "now has a certificate signed by the new CA (step 2 of 3)" },
 		[RENEW_TRUST_NEW] = { "tls", "now trusts only the new CA (step 3 of 3)" },
@@ -916,7 +917,8 @@ static int take_servers(struct kube_ops *ops, struct err *err)
 		ops->servers[ops->count++] = server;
 	}
 	if (ops->count == 0 || (int64_t)ops->count < state->set.replicas)
-		return err_set(err, ERR_REFUSED, "statefulset.apps/%s does not have all its servers", state->set.name);
+		return err_set(err, ERR_REFUSED, "some or all servers of statefulset.apps/%s are missing",
+		               state->set.name);
 	return 0;
 }
 

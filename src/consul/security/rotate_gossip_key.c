@@ -151,8 +151,8 @@ static int check_members(const struct server *viewer, struct err *err)
 	ARRAY_FOR_EACH (member, viewer->view.members, viewer->view.member_count)
 		if (member->status != MEMBER_ALIVE && member->status != MEMBER_LEFT)
 			return err_set(err, ERR_REFUSED,
-			               "%s is %s in the member list of %s: if the key changed now, it would return "
-			               "with only the old key, and could not join",
+			               "%s is %s in the member list of %s: if the key were changed now, that member "
+			               "would miss the new key and could not rejoin",
 			               member->name, member_status_name(member->status), viewer->name);
 	return 0;
 }
@@ -299,7 +299,9 @@ static int read_secret(struct rotation *rotation, struct err *err)
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err->kind = ERR_REFUSED;
-		return err_hint(err, "the gossip key can be changed only for a cluster that deploy created");
+		return err_hint(
+		    err,
+		    "the plugin can change the gossip key only for a cluster that `kubectl consul deploy` created");
 	}
 	if (!manifest_is_ours(rotation->secret))
 		return err_set(err, ERR_REFUSED,
@@ -451,7 +453,7 @@ static int order(struct rotation *rotation, const struct keyring_step *step, str
 	} orders[] = {
 		[KEYRING_STEP_INSTALL] = { KUBE_POST, "install a gossip key", "the new key is installed on" },
 		[KEYRING_STEP_USE] = { KUBE_PUT, "use another gossip key", "the new key is used by" },
-		[KEYRING_STEP_REMOVE] = { KUBE_DELETE, "remove a gossip key", "an old key is removed from" },
+		[KEYRING_STEP_REMOVE] = { KUBE_DELETE, "remove a gossip key", "an old key was removed from" },
 	};
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 
@@ -473,8 +475,10 @@ static int store(struct rotation *rotation, const char *key, struct err *err)
 
 	if (change_secret(rotation, changes, ARRAY_SIZE(changes), err) < 0)
 		return -1;
-	progress_notify(rotation->progress, "secret/%s has the new key for servers that start without data",
-	                rotation->name);
+	progress_notify(
+	    rotation->progress,
+	    "secret/%s now contains the new key; servers that start without data read the key from this Secret",
+	    rotation->name);
 	return 0;
 }
 
@@ -482,8 +486,9 @@ static int refuse_other_key(const struct rotation *rotation, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "not all agents use the gossip key in secret/%s: someone else has changed the key",
 	        rotation->name);
-	return err_hint(err, "`consul keyring -list` on a server shows the key in use; write it to the Secret (key "
-	                     "\"" MANIFEST_GOSSIP_FILE "\"), or make all agents use the key in the Secret");
+	return err_hint(err, "to see the gossip key in use, run `consul keyring -list` on a server; then write that "
+	                     "key to the Secret (under "
+	                     "\"" MANIFEST_GOSSIP_FILE "\"), or make all agents use the Secret's gossip key");
 }
 
 static int do_step(struct rotation *rotation, const struct keyring_step *step, struct err *err)

@@ -75,7 +75,7 @@ static char *response_of(const struct agent_call *call)
 	_cleanup_free_ char *message = agent_message(call);
 
 	if (call->http_status < 400)
-		return xasprintf("HTTP %ld: redirected to another name", call->http_status);
+		return xasprintf("HTTP %ld: Consul redirected the request to a different key name", call->http_status);
 	return xasprintf("HTTP %ld%s%s", call->http_status, *message ? ": " : "", message);
 }
 
@@ -362,7 +362,7 @@ static int mark_failed(const struct pending_key *batch, size_t count, const stru
 	const cJSON *errors = json_get(answer, "Errors");
 
 	if (!json_first(errors))
-		return err_set(err, ERR_PROTOCOL, "Consul rejected a transaction without a reason");
+		return err_set(err, ERR_PROTOCOL, "Consul rejected a transaction and gave no reason");
 	JSON_FOR_EACH (error, errors) {
 		const char *what = json_string_at(error, "What");
 		const int64_t index = json_int_at(error, "OpIndex", -1);

@@ -9,7 +9,7 @@ static int get(const struct acl_caller *caller, const char *path, cJSON **ret_js
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
 
 	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0 ||
-	    agent_json(&call, "list services", "read on all services and nodes", ret_json, err) < 0)
+	    agent_json(&call, "list services", "read access to all services and nodes", ret_json, err) < 0)
 		return -1;
 	return call.is_filtered ? err_set(err, ERR_FORBIDDEN, "ACLs hide some services from the token") : 0;
 }
@@ -35,7 +35,9 @@ static int compare(const struct acl_caller *caller, const struct snapshot_servic
 	_cleanup_json_ cJSON *present = NULL;
 
 	if (saved->is_cut)
-		return err_set(err, ERR_TOO_LARGE, "not all service names in the snapshot could be read");
+		return err_set(err, ERR_TOO_LARGE,
+		               "the snapshot has too many services, or a service name that is too long, so some names "
+		               "were not read");
 	if (get(caller, "/v1/catalog/services", &present, err) < 0)
 		return -1;
 	if (!json_get(present, "consul"))
@@ -75,16 +77,16 @@ int lost_services_find(const struct acl_caller *caller, const struct snapshot_se
 	if (compare(caller, saved, &gone, &newer, &lost, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	strv_add_all(&external, &saved->external);
-	add_note(notes, "Services in the snapshot that will not return", &gone,
-	         "They were registered with agents, and no agent reports them now. Unless such an agent returns, you "
-	         "must register them again.");
+	add_note(notes, "Services that are in the snapshot, but will be missing after the restore", &gone,
+	         "These services were registered with agents, but no agent reports them now. Register them again, "
+	         "unless their agents return.");
 	add_note(notes, "Services that will be lost", &lost,
 	         "They were registered without an agent, and are not in the snapshot.");
 	strv_add_except(&late, &newer, &lost);
 	add_note(notes, "Services that will be missing temporarily", &late,
 	         "Their agents will register them again. This can take minutes, and fails if their ACL token no longer "
 	         "works.");
-	add_note(notes, "Services whose instances and addresses will revert to the snapshot", &external,
+	add_note(notes, "Services whose instances and addresses will be reset to those in the snapshot", &external,
 	         "They were registered without an agent, so no agent will update them.");
 	if (err_is_set(&failure))
 		strv_addf(notes, "Could not fully check which services will be missing: %s", failure.message);

@@ -54,7 +54,7 @@ int restore_find_taken(const char *nodes, size_t length, const struct agent_view
 	const cJSON *node;
 
 	if (json_parse(nodes, length, &list, err) < 0)
-		return err_wrap(err, "the nodes in Consul's catalog");
+		return err_wrap(err, "cannot parse the list of nodes in Consul's catalog");
 	cJSON_ArrayForEach (node, list)
 		if (is_taken(node, view))
 			strv_add(ret_names, json_string_at(node, "Node"));

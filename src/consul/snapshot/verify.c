@@ -367,7 +367,7 @@ static int read_meta(const struct snapshot_check *check, const struct entry *sta
 	term = json_int_at(json, "Term", -1);
 	size = json_int_at(json, "Size", -1);
 	if (index < 0 || term < 0)
-		return err_set(err, ERR_INVALID, META " in the archive has no index or no term");
+		return err_set(err, ERR_INVALID, META " in the archive is missing the Raft index or term");
 	if (size >= 0 && (uint64_t)size != state->size)
 		return err_set(err, ERR_INVALID,
 		               STATE " in the archive has %" PRIu64 " bytes, but " META " says %" PRId64, state->size,
@@ -404,7 +404,8 @@ int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *re
 	if (check->is_bare)
 		return finish_bare(check, ret_info, err);
 	if (!check->gzip_ended)
-		return err_set(err, ERR_INVALID, "the archive ends after %" PRIu64 " bytes", check->bytes);
+		return err_set(err, ERR_INVALID, "the archive is truncated: it ends after %" PRIu64 " bytes",
+		               check->bytes);
 	if (check->tar.state != TAR_END)
 		return err_set(err, ERR_INVALID, "the archive is truncated: the tar end marker is missing");
 	for (size_t i = 0; i < ARRAY_SIZE(needed); i++)

@@ -61,10 +61,10 @@ int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_s
 		if (str_equal(ring.entries[i].key, key))
 			return 0;
 	if (ring.entry_count > 0)
-		start_blockers_add(
-		    &state->blockers, BLOCKER_EMPTY,
-		    "a server without data would use the gossip key in secret/%s, which the other servers do not have",
-		    name)
+		start_blockers_add(&state->blockers, BLOCKER_EMPTY,
+		                   "a server that starts without data would use the gossip key in secret/%s, but the "
+		                   "other servers do not have that key",
+		                   name)
 		    ->hint = printed_text(
 		    cluster_state_target(state),
 		    is_ours

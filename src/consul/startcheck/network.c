@@ -94,12 +94,12 @@ void startcheck_network(const struct network_check *check, struct cluster_state 
 	 */
 	witness = lacks_own ? NULL : find_witness(check, state, &denied);
 	if (witness)
-		blocker =
-		    start_blockers_add(&state->blockers, BLOCKER_NETWORK,
-		                       "%s. The policies may not be enforced: %s started after the last change to "
-		                       "these policies and has joined. But it may have joined under another policy "
-		                       "that has since been deleted, in which case a stopped server cannot rejoin",
-		                       text, witness->name);
+		blocker = start_blockers_add(
+		    &state->blockers, BLOCKER_NETWORK,
+		    "%s. These policies might not be enforced, because %s started after they were last changed and "
+		    "still joined the cluster. However, another policy, since deleted, might have allowed that server "
+		    "to join. In that case, a server that is stopped now cannot rejoin",
+		    text, witness->name);
 	else
 		blocker = start_blockers_add(&state->blockers, BLOCKER_NETWORK, "%s; " TRAFFIC_NOT_CHECKED, text);
 	/*

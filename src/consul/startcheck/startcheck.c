@@ -184,9 +184,10 @@ static void check_growth(const struct start_input *input, struct cluster_state *
 		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH, "no node can run a new pod");
 		blocker->room = state->set.replicas;
 	} else if (capacity.rule) {
-		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH,
-		                             "%s: each server needs its own %s, and only %" PRId64 " can be used",
-		                             capacity.rule, capacity.place, capacity.places);
+		blocker =
+		    start_blockers_add(&state->blockers, BLOCKER_GROWTH,
+		                       "%s: each server needs its own %s, but the number available is only %" PRId64,
+		                       capacity.rule, capacity.place, capacity.places);
 		blocker->room = capacity.pods;
 	} else {
 		return;
@@ -346,7 +347,7 @@ static void check_admission(const struct start_input *input, struct cluster_stat
 	 */
 	blocker =
 	    start_blockers_add(&state->blockers, admission == KUBE_ADMISSION_NO_ROOM ? BLOCKER_GROWTH : BLOCKER_POD,
-	                       "the namespace refuses a new pod: %s", input->test.reason);
+	                       "the API server would reject a new pod in this namespace: %s", input->test.reason);
 	blocker->room = state->set.replicas;
 	blocker->hint = admission_hint(input, state);
 }

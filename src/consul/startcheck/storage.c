@@ -169,7 +169,8 @@ static void check_size(const struct strv *claims, const char *size, struct clust
 			    &state->blockers, BLOCKER_VOLUME,
 			    "PVC %s requests %s, but the PVC template requests only %s: the data may not fit",
 			    claim->name, claim->requested, size)
-			    ->hint = xstrdup("change the template first: kubectl consul explain volumes");
+			    ->hint =
+			    xstrdup("increase the size in the PVC template first; see: kubectl consul explain volumes");
 	}
 }
 
@@ -212,6 +213,7 @@ int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_
 	if (state->blockers.count == 0)
 		return 0;
 	err_set(err, ERR_REFUSED, "%s", state->blockers.items[0].text);
-	err_hint(err, "%s\nif you are sure that it will work, add --skip-preflight", state->blockers.items[0].hint);
+	err_hint(err, "%s\nif you are sure that the new volumes can be created, add --skip-preflight",
+	         state->blockers.items[0].hint);
 	return err_label(err, "refused");
 }

@@ -105,8 +105,8 @@ static void add_agents(struct sampler *sampler, const struct inventory *inventor
 			omitted++;
 	}
 	if (without_pod > 0)
-		strv_addf(sampler->gaps, "writes through %zu client agent%s for which no pod was found", without_pod,
-		          PLURAL(without_pod));
+		strv_addf(sampler->gaps, "writes sent through %zu client agent%s for which no pod was found",
+		          without_pod, PLURAL(without_pod));
 	if (omitted > 0)
 		strv_addf(sampler->gaps, "writes through %zu more client agent%s: only %zu are sampled", omitted,
 		          PLURAL(omitted), SAMPLE_AGENTS_MAX);
@@ -216,11 +216,14 @@ static void take_log_end(struct watched *watched, struct agent_call *call)
 	if ((call->err.kind == ERR_TIMEOUT && call->answered_at > 0) || err_move(&watched->err, &call->err) < 0)
 		return;
 	if (call->http_status == 403 && watched->token)
-		err_set(&watched->err, ERR_FORBIDDEN, "the ACL token is not sent to pods in other namespaces");
+		err_set(&watched->err, ERR_FORBIDDEN,
+		        "the agent requires an ACL token, but the plugin does not send the token to pods outside the "
+		        "servers' namespace");
 	else if (call->http_status == 403)
 		err_set(&watched->err, ERR_FORBIDDEN, "the ACL token needs agent:read");
 	else
-		err_set(&watched->err, ERR_FAILED, "the log stream ended early with status %ld", call->http_status);
+		err_set(&watched->err, ERR_FAILED, "the log stream ended early with HTTP status %ld",
+		        call->http_status);
 }
 
 static void report_unwatched(const struct sampler *sampler)
@@ -321,8 +324,8 @@ static int read_catalog_checks(struct sampler *sampler, struct err *err)
 		strv_add(sampler->gaps, "health checks that are written directly to the catalog: listing all checks "
 		                        "could overload the server");
 	else if (call.http_status != 200 || call.is_filtered)
-		strv_add(sampler->gaps,
-		         "health checks that are written directly to the catalog: not all checks could be listed");
+		strv_add(sampler->gaps, "health checks that are written directly to the catalog: Consul did not return "
+		                        "the complete list of checks");
 	return 0;
 }
 

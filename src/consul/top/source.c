@@ -100,7 +100,7 @@ const char *source_risk(const struct cluster_state *state, const struct raft_fil
 	if (memory->size > 0 && memory->used > memory->size / 2)
 		return "the followers use more than half of their memory limit";
 	if (memory->size == 0 && memory->used > UNLIMITED_MEMORY_MAX)
-		return "the followers use more than 1 GiB of memory and have no limit";
+		return "the followers each use more than 1 GiB of memory and have no memory limit";
 	if (files->volume.size - files->volume.used < 2 * memory->used + WAL_SEGMENT_MIB * MIB)
 		return "the follower's volume has too little free space";
 	if (files->tmp_free < memory->used)

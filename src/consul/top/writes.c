@@ -231,9 +231,12 @@ void writes_rank(struct writes *writes)
 void writes_add_gaps(const struct writes *writes, struct strv *gaps)
 {
 	if (writes->has_more_senders)
-		strv_addf(gaps, "further senders: only the first %d of the sample are counted", SENDERS_MAX);
+		strv_addf(gaps, "the remaining senders of writes: only the first %d senders in the sample are counted",
+		          SENDERS_MAX);
 	if (writes->has_more_checks)
-		strv_addf(gaps, "further changed checks: only the first %d of the sample are listed", CHECKS_MAX);
+		strv_addf(gaps,
+		          "additional health checks that changed during the sample (only the first %d are listed)",
+		          CHECKS_MAX);
 }
 
 static void release_sender(struct write_sender *sender)

@@ -404,7 +404,8 @@ int apply_take_strategy(struct kube_client *client, struct apply_object *object,
 		                          .deadline_ms = deadline_ms };
 
 	if (apply_is_shared(object) && kube_update(client, &patch, make_patch, object, &object->live, err) < 0)
-		return err_wrap(err, "%s: cannot take over its updateStrategy", object->resource);
+		return err_wrap(err, "%s: the plugin cannot take sole ownership of the updateStrategy field",
+		                object->resource);
 	return 0;
 }
 

@@ -160,7 +160,7 @@ int kuberc_check_plugin(const struct kuberc_inputs *inputs, const char *home, co
 	if (read_preference(file, &preference, err) < 0 || check_policy(preference, err) < 0) {
 		err->kind = ERR_CONFIG;
 		err_wrap(err, "kuberc %s", shown);
-		return err_hint(err, "correct this file; it determines which credential plugins may run");
+		return err_hint(err, "correct this file; it determines which credential plugins are allowed to run");
 	}
 	return follow_policy(preference, shown, command, err);
 }

@@ -682,7 +682,7 @@ int kube_list_items(const cJSON *list, const cJSON **ret_items, struct err *err)
 	if (kind && !str_ends_with(kind, "List"))
 		return err_set(err, ERR_INVALID, "expected a list, but got a %s", kind);
 	if (!items || (!cJSON_IsArray(items) && !cJSON_IsNull(items)))
-		return err_set(err, ERR_INVALID, "expected a list, but the object has no items");
+		return err_set(err, ERR_INVALID, "expected a list, but the object has no \"items\" array");
 	*ret_items = cJSON_IsArray(items) ? items : &empty;
 	return 0;
 }

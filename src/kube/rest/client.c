@@ -181,7 +181,7 @@ static int refusal(struct kube_request *request, struct err *err)
 	if (request->call->http_status == 401)
 		kube_transport_hint(transport, err);
 	if (strstr(buf_text(&request->body), "HTTP request to an HTTPS server"))
-		err_hint(err, "%s expects https: use https:// in the server's address",
+		err_hint(err, "%s expects HTTPS: use https:// in the API server's address",
 		         kube_transport_authority(transport));
 	return -1;
 }

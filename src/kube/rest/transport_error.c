@@ -74,9 +74,8 @@ static int connect_error(const struct kube_transport *transport, long os_errno, 
 static int lookup_error(const struct kube_transport *transport, struct err *err)
 {
 	unable(err, "dial tcp: lookup %s: no such host", transport->address.host);
-	return err_hint(
-	    err,
-	    "check the server's host name; if the name resolves only through a VPN, check that the VPN is connected");
+	return err_hint(err, "check the API server's host name; if the name resolves only through a VPN, check that "
+	                     "the VPN is connected");
 }
 
 /* --------------------------------------------------------------------------------------------- TLS */
@@ -163,7 +162,7 @@ static int alert_error(const struct kube_transport *transport, const struct word
 	unable(err, "%s", alert->words);
 	kube_transport_hint(transport, err);
 	if (strstr(alert->words, "certificate") && transport->config->client_cert_pem)
-		err_hint(err, "the server does not accept the client certificate of user \"%s\"",
+		err_hint(err, "the API server does not accept the client certificate of kubeconfig user \"%s\"",
 		         transport->config->user ? transport->config->user : "");
 	else if (strstr(alert->words, "certificate"))
 		err_hint(err, "the server requires a client certificate, but the kubeconfig user has none");

@@ -41,7 +41,7 @@ static int fail_as_status(const cJSON *status, struct err *err)
 	if (str_is_empty(message))
 		message = json_string_at(status, "reason");
 	if (str_is_empty(message))
-		return err_set(err, ERR_PROTOCOL, "the command failed, and the server reported no reason");
+		return err_set(err, ERR_PROTOCOL, "the command failed, and the API server reported no reason");
 	if (str_starts_with(message, INTERNAL_PREFIX))
 		message += strlen(INTERNAL_PREFIX);
 	shown = str_visible(message, SHOWN_MAX);
@@ -54,7 +54,9 @@ static int decode_end(const char *text, size_t length, struct channel_event *eve
 	const char *outcome;
 
 	if (length > STATUS_MAX)
-		return err_set(err, ERR_TOO_LARGE, "the command's exit status is larger than %zu bytes", STATUS_MAX);
+		return err_set(err, ERR_TOO_LARGE,
+		               "the message that reports the command's exit status is larger than %zu bytes",
+		               STATUS_MAX);
 	if (json_parse(text, length, &status, err) < 0)
 		return err_wrap(err, "cannot parse the command's exit status");
 	outcome = json_string_at(status, "status");
@@ -95,7 +97,7 @@ int channel_decode(const unsigned char *message, size_t length, struct channel_e
 		event.data = message + 1;
 		event.length = length - 1;
 	} else if (length > 0 && !is_known(message[0], length)) {
-		return err_set(err, ERR_PROTOCOL, "the server sent data on channel %u, which is not valid for exec",
+		return err_set(err, ERR_PROTOCOL, "the API server sent data on channel %u, which is not valid for exec",
 		               message[0]);
 	}
 	*ret_event = event;

@@ -203,7 +203,7 @@ static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 		               "the server's response does not match the request: its Sec-WebSocket-Accept header is "
 		               "missing or wrong");
 	if (answer->extends)
-		return err_set(err, ERR_PROTOCOL, "the server uses a WebSocket extension that was not requested");
+		return err_set(err, ERR_PROTOCOL, "the API server uses a WebSocket extension that was not requested");
 	if (!str_equal(answer->named_protocol, answer->protocol)) {
 		_cleanup_free_ char *shown =
 		    str_visible(answer->named_protocol ? answer->named_protocol : "none", SHOWN_MAX);

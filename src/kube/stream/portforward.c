@@ -28,7 +28,8 @@ static int skip_prefix(struct portforward *forward, unsigned channel, const unsi
 
 	for (; *got<PREFIX_LENGTH && * length> 0; ++*got, ++*data, --*length)
 		if (**data != expected[*got])
-			return err_set(err, ERR_PROTOCOL, "the server is forwarding a port other than %u", port);
+			return err_set(err, ERR_PROTOCOL,
+			               "the API server is forwarding a port other than the requested port %u", port);
 	return 0;
 }
 

@@ -4,7 +4,7 @@
 # reach the others. It joins itself, and stays outside the cluster when the network works again.
 # shellcheck disable=SC2154,SC2034
 
-says=(3 'CON302 consul-2 is running, but has left' 'guess it sees only itself' 'consul join')
+says=(3 'CON302 consul-2 is running, but has left' 'guess it sees no other live server' 'consul join')
 
 has_joined_itself() { pod_is consul-2 '.status.containerStatuses[0].restartCount > 0' && log_has consul-2 'num_agents=1'; }
 

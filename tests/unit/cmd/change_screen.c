@@ -264,7 +264,7 @@ Test(change_screen, after_a_failure_the_done_and_started_steps_are_printed)
 	                           "consul-4: joined, not voting yet\n");
 	cr_expect_str_eq(texts[3], "started: replicas 4 -> 5: consul-4 joins\n"
 	                           "Kubernetes will continue this step; no further steps will start\n");
-	cr_expect(strstr(texts[4], "Consul will continue this step"), "%s", texts[4]);
+	cr_expect(strstr(texts[4], "if Consul received the request, it will continue this step"), "%s", texts[4]);
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		free(texts[i]);
 	step_release(&begun);
@@ -305,7 +305,7 @@ Test(change_screen, a_step_that_is_visible_is_done)
 	cr_expect_str_eq(texts[1], "3 steps done, most recently: consul-3 leaves Consul\n"
 	                           "no further steps will start\n");
 	cr_expect(str_starts_with(texts[2], "2 steps done; started: consul-3 leaves Consul\n"
-	                                    "Consul will continue "),
+	                                    "if Consul received the request, it will continue "),
 	          "%s", texts[2]);
 	cr_expect_str_eq(texts[3], "started: replicas 2 -> 3: consul-2 joins\n"
 	                           "Kubernetes has finished this step; no further steps will start\n");

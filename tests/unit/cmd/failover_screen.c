@@ -47,11 +47,11 @@ Test(failover_screen, the_plan_says_who_and_what_is_left)
 
 	sample_init(&snapshot, 5);
 	failover_screen_plan(&snapshot, "consul-3", true, 2, &pipe_term, &out);
-	cr_expect_str_eq(
-	    buf_text(&out),
-	    "ns/consul  5/5 voters · leader consul-0 · tolerates 2 failures\nconsul-3, a follower, will crash: its "
-	    "process is killed, and Kubernetes restarts it. Meanwhile 4 of 5 voters are left, quorum 3; consul-0 "
-	    "remains the leader. Each of the 2 rounds waits until the cluster is healthy, then crashes consul-3.\n");
+	cr_expect_str_eq(buf_text(&out),
+	                 "ns/consul  5/5 voters · leader consul-0 · tolerates 2 failures\nconsul-3, a follower, will "
+	                 "crash: its process will be killed, and Kubernetes will restart it. Until then, 4 of 5 voters "
+	                 "remain, and the quorum is 3; consul-0 remains the leader. Each of the 2 rounds waits until "
+	                 "the cluster is healthy, then crashes consul-3.\n");
 	cluster_state_release(&snapshot);
 }
 
@@ -104,7 +104,9 @@ static void check_probe(struct kv_probe_result *probe, const char *expected)
 	kv_probe_result_release(probe);
 }
 
-#define COUNTS "no write was served for 2.7 s (41 of 220 failed), no read for 2.6 s (39 of 219 failed); "
+#define COUNTS                                                                                                         \
+	"the longest gap between successful writes was 2.7 s (41 of 220 writes failed), and between successful reads " \
+	"2.6 s (39 of 219 reads failed); "
 
 static struct kv_probe_result probe_of(void)
 {
@@ -125,12 +127,11 @@ Test(failover_screen, the_probe_tells_of_gaps_and_of_what_was_lost)
 	struct kv_probe_result fine = probe_of(), lost = probe_of(), open = probe_of();
 
 	fine.checked = lost.checked = true;
-	check_probe(&fine, COUNTS "none of the 179 acknowledged writes is lost");
+	check_probe(&fine, COUNTS "none of the 179 acknowledged writes were lost");
 	lost.lost = 2;
 	lost.left = xstrdup("kubectl-consul/probe/ab/");
-	check_probe(
-	    &lost,
-	    COUNTS "LOST: 2 of 179 acknowledged writes; some keys below kubectl-consul/probe/ab/ could not be removed");
+	check_probe(&lost, COUNTS "LOST: 2 of 179 acknowledged writes; some test keys with the prefix "
+	                          "kubectl-consul/probe/ab/ could not be deleted");
 	err_set(&open.check_err, ERR_TIMEOUT, "no leader");
 	check_probe(&open, COUNTS "could not check whether any of the 179 acknowledged writes is lost: no leader");
 }
@@ -145,19 +146,19 @@ Test(failover_screen, what_is_left_is_said_of_a_crash_only)
 	failover_screen_left(&over.drill, &pipe_term, &out);
 	cr_expect_str_eq(buf_text(&out), "");
 	failover_screen_left(&round.drill, &pipe_term, &out);
-	cr_expect_str_eq(
-	    buf_text(&out),
-	    "consul-0 crashed 9.9 s before the last observation; not seen yet: consul-0 is ready, verdict HEALTHY\n");
+	cr_expect_str_eq(buf_text(&out), "consul-0 crashed 9.9 s before the cluster was last checked; these events had "
+	                                 "not been observed yet: consul-0 is ready, verdict HEALTHY\n");
 	buf_clear(&out);
 	round.drill.observations = 0;
 	failover_screen_left(&round.drill, &pipe_term, &out);
-	cr_expect_str_eq(buf_text(&out), "consul-0 may have crashed; the cluster was not observed after that\n");
+	cr_expect_str_eq(buf_text(&out),
+	                 "consul-0 may have crashed: the run ended before the cluster was checked again\n");
 	buf_clear(&out);
 	round.drill.observations = 9;
 	round.drill.in_doubt = true;
 	failover_screen_left(&round.drill, &pipe_term, &out);
-	cr_expect_str_eq(buf_text(&out),
-	                 "consul-0 may have crashed: the response was lost, and no crash was observed\n");
+	cr_expect_str_eq(buf_text(&out), "consul-0 may have crashed: the response to the crash request was lost, and "
+	                                 "Kubernetes has not reported a crash\n");
 	drill_round_release(&round);
 	drill_round_release(&over);
 }
@@ -180,6 +181,6 @@ Test(failover_screen, what_goes_on_fits_the_terminal)
 	cr_expect_str_eq(crashed, "round 2: consul-0 (the leader) has crashed");
 	round.drill.in_doubt = true;
 	replace_string(&crashed, failover_screen_crashed(&round.drill, 0));
-	cr_expect_str_eq(crashed, "consul-0 (the leader) may have crashed, but the response was lost");
+	cr_expect_str_eq(crashed, "consul-0 (the leader) may have crashed: the response to the crash request was lost");
 	drill_round_release(&round);
 }

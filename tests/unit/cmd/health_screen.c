@@ -294,7 +294,7 @@ Test(health_screen, members_of_a_healthy_cluster_end_as_the_old_example_did)
 {
 	_cleanup_free_ char *text = members();
 
-	cr_assert(has_line(text, "all 3 servers have this list"));
+	cr_assert(has_line(text, "all 3 servers report the same members"));
 	cr_assert(str_ends_with(text, "\ncluster is healthy\n"));
 }
 

@@ -65,9 +65,10 @@ Test(hcl, errors_name_the_line)
 		{ "{\"a\": [1, ], \"b\": 2}", "line 1 has a comma before \"]\"" },
 		{ "a = <<END\nno end", "unterminated heredoc" },
 		{ "/* no end", "unterminated comment" },
-		{ "a b = 1", "only one name may come before =" },
+		{ "a b = 1", "only one name is allowed before \"=\"" },
 		{ "= 1", "a name is missing" },
-		{ "a = 1\nb = \xe2\x80\x9cx\xe2\x80\x9d", "line 2 has the quotation mark \xe2\x80\x9c instead of \"" },
+		{ "a = 1\nb = \xe2\x80\x9cx\xe2\x80\x9d",
+		  "line 2 uses \xe2\x80\x9c as a quotation mark; use a straight double quote (\") instead" },
 		{ "{\"a\": 1} {\"b\": 2}", "more than one JSON object" },
 		{ "a = \"\\u0000\"", "NUL" },
 	};

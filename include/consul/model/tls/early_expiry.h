@@ -53,7 +53,7 @@ bool early_expiry_precedes_renewal(const struct early_expiry *expiry);
 char *early_expiry_text(const struct early_expiry *expiry, int64_t now_s) __attribute__((warn_unused_result));
 
 /* This text tells the user what to do. early_expiry_command returns the corresponding command. */
-#define EARLY_EXPIRY_FIX "once the issuer has a renewed CA, reissue the certificate"
+#define EARLY_EXPIRY_FIX "after the issuer's CA has been renewed, reissue the certificate"
 
 /* Returns the command that makes cert-manager reissue the certificate, as a new string, or NULL for another tool. */
 char *early_expiry_command(const struct early_expiry *expiry, struct command_target target)

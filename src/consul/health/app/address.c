@@ -14,7 +14,10 @@ static void judge_no_address(const struct judge *judge)
 		return;
 	}
 	if (address->state == VALUE_KNOWN) {
-		step_set(judge, APP_NOT_CHECKED, "%s is not a network address of a running pod", address->name);
+		step_set(judge, APP_NOT_CHECKED,
+		         "%s does not specify a known network address; it may be a Unix socket, an exec= command, or "
+		         "HOST_IP in a pod that has no node yet",
+		         address->name);
 		return;
 	}
 	ARRAY_FOR_EACH (object, app->objects.items, app->objects.count) {
@@ -30,8 +33,8 @@ static void judge_no_address(const struct judge *judge)
 		return;
 	}
 	step_set(judge, APP_NOT_CHECKED, "the pod's spec contains no address for Consul's API");
-	step_cause(judge, "The application may have an address in its image. Otherwise, Consul's libraries connect to "
-	                  "127.0.0.1:8500, but the pod has no agent to accept that connection.");
+	step_cause(judge, "The address may be configured in the application's image. If it is not, Consul's client "
+	                  "libraries connect to 127.0.0.1:8500, but this pod has no Consul agent.");
 	next_client_app(judge, address);
 }
 
@@ -133,7 +136,8 @@ static void judge_closed_port(const struct judge *judge, const char *pod)
 	}
 	step_set(judge, APP_FAILED, "nothing listens on port %" PRId64 " of %s", app->route.target_port, pod);
 	if (app->route.kind == ROUTE_OWN_POD && !pod_agent_container(app->pod)) {
-		step_cause(judge, "%s is the application's own pod, which has no Consul agent.", app->route.host);
+		step_cause(judge, "The address %s points to the application's own pod, which has no Consul agent.",
+		           app->route.host);
 		next_client_app(judge, &app->settings.address);
 	} else if (!app_pod_is_ready(app->route.pod)) {
 		step_cause(judge, "That pod is not ready.");
@@ -196,8 +200,8 @@ static void judge_response(const struct judge *judge, const char *pod)
 	} else if (response->status != 0 && !app->settings.uses_grpc) {
 		step_set(judge, APP_FAILED, "port %" PRId64 " of %s responds with status %ld", app->route.target_port,
 		         pod, response->status);
-		step_cause(judge, "That port does not behave like Consul's HTTP API, which returns the leader's "
-		                  "address to every client.");
+		step_cause(judge, "That port does not appear to be Consul's HTTP API. The API returns the leader's "
+		                  "address to any client, even without a token.");
 		next_working_port(judge);
 	} else if (response->err.kind == ERR_FORBIDDEN) {
 		step_set(judge, APP_NOT_CHECKED, "cannot connect to %s: permission denied for pods/portforward", pod);
@@ -219,8 +223,9 @@ static void judge_agent(const struct judge *judge)
 	if (app->route.kind != ROUTE_OWN_POD && listening_of(app) == LISTENS_ON_LOOPBACK) {
 		step_set(judge, APP_FAILED, "port %" PRId64 " of %s is not open to other pods", app->route.target_port,
 		         pod);
-		step_cause(judge, "The agent listens on that port only at its loopback address, as its settings "
-		                  "client_addr and addresses specify.");
+		step_cause(
+		    judge,
+		    "The agent's client_addr and addresses settings bind that port to the loopback address only.");
 		next_working_port(judge);
 	} else if (err_with_cause(&app->probe.leader.err, ERR_CAUSE_PORT_CLOSED)) {
 		judge_closed_port(judge, pod);

@@ -99,7 +99,7 @@ void advise_permission(const struct judge *judge)
 
 	if (app_client_secret(judge->app, &judge->app->settings.token)) {
 		step_cause(judge,
-		           "To grant permissions, add --key-prefix PREFIX or --policy NAME to the next command.");
+		           "To grant permissions, add --key-prefix PREFIX or --policy NAME to the command below.");
 		next_client_app(judge, &judge->app->settings.token);
 		return;
 	}
@@ -121,7 +121,7 @@ static void explain_denial(const struct judge *judge, const struct denial *denia
 	const bool is_anonymous =
 	    str_has_any(request->error, WORDS("anonymous token", "00000000-0000-0000-0000-000000000002"));
 
-	step_cause(judge, "%s has logged that it denied %s from this pod's address, most recently %s ago.",
+	step_cause(judge, "%s logged that it denied the request %s from this pod's address, most recently %s ago.",
 	           denial->logger, request->endpoint, age);
 	if (permission && !is_anonymous) {
 		step_set(judge, result, "the token lacks the permission %s", permission);

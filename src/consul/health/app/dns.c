@@ -31,8 +31,8 @@ static void judge_no_recursors(const struct judge *judge)
 		return;
 	}
 	step_set(judge, APP_FAILED, "the pod's resolver is Consul, which has no recursors");
-	step_cause(judge,
-	           "Consul resolves only its own names, so the names of Kubernetes Services and external hosts fail.");
+	step_cause(judge, "Without recursors, Consul resolves only names in its own domain. Lookups of Kubernetes "
+	                  "Services and external hosts fail.");
 	if (!route_server(&app->dns.route, judge->state) || !app->dns.cluster_dns_ip) {
 		step_cause(judge, "Configure the cluster DNS to forward Consul's domain, and remove the pod's "
 		                  "dnsPolicy and dnsConfig.");
@@ -40,10 +40,10 @@ static void judge_no_recursors(const struct judge *judge)
 		next_edit(judge, NULL);
 		return;
 	}
-	step_cause(
-	    judge,
-	    "Make the cluster DNS a recursor of the servers, with the setting recursors or the flag -recursor=%s.",
-	    app->dns.cluster_dns_ip);
+	step_cause(judge,
+	           "Configure the Consul servers to forward all other queries to the cluster DNS. Use the recursors "
+	           "setting or the flag -recursor=%s.",
+	           app->dns.cluster_dns_ip);
 	if (judge->state->owner.kind != OWNER_NONE) {
 		step_cause(judge, "Set it through %s.", judge->state->owner.title);
 		step_next(judge, judge->servers, "kubectl consul client dns {set}");
@@ -116,8 +116,8 @@ static void judge_not_forwarded(const struct judge *judge)
 		           "The configuration of the cluster DNS in kube-system has no rule for Consul's domain.");
 	} else if (has_failed) {
 		step_set(judge, APP_FAILED, "the log shows that %s does not resolve", dns->name);
-		step_cause(judge, "The pod's resolver probably does not forward Consul's domain. Its configuration "
-		                  "could not be read.");
+		step_cause(judge, "The pod's resolver probably does not forward queries for Consul's domain to Consul. "
+		                  "The resolver's configuration could not be read.");
 	} else {
 		step_set(judge, APP_NOT_CHECKED, "cannot determine how the pod's resolver handles %s", dns->name);
 		return;
@@ -146,9 +146,8 @@ void judge_dns(const struct judge *judge)
 	} else if (dns->path == DNS_FORWARDED) {
 		step_set(judge, log_has_failed_lookup(judge) ? APP_FAILED : APP_WARNING,
 		         "the cluster DNS forwards Consul's domain to %s", route->host);
-		step_cause(
-		    judge,
-		    "That is not a known address of this cluster. A Service gets a new address when it is recreated.");
+		step_cause(judge, "That is not a known address of this Consul cluster. It may be outdated, because a "
+		                  "Service gets a new address when it is recreated.");
 		step_next(judge, judge->servers, "kubectl consul client dns {set}");
 	} else {
 		judge_not_forwarded(judge);

@@ -74,7 +74,7 @@ static void quote_selectors(const struct judge *judge)
 	}
 	list = list_names(&selectors);
 	if (selectors.count > 0)
-		step_cause(judge, "The binding rules of the auth method %s select %s.",
+		step_cause(judge, "The binding rules of the auth method %s have these selectors: %s.",
 		           judge->app->settings.auth_method, list);
 	else
 		step_cause(judge, "The auth method %s has no binding rule.", judge->app->settings.auth_method);
@@ -92,8 +92,8 @@ static void explain_account_name(const struct judge *judge, const char *service)
 	_cleanup_free_ char *name = shell_quote(service);
 
 	step_cause(judge,
-	           "With ACLs, a mesh pod needs a ServiceAccount with the name of its service, which is %s. Create "
-	           "that ServiceAccount unless it exists, and assign it to the pod.",
+	           "With ACLs, a mesh pod's ServiceAccount must have the same name as the pod's Consul service: %s. "
+	           "Create that ServiceAccount if it does not exist, and assign it to the pod.",
 	           service);
 	step_next(judge, judge->own, "kubectl create serviceaccount %s {namespace}", name);
 	if (judge->app->reference.kind->can_restart)
@@ -115,7 +115,10 @@ static bool judge_binding(const struct judge *judge)
 	} else if (has_other_name && binds_only_account_name(app)) {
 		step_set(judge, APP_FAILED, "the ServiceAccount %s is not named after the service %s", account,
 		         service);
-		step_cause(judge, "The login grants only the identity of a service named %s.", account);
+		step_cause(judge,
+		           "The login returns a token that has only the service identity %s, which is the name of the "
+		           "ServiceAccount.",
+		           account);
 	} else {
 		return false;
 	}
@@ -131,7 +134,8 @@ static void judge_rejected_login(const struct judge *judge)
 	const struct app *app = judge->app;
 	const char *account = account_of(app);
 
-	step_set(judge, APP_FAILED, "the log shows that the login with %s fails", app->settings.auth_method);
+	step_set(judge, APP_FAILED, "the log shows that the pod cannot log in through the auth method %s",
+	         app->settings.auth_method);
 	if (best_match(app, account) == BINDING_YES) {
 		step_cause(judge,
 		           "A binding rule matches the ServiceAccount %s. The role that it binds may not exist, or the "
@@ -143,10 +147,10 @@ static void judge_rejected_login(const struct judge *judge)
 	}
 	if (cJSON_IsArray(app->binding_rules.json)) {
 		quote_selectors(judge);
-		step_cause(
-		    judge,
-		    "The plugin cannot evaluate all of these rules. Check that one matches the ServiceAccount %s.",
-		    account);
+		step_cause(judge,
+		           "The plugin cannot determine whether any of these binding rules matches. Check that at "
+		           "least one matches the ServiceAccount %s.",
+		           account);
 	} else {
 		step_cause(judge, "The binding rules could not be read. Check that one matches the ServiceAccount %s.",
 		           account);
@@ -162,9 +166,8 @@ void judge_login(const struct judge *judge)
 
 	if (app->auth_method.status == 404) {
 		step_set(judge, APP_FAILED, "the auth method %s does not exist", method);
-		step_cause(
-		    judge,
-		    "The pod logs in with that auth method. The chart's ACL job creates it during each Helm upgrade.");
+		step_cause(judge, "The pod logs in to Consul with this auth method. The Helm chart's ACL job creates "
+		                  "the auth method during each Helm upgrade.");
 		step_next(judge, judge->servers, "kubectl consul exec {set} -- acl auth-method list");
 	} else if ((is_rejected || !app->status.ready) && judge_binding(judge)) {
 		return;

@@ -108,14 +108,17 @@ static void judge_allowed(const struct judge *judge, const struct app_route *rou
 	else if (route->kind == ROUTE_NONE && judge->report->steps[APP_ADDRESS].result == APP_NOT_USED)
 		step_set(judge, APP_NOT_USED, "the application does not connect to Consul directly");
 	else if (!route->pod || route->target_port == 0)
-		step_set(judge, APP_NOT_CHECKED, "the address leads to no known pod");
+		step_set(judge, APP_NOT_CHECKED,
+		         "the pod or port behind the application's Consul address is not known");
 	else if (err_is_set(&app->source.err) || err_is_set(&destination->err))
 		step_unread(judge, "the NetworkPolicies",
 		            err_is_set(&app->source.err) ? &app->source.err : &destination->err);
 	else if (!has_policies)
 		step_set(judge, APP_OK, "no NetworkPolicy restricts the connection");
 	else if (!is_between_pods(app, route))
-		step_set(judge, APP_NOT_CHECKED, "policies for a node's address depend on the network plugin");
+		step_set(judge, APP_NOT_CHECKED,
+		         "the connection uses a node's address, so the effect of NetworkPolicies depends on the "
+		         "network plugin");
 	else if (!app->source.object || !destination->object)
 		step_set(judge, APP_NOT_CHECKED, "cannot read the labels of the namespaces");
 	else

@@ -114,7 +114,8 @@ static void judge_stopped_container(const struct judge *judge, const struct kube
 	if (end)
 		step_cause(judge, "The container last exited with code %" PRId64 ".", json_int_at(end, "exitCode", 0));
 	else if (container->running)
-		step_cause(judge, "The container is still running, and the pod waits for it.");
+		step_cause(judge,
+		           "This init container is still running, so the pod's other containers cannot start yet.");
 	quote_last_words(judge);
 	step_next(judge, judge->own, "kubectl logs %s -c %s%s {namespace}", pod, name,
 	          container->waiting_reason ? " --previous" : "");
@@ -153,7 +154,7 @@ void judge_pod(const struct judge *judge)
 	if (app->has_pod ? pod->ready && is_rejected : app_lacks_pods(app) || app->event.message)
 		judge_missing_pods(judge);
 	else if (!app->has_pod)
-		step_set(judge, APP_NOT_CHECKED, "there is no pod, so the pod template is checked");
+		step_set(judge, APP_NOT_CHECKED, "there is no pod, so the other steps check the pod template instead");
 	else if (str_equal(pod->phase, "Succeeded"))
 		step_set(judge, APP_OK, "%s has completed", pod->name);
 	else if (!pod->ready)

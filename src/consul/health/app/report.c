@@ -92,7 +92,7 @@ static void conclude(struct app_report *report)
 		report->summary = xasprintf("%s failed", failed);
 	} else if (report->steps[APP_ADDRESS].result == APP_NOT_CHECKED) {
 		report->verdict = APP_VERDICT_UNKNOWN;
-		report->summary = xstrdup("the address could not be checked");
+		report->summary = xstrdup("the application's Consul address could not be checked");
 	} else if (warned) {
 		report->summary = xasprintf("no step failed; see the warning for %s", warned);
 	} else if (unchecked > 0) {

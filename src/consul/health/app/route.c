@@ -67,7 +67,8 @@ static bool suggest_services(const struct judge *judge, const struct app_route *
 	if (names.count == 0)
 		return false;
 	list = list_names(&names);
-	step_cause(judge, "In namespace %s, %s lead%s to the servers.", home, list, names.count == 1 ? "s" : "");
+	step_cause(judge, "In namespace %s, %s point%s to the Consul servers.", home, list,
+	           names.count == 1 ? "s" : "");
 	if (host)
 		next_address(judge, app->settings.uses_tls, host, route->port);
 	return host != NULL;
@@ -91,7 +92,9 @@ static void judge_no_service(const struct judge *judge, const struct app_route *
 		    !str_equal(json_string_at(service, "metadata.name"), route->service_name) || route != &app->route)
 			continue;
 		host = xasprintf("%s.%s.svc", route->service_name, home);
-		step_cause(judge, "The address is %s, but that Service is in namespace %s.", route->host, home);
+		step_cause(judge,
+		           "The application uses the address %s, but the Service with that name is in namespace %s.",
+		           route->host, home);
 		next_address(judge, app->settings.uses_tls, host, route->port);
 		return;
 	}
@@ -157,8 +160,10 @@ static void judge_no_host_port(const struct judge *judge, const struct app_route
 	step_set(judge, APP_FAILED, "no pod has host port %" PRId64 " on node %s", route->port,
 	         judge->app->status.node);
 	if (agents && agents->is_ours && route == &judge->app->route) {
-		step_cause(judge, "`client agent` publishes a host port only with --host-port. Without a host port, "
-		                  "use the agents' Service, which routes to the agent on the pod's node.");
+		step_cause(
+		    judge,
+		    "Agents deployed with `client agent` have a host port only if you specify --host-port. Without a "
+		    "host port, connect to the agents' Service, which routes to the agent on the application's node.");
 		next_address(judge, false, host, PORT_HTTP);
 	} else if (agents) {
 		step_cause(judge, "The application connects to its node's address, so a client agent with that host "
@@ -180,8 +185,8 @@ static void judge_no_endpoint(const struct judge *judge, const struct app_route 
 	if (route->is_node_local && json_first(route->pods)) {
 		step_set(judge, APP_FAILED, "no agent runs on node %s", judge->app->status.node);
 		step_cause(judge,
-		           "service/%s has internalTrafficPolicy Local, so it leads only to a pod on the application's "
-		           "node. Check the tolerations and the nodeSelector of the agents.",
+		           "service/%s has internalTrafficPolicy Local, so it routes traffic only to pods on the "
+		           "application's node. Check the tolerations and the nodeSelector of the agents.",
 		           route->service_name);
 		step_next(judge, target, "kubectl get daemonsets,pods -o wide {namespace}");
 	} else if (route->pod_name) {
@@ -224,8 +229,8 @@ void explain_unready_agent(const struct judge *judge, const struct app_route *ro
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 		return;
 	}
-	step_cause(judge, "The agent is not a member of the cluster. All servers have been replaced since it started, "
-	                  "and an agent looks up their addresses only when it starts.");
+	step_cause(judge, "The agent is not a member of the cluster. An agent looks up the servers' addresses only "
+	                  "when it starts, and all server pods have been replaced since this agent started.");
 	workload = pod_workload_name(route->pod, &agent);
 	known = inventory_find(&judge->state->inventory, agent.namespace_name, workload);
 	pod = shell_quote(agent.name);
@@ -242,7 +247,8 @@ static void judge_no_pod(const struct judge *judge, const struct app_route *rout
 	if (err_is_set(&route->err))
 		step_unread(judge, "the agents' pods", &route->err);
 	else if (route->is_node_local && !judge->app->status.node)
-		step_set(judge, APP_NOT_CHECKED, "the pod is not scheduled, so its node's agent is unknown");
+		step_set(judge, APP_NOT_CHECKED,
+		         "the pod is not assigned to a node yet, so it is unknown which agent it will use");
 	else if (route->kind == ROUTE_NODE)
 		judge_no_host_port(judge, route);
 	else if (route->kind == ROUTE_SERVICE)
@@ -266,7 +272,7 @@ bool judge_broken_route(const struct judge *judge, const struct app_route *route
 	} else if (!route->pod) {
 		judge_no_pod(judge, route);
 	} else if (route->target_port == 0) {
-		step_set(judge, APP_FAILED, "%s does not define the targetPort of service/%s", pod,
+		step_set(judge, APP_FAILED, "%s has no container port that matches the targetPort of service/%s", pod,
 		         route->service_name);
 		step_next(judge, target_of_object(judge, route->pod), "kubectl get services -o yaml {namespace}");
 	} else if (route->ready == 0 && route->kind != ROUTE_OWN_POD) {

@@ -113,8 +113,8 @@ static void explain_unregistered(const struct judge *judge)
 		step_next(judge, judge->servers, "kubectl consul health {set}");
 	} else if (agent_is_newer(app)) {
 		step_cause(judge,
-		           "The agent's pod was replaced after the application started, and has probably lost the "
-		           "registration. Most applications register only when they start.");
+		           "The agent's pod was replaced after the application started, so the agent has probably lost "
+		           "the service registration. Most applications register only when they start.");
 		next_restart(judge);
 	} else {
 		step_next(judge, judge->own, "kubectl logs %s --all-containers {namespace}", pod);
@@ -139,7 +139,8 @@ static void judge_unregistered(const struct judge *judge)
 		step_set(judge, APP_WARNING, "%s is not registered", name);
 		explain_unregistered(judge);
 	} else {
-		step_set(judge, APP_NOT_USED, "%s is not registered, and the spec shows no registration", name);
+		step_set(judge, APP_NOT_USED,
+		         "%s is not registered, and nothing in the pod spec indicates that it should be", name);
 	}
 }
 
@@ -149,7 +150,7 @@ void judge_service(const struct judge *judge)
 	const char *registered = NULL;
 
 	if (app_may_use_other_cluster(app, judge->state)) {
-		step_set(judge, APP_NOT_CHECKED, "the application may use another cluster");
+		step_set(judge, APP_NOT_CHECKED, "the application may be using a different Consul cluster");
 		return;
 	}
 	if (!app->instances || !app_pod_is_active(app->pod)) {

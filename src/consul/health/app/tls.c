@@ -89,10 +89,9 @@ static void explain_mesh_ca(const struct judge *judge)
 	_cleanup_free_ char *patch = volume_patch(app, secret), *quoted = patch ? shell_quote(patch) : NULL;
 	_cleanup_free_ char *pod = app->has_pod ? shell_quote(app->status.name) : NULL;
 
-	step_cause(
-	    judge,
-	    "The service mesh CA issued the agent's certificate, which is normal with auto_encrypt or auto_config. The "
-	    "application needs the root certificates of that CA, and they must be updated whenever the CA is rotated.");
+	step_cause(judge, "The service mesh CA issued the agent's certificate, which is normal with auto_encrypt or "
+	                  "auto_config. The application needs the root certificates of that CA. Update the "
+	                  "application's copy whenever the CA is rotated.");
 	step_next(judge, judge->servers,
 	          "kubectl consul exec --local {set} -- sh -c 'curl -fsSk \"$CONSUL_HTTP_ADDR/v1/connect/ca/roots\"' | "
 	          "jq -r '.Roots[].RootCert' > mesh-ca.pem");
@@ -113,7 +112,8 @@ static void judge_without_ca(const struct judge *judge, const struct certificate
 	const bool is_private = strstr(leaf->issuer, "Consul") || strstr(leaf->issuer, "consul");
 
 	if (judge->app->settings.has_own_trust_store && !log_has(judge, WORDS("PKIX"))) {
-		step_set(judge, APP_NOT_CHECKED, "the CA is in the application's Java trust store");
+		step_set(judge, APP_NOT_CHECKED,
+		         "the plugin cannot check whether the application's Java trust store contains the CA");
 		return;
 	}
 	step_set(judge,
@@ -206,7 +206,7 @@ static void judge_certificate(const struct judge *judge, const struct certificat
 		                  "the previous CA.");
 		next_restart(judge);
 	} else {
-		step_set(judge, APP_OK, "verifies with the CA in %s", origin);
+		step_set(judge, APP_OK, "the agent's certificate is verified by the CA in %s", origin);
 	}
 }
 

@@ -46,12 +46,14 @@ static void judge_anonymous(const struct judge *judge, const struct self *self)
 	} else if (self->acls_allow == 1) {
 		step_set(judge, APP_NOT_USED, "the ACLs allow requests without a token");
 	} else if (log_has_denial(judge) || (is_anonymous && grants_nothing(app->token.json))) {
-		step_set(judge, APP_FAILED, "the pod's spec contains no token, and the ACLs deny by default");
+		step_set(judge, APP_FAILED, "the pod's spec contains no token, and the default ACL policy is deny");
 		step_cause(judge, "Unless the application gets a token in another way, Consul denies its requests or "
 		                  "returns empty results.");
 		next_client_app(judge, secret ? &app->settings.address : &app->settings.token);
 	} else {
-		step_set(judge, APP_NOT_CHECKED, "the pod's spec contains no token, so a default token applies");
+		step_set(
+		    judge, APP_NOT_CHECKED,
+		    "the pod's spec contains no token, so the agent's default token or the anonymous token applies");
 	}
 }
 
@@ -84,7 +86,8 @@ static bool judge_replaced(const struct judge *judge, const char *origin)
 	if (is_new && token->source.is_fixed)
 		step_cause(judge, "The current token is valid, but the container still has the previous token.");
 	else
-		step_cause(judge, "The current token is valid, but the application may still use a previous token.");
+		step_cause(judge,
+		           "The current token is valid, but the application may still be using a previous token.");
 	next_restart(judge);
 	return true;
 }
@@ -128,10 +131,9 @@ static void judge_given(const struct judge *judge, const struct self *self)
 		next_edit(judge, token);
 	} else if (!app_may_send_token(app, judge->state)) {
 		step_set(judge, APP_NOT_CHECKED, "cannot confirm that the token belongs to these servers");
-		step_cause(
-		    judge,
-		    "The token was not sent to the servers for a check, because it may belong to another "
-		    "cluster. To confirm that the application uses these servers, specify their namespace with -n.");
+		step_cause(judge, "The token was not checked, because it may belong to another Consul cluster and must "
+		                  "not be sent to the wrong servers. If the application does use these servers, "
+		                  "confirm this by specifying their namespace with -n.");
 		step_next(judge, judge->servers, "kubectl consul health --from %s/%s {set}",
 		          app->reference.namespace_name, judge->workload);
 	} else if (app->token.json) {

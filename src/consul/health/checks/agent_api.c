@@ -123,10 +123,10 @@ static void check_connection_limit(struct diagnosis *diagnosis)
 	                        group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
 	number = limit > 0 ? xasprintf(" (%" PRId64 ")", limit) : xstrdup("");
-	finding_guess(
-	    finding,
-	    "clients in the pod, or behind a proxy in the pod, have reached the limit http_max_conns_per_client%s",
-	    number);
+	finding_guess(finding,
+	              "clients that run in the pod, or that connect through a proxy in the pod, have reached the "
+	              "connection limit http_max_conns_per_client%s",
+	              number);
 	remedy_connections(diagnosis, limit, finding);
 }
 
@@ -197,8 +197,8 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 	forward = permission_error_right(err, "pods/portforward");
 	exec = permission_error_right(err, "pods/exec");
 	if (strstr(err->message, "pods/exec"))
-		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
-		                  diagnosis->state->namespace_name);
+		finding_set_cause(finding, "%s is missing the permissions %s and %s in namespace %s", user, forward,
+		                  exec, diagnosis->state->namespace_name);
 	else
 		finding_set_cause(finding, "%s is missing the permission %s in namespace %s%s%s", user, forward,
 		                  diagnosis->state->namespace_name, err->parts ? "; exec also failed: " : "",
@@ -259,7 +259,9 @@ static void check_other_agent(struct diagnosis *diagnosis)
 
 	if (!finding)
 		return;
-	finding_set_cause(finding, "the pod also runs a client agent, and the server's own port is unknown");
+	finding_set_cause(
+	    finding,
+	    "the pod also runs a client agent, and the plugin cannot determine which port belongs to the server");
 	remedy_describe_set(diagnosis, finding);
 }
 
@@ -332,7 +334,8 @@ static const char *silent_guess(const struct err *err)
 	if (is_refused(err))
 		return "the agent is still starting, or listens on another port or address than expected";
 	if (exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI))
-		return "the image has no consul command, or no shell, in the usual places";
+		return "the consul command or the shell is missing from the image, or is installed in an unusual "
+		       "location";
 	if (err->cause == ERR_CAUSE_UNKNOWN_CONTAINER)
 		return "the plugin cannot determine which container runs Consul";
 	return NULL;
@@ -462,10 +465,10 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	}
 	if (group.count == 0 || !diagnosis->leader_address)
 		return;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
-	                  "the Raft peers of %s were read from each server's own copy of the Raft configuration%s%s",
-	                  group_names(&group), err ? ": " : "", err ? err->message : "");
+	finding = diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
+	                        "the Raft peers of %s could not be queried directly, and were read from each server's "
+	                        "local Raft configuration instead%s%s",
+	                        group_names(&group), err ? ": " : "", err ? err->message : "");
 	finding_guess(finding,
 	              "these servers have no leader, or this Consul version has no command that lists the peers");
 }
@@ -542,8 +545,8 @@ static void add_unread_clients(const struct inventory *inventory, struct strv *l
 	ARRAY_FOR_EACH (pod, pods->items, pods->count)
 		log = err_is_set(&pod->log.err) ? &pod->log.err : log;
 	add_unread(list, "the logs of client agents", log, "no permission to get pods/log");
-	add_unread(list, "which pods in other namespaces have the clients' addresses", &pods->err,
-	           "no permission to list them");
+	add_unread(list, "whether client addresses belong to pods in other namespaces", &pods->err,
+	           "no permission to list those pods");
 	ARRAY_FOR_EACH (gap, inventory->gaps, inventory->gap_count)
 		strv_addf(list, "%s (%s)", gap->subject, inventory_gap_reason(gap));
 }
@@ -561,7 +564,7 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	if (state->mounts_unknown && state->inventory.count > 0)
 		strv_add(&names, "the logs of ready agents and controllers (the namespace has too many pods)");
 	if (state->diagnostics.is_deep && state->inventory.inspected.unread_agents > 0)
-		strv_addf(&names, "the logs of the remaining client agents (%zu)",
+		strv_addf(&names, "the logs of some client agents (%zu skipped)",
 		          state->inventory.inspected.unread_agents);
 	if (names.count == 0)
 		return;

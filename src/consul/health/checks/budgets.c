@@ -112,11 +112,8 @@ static void check_budget_size(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, FINDING_BUDGET_BLOCKING, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows no eviction of a server", budget->name,
 		                        field, value);
-		if (replicas == 1)
-			finding_set_cause(finding, "with this %s, the only server must stay available", field);
-		else
-			finding_set_cause(finding, "with this %s, all %" PRId64 " servers must stay available", field,
-			                  replicas);
+		finding_set_cause(finding, "with this %s, all %" PRId64 " servers must stay available", field,
+		                  replicas);
 	} else if (allows > (replicas - 1) / 2) {
 		finding = diagnosis_add(diagnosis, FINDING_BUDGET_PERMISSIVE, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows the eviction of %" PRId64 " of %" PRId64
@@ -150,7 +147,7 @@ static void check_budgets_overlap(struct diagnosis *diagnosis)
 	    finding, "Kubernetes does not evict a pod that two budgets select, so every drain of %s fails%s%s%s",
 	    state->at_limit.count == 1 ? "its node" : "their nodes", state->rival_has_others ? "; budget " : "",
 	    state->rival_has_others ? state->rivals.items[0] : "",
-	    state->rival_has_others ? " also selects other pods: exclude the servers in its selector" : "");
+	    state->rival_has_others ? " also selects other pods, so edit its selector to exclude the servers" : "");
 	finding_set_command(finding, "kubectl %s poddisruptionbudget %s {namespace}",
 	                    state->rival_has_others ? "edit" : "delete", rival);
 }

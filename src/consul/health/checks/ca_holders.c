@@ -24,10 +24,10 @@ static void set_commands(struct finding *finding, const struct strv *commands)
 	else
 		finding_set_command(finding, "%s", command);
 	if (commands->count > first.count)
-		finding_add_evidence(
-		    finding, EVIDENCE_STATE,
-		    "the command runs the first %zu of %zu steps; run health --deep again for the rest", first.count,
-		    commands->count);
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "the suggested command runs only the first %zu of %zu steps; afterward, run "
+		                     "`health --deep` again to see the remaining steps",
+		                     first.count, commands->count);
 }
 
 /*
@@ -153,8 +153,9 @@ static void check_specs(struct diagnosis *diagnosis, const struct ca_holders *ho
 
 	if (!names)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_PODS_HAVE_OLD_CA, NULL,
-	                        "the CA in the pods of %s does not verify the servers' certificate", names);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_PODS_HAVE_OLD_CA, NULL,
+	                  "the pods of %s have a CA certificate that cannot verify the servers' certificate", names);
 	finding_set_cause(finding, "the CA was copied into each pod when the pod was created, so only new pods can get "
 	                           "the current CA");
 	if (injector && ca_holder_of(holders, injector)->has_old_source) {
@@ -201,9 +202,9 @@ static void check_unknown(struct diagnosis *diagnosis, const struct ca_holders *
 	if (machines.count == 0)
 		return;
 	list = list_names(&machines);
-	remedy_explain(diagnosis_add(diagnosis, FINDING_CA_HOLDERS_UNCHECKED, NULL,
-	                             "did not check whether the client agents without a pod have the current CA: %s",
-	                             list));
+	remedy_explain(diagnosis_add(
+	    diagnosis, FINDING_CA_HOLDERS_UNCHECKED, NULL,
+	    "did not check whether these client agents, for which no pod was found, have the current CA: %s", list));
 }
 
 static void check_holders(struct diagnosis *diagnosis)

@@ -37,9 +37,10 @@ static void check_full(struct diagnosis *diagnosis)
 	if (words)
 		finding_set_cause(finding, "Consul reports: %s", words);
 	else if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
-		finding_set_cause(
-		    finding, "df shows less free space than the %d MiB that the write-ahead log allocates at a time",
-		    WAL_SEGMENT_MIB);
+		finding_set_cause(finding,
+		                  "df shows less than %d MiB of free space, which the write-ahead log needs for each "
+		                  "new segment file",
+		                  WAL_SEGMENT_MIB);
 	else
 		finding_set_cause(finding, "df shows no free space; writes fail as soon as the Raft log grows");
 	remedy_volumes(diagnosis, &group, finding);
@@ -248,7 +249,8 @@ static void check_cpu(struct diagnosis *diagnosis)
 	                        group.count == 1 ? "is" : "are");
 	group_mark(&group, finding, false);
 	finding_add_evidence(finding, EVIDENCE_TEST,
-	                     "%s has reached its CPU limit%s%s in %" PRIu64 " of the last %" PRIu64 " periods",
+	                     "%s has reached its CPU limit%s%s in %" PRIu64 " of the last %" PRIu64
+	                     " CPU scheduling periods",
 	                     server->name, server->container->cpu_limit ? " of " : "",
 	                     server->container->cpu_limit ? server->container->cpu_limit : "",
 	                     server->diagnostics.cpu.throttled, server->diagnostics.cpu.periods);

@@ -31,7 +31,8 @@ static const char *effect_of(const struct cert_in_use *cert, bool has_expired)
 	if (cert->uses == 1u << CERT_USE_MESH)
 		return has_expired ? "mesh services reject each other's certificates"
 		                   : "after that date, mesh services reject each other's certificates";
-	return has_expired ? "new connections to that port fail" : "after that date, new connections to that port fail";
+	return has_expired ? "new connections that depend on this certificate fail"
+	                   : "after that date, new connections that depend on this certificate fail";
 }
 
 static void advise_reissue(const struct early_expiry *expiry, const char *reason, struct finding *finding)
@@ -115,10 +116,10 @@ static void check_early_expiry(struct diagnosis *diagnosis)
 	     is_listed(certs, &expiry->authority)))
 		return;
 	text = early_expiry_text(expiry, diagnosis->state->taken_at);
-	advise_reissue(
-	    expiry,
-	    "from the CA's expiry until the certificate's renewal, a server that restarts cannot connect to the others",
-	    diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
+	advise_reissue(expiry,
+	               "after the CA expires, a server that restarts cannot connect to the other servers until the "
+	               "certificate is renewed",
+	               diagnosis_add(diagnosis, FINDING_AUTHORITY_EXPIRES_FIRST, NULL, "%s", text));
 }
 
 static void check_own_ca(struct diagnosis *diagnosis)
@@ -127,8 +128,9 @@ static void check_own_ca(struct diagnosis *diagnosis)
 
 	if (!diagnosis->state->diagnostics.certs.is_own_ca)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_SELF_SIGNED, NULL,
-	                        "the servers' certificate is its own CA, so " TLS_SECRET_OWN_CA_EFFECT);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_CERTIFICATE_SELF_SIGNED, NULL,
+	                  "the servers' certificate also serves as the CA certificate, so " TLS_SECRET_OWN_CA_EFFECT);
 	finding_guess(finding, "the issuer has the type SelfSigned; " TLS_SECRET_OWN_CA_FIX);
 	remedy_describe_certificates(diagnosis, finding);
 }
@@ -150,8 +152,9 @@ static void check_untrusted(struct diagnosis *diagnosis)
 	                        "%s still use%s a certificate that the new CA has not signed", group_names(&group),
 	                        group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "the Secret was changed, and pods see the change after a minute or two; until the "
-	                           "servers have loaded it, a server that restarts cannot connect");
+	finding_set_cause(
+	    finding, "the certificate Secret was changed, and the change takes a minute or two to reach the pods; "
+	             "until the servers load the new certificate, a server that restarts cannot connect to the others");
 	remedy_reload(&group, finding);
 }
 
@@ -162,8 +165,9 @@ static void check_unusable(struct diagnosis *diagnosis)
 
 	if (!err_is_set(&certs->unusable))
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_UNUSABLE, NULL,
-	                        "a server that restarts would fail to start, or would not become a voter");
+	finding = diagnosis_add(
+	    diagnosis, FINDING_CERTIFICATE_UNUSABLE, NULL,
+	    "the TLS files are unusable: after a restart, a server would fail to start or would not become a voter");
 	finding_set_cause(finding, "%s", certs->unusable.message);
 	remedy_describe_certificates(diagnosis, finding);
 }
@@ -189,8 +193,8 @@ static void check_published_expiry(struct diagnosis *diagnosis)
 	date = clock_format_rfc3339(expires_s);
 	remedy_plugin(diagnosis, "deploy --secrets=only",
 	              diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_PUBLISHED, NULL,
-	                            "the CA was renewed, but configmap/%s-ca, which clients use, still has the CA "
-	                            "that is valid until %.*s",
+	                            "the CA certificate was renewed, but configmap/%s-ca, which clients use, still has "
+	                            "the old one (valid until %.*s)",
 	                            diagnosis->state->set.name, DATE_LENGTH, date));
 }
 

@@ -138,10 +138,10 @@ static void describe_failed(const struct diagnosis *diagnosis, const struct memb
 	_cleanup_(log_quotes_release) struct log_quotes quotes = { 0 };
 
 	if (pod)
-		finding_add_evidence(finding, EVIDENCE_STATE, "pod %s/%s on node %s %s the address of %s, %s",
-		                     pod->pod.namespace_name, pod->pod.name, pod->pod.node,
-		                     still_logs(diagnosis, pod) ? "runs an agent at" : "has", member->name,
-		                     member->address);
+		finding_add_evidence(
+		    finding, EVIDENCE_STATE, "pod %s/%s on node %s %s the address of the failed member %s (%s)",
+		    pod->pod.namespace_name, pod->pod.name, pod->pod.node,
+		    still_logs(diagnosis, pod) ? "runs an agent at" : "has", member->name, member->address);
 	if (stay)
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s failed %" PRId64 " s after it joined", member->name,
 		                     stay->failed_at - stay->joined_at);
@@ -175,8 +175,10 @@ static void explain_taken_name(const struct diagnosis *diagnosis, const struct m
 		remedy_describe_object(workload->namespace_name, object, finding);
 	else
 		return;
-	finding_set_cause(finding, "the agent in pod %s has the name %s, but is not alive in gossip",
-	                  pod ? pod->pod.name : listed->name, member->name);
+	finding_set_cause(
+	    finding,
+	    "the agent in pod %s uses the failed member's name, %s, but gossip does not report that agent as alive",
+	    pod ? pod->pod.name : listed->name, member->name);
 }
 
 static void explain_failed(const struct diagnosis *diagnosis, enum sighting sighting, const struct member *first,
@@ -191,9 +193,10 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	}
 	if (sighting == SEEN_GONE) {
 		finding->is_advisory = true;
-		finding_guess(finding,
-		              "an agent's pod or node was deleted, and the agent did not leave the cluster; agents "
-		              "outside Kubernetes were not checked. Remove only agents that will not return");
+		finding_guess(
+		    finding,
+		    "an agent's pod or node was deleted before the agent could leave the cluster. The plugin did not "
+		    "check agents outside Kubernetes, so remove only agents that you know will not return");
 		if (names->count > CLIENTS_NAMED_MAX)
 			finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
 		else
@@ -203,7 +206,7 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	if (sighting == SEEN_UNCHECKED) {
 		finding->is_advisory = true;
 		finding_guess(finding, "an agent stopped without leaving the cluster, or is unreachable; the plugin "
-		                       "did not check whether a pod has its address");
+		                       "did not check whether any pod has the agent's IP address");
 		finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
 		return;
 	}
@@ -415,9 +418,9 @@ static void explain_stranded(const struct diagnosis *diagnosis, const struct age
 	const struct inventory_workload *workload = agents->workload;
 	_cleanup_free_ char *pods = shell_quote_all(&agents->outside);
 
-	finding_set_cause(finding,
-	                  "every server has restarted since these agents started, and an agent uses retry_join only "
-	                  "when it starts; restart the agents, after which applications may need to register again");
+	finding_set_cause(
+	    finding, "all servers have restarted since these agents started, and agents use retry_join only at "
+	             "startup; restart the agents so that they rejoin (applications may then need to register again)");
 	if (agents->outside.count == workload->pod_count) {
 		remedy_restart_workload(diagnosis, workload, finding);
 	} else if (inventory_can_restart(workload)) {
@@ -455,7 +458,8 @@ static struct finding *finding_for(struct diagnosis *diagnosis, const struct age
 	                        is_home ? "" : " in namespace ", is_home ? "" : agents->namespace_name,
 	                        agents->logging > 0 && state->inventory.inspected.unread_agents > 0 ? "at least " : "",
 	                        count, count == 1 ? " is" : "s are",
-	                        agents->logging > 0 ? "logging errors repeatedly" : "running, but not in the cluster");
+	                        agents->logging > 0 ? "logging errors repeatedly"
+	                                            : "running, but missing from the Consul cluster");
 	finding_set_workload(finding, agents->namespace_name, agents->name);
 	return finding;
 }
@@ -482,7 +486,8 @@ static void check_agents_of(struct diagnosis *diagnosis, const char *namespace_n
 	if (agents.outside.count == 0)
 		return;
 	outside = list_names(&agents.outside);
-	finding_add_evidence(finding, EVIDENCE_STATE, "%s lists no alive member with the address of %s",
+	finding_add_evidence(finding, EVIDENCE_STATE,
+	                     "the member list of %s has no alive member with the address of %s",
 	                     diagnosis->members_of->name, outside);
 	object = xasprintf("pod/%s", agents.outside.items[0]);
 	if (!finding->command)

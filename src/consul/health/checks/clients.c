@@ -94,9 +94,10 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 
 		if (!fault)
 			continue;
-		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL,
-		                        "port %" PRId64 " of Service %s does not lead to the servers",
-		                        service->ports[i].port, service->name);
+		finding =
+		    diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL,
+		                  "port %" PRId64 " of Service %s does not forward connections to the Consul servers",
+		                  service->ports[i].port, service->name);
 		finding_set_cause(finding, "%s", fault);
 		if (listening_on(&server->view.self.network, target_of(&service->ports[i], &server->pod)) ==
 		    LISTENS_ON_LOOPBACK)
@@ -179,8 +180,9 @@ static void check_dns(struct diagnosis *diagnosis)
 	if (clients->dns_code != DNS_NXDOMAIN || leader->view.self.acls_enabled != 1 ||
 	    leader->view.self.acls_allow != 0)
 		return;
-	finding_set_cause(finding, "ACLs deny by default, and DNS has no token with permission to read services and "
-	                           "nodes; the next command allows every client to read them, including over HTTP");
+	finding_set_cause(finding,
+	                  "ACLs deny by default, and DNS queries have no token that can read services and nodes; the "
+	                  "command below gives all clients this read access, over HTTP as well as DNS");
 	finding_set_command(finding, "kubectl consul client dns {set}");
 }
 
@@ -217,10 +219,10 @@ static void check_doubtful_instances(struct diagnosis *diagnosis)
 
 	if (counts->doubtful == 0)
 		return;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_DOUBTFUL_INSTANCES, NULL,
-	                  "%zu service instance%s may be dead, with a failing check or no pod in this cluster: %s",
-	                  counts->doubtful, PLURAL(counts->doubtful), names);
+	finding = diagnosis_add(diagnosis, FINDING_DOUBTFUL_INSTANCES, NULL,
+	                        "%zu service instance%s may be dead (a health check fails, or no pod was found in this "
+	                        "Kubernetes cluster): %s",
+	                        counts->doubtful, PLURAL(counts->doubtful), names);
 	finding_set_command(finding, "kubectl consul reap --services --dry-run {set}");
 	finding->is_about_checks = true;
 }

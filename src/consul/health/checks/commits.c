@@ -96,16 +96,17 @@ static void explain_elections(const struct diagnosis *diagnosis, struct finding 
 	condition_group(diagnosis, has_met_newer_term, &deposed);
 	remedy_errors(finding);
 	if (full.count > 0) {
-		finding_set_cause(finding, "a leader steps down when it cannot write because its volume is full");
+		finding_set_cause(
+		    finding, "a server's data volume is full, and a leader that cannot write to its volume steps down");
 	} else if (deposed.count > 0) {
 		finding_guess(finding,
-		              "a server rejoined with a newer Raft term, which made %s step down; the elections stop "
-		              "when that server becomes a voter again",
+		              "a server rejoined as a non-voter with a newer Raft term, which made %s step down; the "
+		              "elections will stop when the rejoined server becomes a voter again",
 		              group_names(&deposed));
 		remedy_health("--wait", finding);
 	} else {
-		finding_guess(finding, "no server restarted during that time, so the leader is short of CPU, or its "
-		                       "disk or network is slow");
+		finding_guess(finding, "the leader is short of CPU, or its disk or network is slow; no server restart "
+		                       "explains these elections");
 	}
 }
 

@@ -23,11 +23,13 @@ static struct finding *add_webhook_finding(struct diagnosis *diagnosis, const st
 		                     "webhook \"%s\" is unreachable, so new pods start without a sidecar",
 		                     webhook->name);
 	if (webhook->rejected.count == 0)
-		return diagnosis_add(diagnosis, FINDING_WEBHOOK_UNREACHABLE, NULL,
-		                     "webhook \"%s\" is unreachable, and rejects every new pod that it selects",
-		                     webhook->name);
+		return diagnosis_add(
+		    diagnosis, FINDING_WEBHOOK_UNREACHABLE, NULL,
+		    "webhook \"%s\" is unreachable, so Kubernetes rejects every new pod that the webhook selects",
+		    webhook->name);
 	finding = diagnosis_add(diagnosis, FINDING_WEBHOOK_UNREACHABLE, NULL,
-	                        "webhook \"%s\" is unreachable, and rejects the new pods of %s", webhook->name, list);
+	                        "webhook \"%s\" is unreachable, so Kubernetes rejects the new pods of %s",
+	                        webhook->name, list);
 	finding_add_evidence(finding, EVIDENCE_EVENT, "event %s of %s, %s ago: %s", webhook->event.reason,
 	                     webhook->event.object, age, webhook->event.message);
 	return finding;
@@ -68,7 +70,8 @@ static void explain_pending_retry(const struct inventory_webhook *webhook, struc
 	replace_string(&finding->message,
 	               xasprintf("webhook \"%s\" rejected a pod of %s, and that pod is still missing", webhook->name,
 	                         webhook->rejected.items[0]));
-	finding_guess(finding, "the injector has become ready since then, and Kubernetes can take 17 minutes to retry");
+	finding_guess(finding, "the injector became ready after the pod was rejected, but Kubernetes can wait up to 17 "
+	                       "minutes before it tries to create the pod again");
 	finding->target.namespace_name = webhook->event_namespace;
 	/*
 	 * Only a Deployment is restarted. For a StatefulSet or DaemonSet, a restart would stop running pods while one
@@ -255,13 +258,13 @@ static void check_job(struct diagnosis *diagnosis)
 		has_fault |= other->workload && finding_is_client_fault(other);
 	if (!word || !has_fault)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_CHART_JOB_UNFINISHED, NULL, "%s of the chart has not succeeded",
+	finding = diagnosis_add(diagnosis, FINDING_CHART_JOB_UNFINISHED, NULL, "the Helm chart's %s has not succeeded",
 	                        job->name);
 	finding_set_workload(finding, diagnosis->state->namespace_name, job->name);
 	if (job->quote.words)
 		finding_add_container_quote(finding, &job->quote);
-	finding_guess(finding, "the other workloads wait for the auth methods, tokens or certificates that this job "
-	                       "creates; fix its error, and then upgrade the Helm release to run it again");
+	finding_guess(finding, "other workloads are waiting for the auth methods, tokens or certificates that this job "
+	                       "creates; fix the job's error, and then upgrade the Helm release to run the job again");
 	finding_set_lookup(finding, "kubectl logs %s {namespace}", word);
 }
 

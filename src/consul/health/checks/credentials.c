@@ -86,7 +86,7 @@ static void report_lost_logins(struct diagnosis *diagnosis, const struct restart
 	                        "Consul does not recognize the login token of at least %zu pod%s of %s", pods,
 	                        PLURAL(pods), list);
 	finding_guess(finding, "a snapshot restore removed the token, or the token was deleted or has expired; a pod "
-	                       "logs in only when it starts");
+	                       "logs in only when it starts, so it must restart to get a new token");
 	if (step->commands.count > 0)
 		replace_string(&finding->command, xstrdup(step->commands.items[0]));
 	else
@@ -110,9 +110,8 @@ static struct finding *add_lost_secret(struct diagnosis *diagnosis, const char *
 	struct finding *finding = diagnosis_add(diagnosis, FINDING_SECRET_TOKEN_LOST, NULL,
 	                                        "Consul does not recognize the ACL token in %s", place);
 
-	finding_guess(finding,
-	              "a snapshot restore removed the token, or the token was deleted; unless it was revoked on "
-	              "purpose, run the next command with the options that you used before");
+	finding_guess(finding, "the token was deleted, or was removed by a snapshot restore; if it was not revoked on "
+	                       "purpose, run the command below, and add the options that you originally used");
 	replace_string(&finding->command, xstrdup(command));
 	return finding;
 }

@@ -92,9 +92,10 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < group.count; i++)
 		strv_add(&names, data_volume_of(diagnosis->state, group.infos[i]->server).claim);
 	claims = list_names(&names);
-	finding = diagnosis_add(diagnosis, FINDING_CLAIM_BEING_DELETED, NULL,
-	                        "the data of %s is erased when the pod is deleted: PVC%s %s %s being deleted",
-	                        group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
+	finding = diagnosis_add(
+	    diagnosis, FINDING_CLAIM_BEING_DELETED, NULL,
+	    "the data of %s will be erased as soon as the pod is deleted, because PVC%s %s %s being deleted",
+	    group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the PersistentVolumeClaim%s deleted; Kubernetes keeps %s while the pod exists",
 	                  names.count == 1 ? " was" : "s were", names.count == 1 ? "it" : "each");
 	remedy_save(diagnosis, finding);
@@ -127,7 +128,8 @@ static void check_former_claims(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	age = diagnosis_age(diagnosis, oldest_at);
 	finding = diagnosis_add(diagnosis, FINDING_FORMER_CLAIMS, NULL,
-	                        "the servers' PVCs are only %s old, and no pod mounts the older %s", age, list);
+	                        "the servers' PVCs are only %s old, and there are older PVCs that no pod mounts: %s",
+	                        age, list);
 	finding_guess(finding, "the StatefulSet or its volumeClaimTemplate was renamed, and the servers started "
 	                       "without their data; the contents of the older PVCs were not checked");
 	words = shell_quote_all(&names);

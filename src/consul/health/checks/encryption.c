@@ -72,8 +72,8 @@ static void advise_loading(const struct diagnosis *diagnosis, const struct cert_
 {
 	_cleanup_free_ char *date = clock_format_rfc3339(renewal->certificate.not_after);
 
-	finding_set_cause(finding, "%s is newer, and valid until %.*s, but has not been loaded", renewal->place,
-	                  DATE_LENGTH, date);
+	finding_set_cause(finding, "%s contains a newer certificate (valid until %.*s), which has not been loaded yet",
+	                  renewal->place, DATE_LENGTH, date);
 	if (encryption_has_our_certificates(&diagnosis->state->set))
 		remedy_plugin(diagnosis, "rotate certs", finding);
 	else
@@ -304,7 +304,7 @@ static void add_unverified(struct diagnosis *diagnosis)
 	                        "unencrypted or unverified RPC is possible on %s", group_names(&group));
 	if (encryption_has_our_certificates(&diagnosis->state->set)) {
 		finding_guess(finding,
-		              "a run of deploy that enables or disables TLS is in progress, or was interrupted");
+		              "a `deploy` command that enables or disables TLS is still running, or was interrupted");
 		remedy_plugin(diagnosis, "deploy", finding);
 	} else {
 		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is disabled in their configuration");

@@ -216,7 +216,7 @@ static void check_mesh_pods(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	explain(diagnosis, first,
 	        diagnosis_add(diagnosis, FINDING_MESH_PODS_WAITING, NULL,
-	                      "mesh pods cannot start, because an injected Consul container does not complete: %s",
+	                      "mesh pods cannot start, because an injected Consul init container has not completed: %s",
 	                      list));
 }
 

@@ -147,7 +147,7 @@ static void explain_gone(const struct diagnosis *diagnosis, const struct loss *l
 	rest = loss->back.count > 0 ? xasprintf("; %s can return, but that is not enough for a quorum", back)
 	                            : xstrdup("");
 	if (loss->empty.count > 0)
-		finding_set_cause(finding, "%s run%s without data, on new volumes, in place of lost voters%s", list,
+		finding_set_cause(finding, "%s run%s without Raft data and cannot replace the lost voters%s", list,
 		                  names->count == 1 ? "s" : "", rest);
 	else if (loss->renewed.count > 0)
 		finding_set_cause(finding, "the volumes of %s are new, and do not have the data of the lost voters%s",
@@ -213,11 +213,11 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		remedy_list_pods(finding);
 	} else if (too_old) {
 		finding_set_cause(finding, "this Consul version cannot read the servers' data; the data is intact, so "
-		                           "run the image that wrote it");
+		                           "use the image of the Consul version that wrote the data");
 		remedy_newer_image(diagnosis, too_old, finding);
 	} else if (killed) {
-		finding_set_cause(finding,
-		                  "the kernel kills these servers at their memory limit; their data is intact");
+		finding_set_cause(
+		    finding, "the kernel kills these servers when they reach their memory limit; their data is intact");
 		remedy_memory(diagnosis, killed, finding);
 	} else if (only_moved(diagnosis)) {
 		finding_guess(
@@ -237,8 +237,10 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		                           "itself when they return with their PVCs");
 		remedy_list_pods(finding);
 	} else if (with_back >= quorum->quorum) {
-		finding_set_cause(
-		    finding, "%s can return with data, which is enough for the cluster to recover by itself", back);
+		finding_set_cause(finding,
+		                  "%s may still have data; if so, that is enough for a quorum, and the cluster "
+		                  "recovers by itself when the servers with data return",
+		                  back);
 		remedy_list_pods(finding);
 	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
 		finding_set_cause(
@@ -288,13 +290,15 @@ static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding 
 	}
 	if (other > 0)
 		finding_set_cause(finding,
-		                  "never bootstrapped: bootstrap_expect differs among the servers (%" PRId64
-		                  " and %" PRId64 ")",
+		                  "the cluster was never bootstrapped, because the servers have different "
+		                  "bootstrap_expect values (%" PRId64 " and %" PRId64 ")",
 		                  expect, other);
 	else if (expect > (int64_t)diagnosis->answered)
-		finding_set_cause(
-		    finding, "never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s respond%s", expect,
-		    diagnosis->answered, PLURAL(diagnosis->answered), diagnosis->answered == 1 ? "s" : "");
+		finding_set_cause(finding,
+		                  "the cluster was never bootstrapped: bootstrap_expect is %" PRId64
+		                  ", but only %zu server%s respond%s",
+		                  expect, diagnosis->answered, PLURAL(diagnosis->answered),
+		                  diagnosis->answered == 1 ? "s" : "");
 	else if (members < (int64_t)diagnosis->answered)
 		finding_guess(finding, "never bootstrapped: the servers cannot find each other (retry_join)");
 	else if (expect == 0)
@@ -319,7 +323,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		return;
 	if (diagnosis->assessment->quorum.known)
 		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL,
-		                        "no leader, although enough voters are alive: %" PRId64,
+		                        "no leader, although enough voters are alive for a quorum (%" PRId64 " alive)",
 		                        diagnosis->assessment->quorum.live_voters);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no leader that the servers agree on");

@@ -145,7 +145,7 @@ static void report_udp(struct diagnosis *diagnosis, const struct affected *affec
 	                                        "gossip with %s works over TCP, but not over UDP", affected->subject);
 
 	quote_symptom(diagnosis, affected->first, MACHINE_UDP_FAILS, finding);
-	finding_guess(finding, "a firewall blocks UDP to %s, or the machine's replies", port);
+	finding_guess(finding, "a firewall blocks UDP packets to %s, or blocks the machine's UDP replies", port);
 	remedy_explain(finding);
 }
 
@@ -228,7 +228,7 @@ static void report_outdated(struct diagnosis *diagnosis, const struct affected *
 	} texts[FAULTS] = {
 		[FAULT_LACKS_TLS] = { "TLS was enabled", "the servers reject an agent without a certificate" },
 		[FAULT_OLD_CA] = { "the servers got their current CA",
-		                   "with a replaced CA, the agent cannot open new connections to the servers" },
+		                   "an agent that has only the old CA cannot open new connections to the servers" },
 		[FAULT_LACKS_TOKEN] = { "ACLs were enabled", "the agent has no ACL token" },
 	};
 

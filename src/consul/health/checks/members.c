@@ -11,7 +11,9 @@
 /* Explains that the member list still has the address of the server's previous pod. */
 static void set_former_cause(struct finding *finding, const struct server_info *info)
 {
-	finding_set_cause(finding, "%s is its old address; it has not yet joined with its new address, %s",
+	finding_set_cause(finding,
+	                  "the member list still has the server's old address, %s; the server has not yet joined with "
+	                  "its new address, %s",
 	                  info->member->address, server_address(info->server));
 }
 
@@ -63,8 +65,8 @@ static bool explain_stuck(const struct diagnosis *diagnosis, const struct server
 	if (!diagnosis->members_of->pod.ip || diagnosis->members_of == info->server || !is_stuck(diagnosis, info) ||
 	    is_trying(info))
 		return false;
-	finding_guess(finding, "it sees only itself, and no longer tries to join: retry_join stops after its first "
-	                       "success, even if the server joined only its own address");
+	finding_guess(finding, "it sees no other live server, and has stopped trying to join. Consul stops retry_join "
+	                       "after the first successful join, even if the server only reached itself");
 	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0)
 		finding_set_cause(finding, "it has no retry_join, and so does not look for the other servers");
 	address = node_addresses_join_server(info->server, diagnosis->members_of);
@@ -80,9 +82,9 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	if (!info->answered || !info->member ||
 	    (info->member->status != MEMBER_FAILED && info->member->status != MEMBER_UNKNOWN))
 		return false;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_MEMBER_FAILED, info, "%s responds, but %s lists it as %s",
-	                  server_name(info), diagnosis->members_of->name, member_status_name(info->member->status));
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_FAILED, info,
+	                        "%s responds, but the member list of %s shows it as %s", server_name(info),
+	                        diagnosis->members_of->name, member_status_name(info->member->status));
 	if (is_former && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_former)
@@ -113,10 +115,11 @@ static bool explain_left(const struct diagnosis *diagnosis, const struct server_
 		remedy_health("--wait", finding);
 		return true;
 	}
-	finding_guess(finding,
-	              "it did not leave; %s may still list it as left because the previous server with this name left. "
-	              "This can last for minutes; the plugin's scale command makes the server join immediately",
-	              believer->name);
+	finding_guess(
+	    finding,
+	    "it did not leave, but %s may still list it as left because an earlier server with the same name left. "
+	    "This can last for minutes. To make the server join immediately, run the plugin's scale command",
+	    believer->name);
 	remedy_scale(diagnosis, diagnosis->state->set.replicas, finding);
 	return true;
 }
@@ -152,8 +155,8 @@ static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
 	if (server_has_former_entry(info))
 		set_former_cause(finding, info);
 	else
-		finding_guess(finding, "it left (`consul leave`, or a stop with leave_on_terminate), and has not "
-		                       "joined again");
+		finding_guess(finding, "it left because `consul leave` was run, or because it was stopped with "
+		                       "leave_on_terminate enabled; it has not rejoined");
 	remedy_logs(info, false, finding);
 	return true;
 }
@@ -167,7 +170,7 @@ static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 	if (!info->answered || info->member || !diagnosis->members_of)
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_MEMBER_MISSING, info,
-	                        "%s is running, but is not a member of the cluster of %s", server_name(info),
+	                        "%s is running, but is not in the gossip member list of %s", server_name(info),
 	                        diagnosis->members_of->name);
 	if (!is_leader && explain_stuck(diagnosis, info, finding))
 		return true;
@@ -244,14 +247,15 @@ static void check_leftover_failed(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	voting = list_failed_nodes(diagnosis, &nodes);
 	if (names.count == 1)
-		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL, "failed and without a pod: %s%s",
+		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL, "a failed server has no pod: %s%s",
 		                        list, voting == 1 ? ", still a voter in Raft" : "");
 	else
 		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL,
-		                        "failed and without a pod: %s; %zu of them still %s in Raft", list, voting,
-		                        voting == 1 ? "votes" : "vote");
-	finding_guess(finding, "the pod was removed without leaving the cluster, and autopilot has not removed the "
-	                       "server");
+		                        "failed servers that have no pod: %s; %zu of them still %s in Raft", list,
+		                        voting, voting == 1 ? "votes" : "vote");
+	finding_guess(
+	    finding,
+	    "the pod was deleted before its server left the cluster, and autopilot has not removed the server");
 	if (diagnosis->leader_address)
 		remedy_reap(diagnosis, &nodes, finding);
 }
@@ -266,8 +270,8 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding =
-	    diagnosis_add(diagnosis, FINDING_LEFTOVER_LEFT, NULL, "still listed after leaving the cluster: %s", list);
+	finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_LEFT, NULL,
+	                        "servers that have left the cluster but are still in the member list: %s", list);
 	finding_guess(finding, "the cluster was scaled down; Consul removes such servers from the list after 72 hours");
 }
 
@@ -297,13 +301,14 @@ static void check_elsewhere(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding = diagnosis_add(diagnosis, FINDING_MEMBER_ELSEWHERE, NULL, "live servers outside these pods: %s", list);
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_ELSEWHERE, NULL,
+	                        "live servers that do not run in any of the checked pods: %s", list);
 	if (are_of_this_set(diagnosis, statuses))
-		finding_guess(finding, "the cluster was just scaled down; or a pod with that name in another namespace "
-		                       "joined this cluster");
+		finding_guess(finding, "the cluster was just scaled down, or a pod in another namespace is named like "
+		                       "this StatefulSet's pods and joined this cluster");
 	else
-		finding_set_cause(finding, "a server on a machine, or in another StatefulSet or namespace, joined this "
-		                           "cluster");
+		finding_set_cause(finding, "a server that runs outside Kubernetes, or in another StatefulSet or "
+		                           "namespace, has joined this cluster");
 	for (size_t i = 0; i < diagnosis->members_of->view.member_count; i++)
 		if (is_other(diagnosis, i, statuses)) {
 			remedy_find_address(diagnosis->members_of->view.members[i].address, finding);

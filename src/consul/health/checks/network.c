@@ -132,14 +132,13 @@ static void guess_barrier(const struct diagnosis *diagnosis, struct finding *fin
 		remedy_policies(diagnosis, &denied.policies, "servers", finding);
 	} else if (selecting.count > 0) {
 		text = list_names(&selecting);
-		finding_guess(finding, "%s %s, which select%s these pods; or a firewall",
+		finding_guess(finding, "either %s %s, which select%s these pods, or a firewall blocks the traffic",
 		              selecting.count == 1 ? "NetworkPolicy" : "NetworkPolicies", text,
 		              selecting.count == 1 ? "s" : "");
 		remedy_policies(diagnosis, &selecting, NULL, finding);
 	} else if (policies->items) {
-		finding_guess(finding,
-		              "a firewall on the nodes or between them, or the network plugin; no NetworkPolicy "
-		              "selects these pods");
+		finding_guess(finding, "a firewall on or between the nodes, or the network plugin, blocks the traffic; "
+		                       "no NetworkPolicy selects these pods");
 	} else {
 		finding_guess(finding, "a NetworkPolicy, a firewall, or the network plugin");
 	}
@@ -177,9 +176,10 @@ static void check_connections(struct diagnosis *diagnosis)
 	group_mark(&group, finding, false);
 	if (center && center->server->pod.ready && center->server->view.self_known &&
 	    !center->server->view.self.leader_address)
-		finding_add_evidence(finding, EVIDENCE_STATE,
-		                     "%s has no leader, but is Ready, so Services send clients to it",
-		                     server_name(center));
+		finding_add_evidence(
+		    finding, EVIDENCE_STATE,
+		    "%s knows of no leader, but its pod is Ready, so Services still send clients to it",
+		    server_name(center));
 }
 
 /*
@@ -260,7 +260,7 @@ static void check_names(struct diagnosis *diagnosis)
 	if (!test)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_NAME_UNRESOLVED, group_single(&group),
-	                        "no name in retry_join resolves in %s", group_names(&group));
+	                        "none of the host names in retry_join can be resolved from %s", group_names(&group));
 	group_mark(&group, finding, false);
 	finding_add_evidence(finding, EVIDENCE_TEST, "the lookup of %s in %s failed: %s", test->host, test->from,
 	                     test->failure);
@@ -288,8 +288,8 @@ static char *difference_of(const struct server *server, const struct server *oth
 	bool is_member = server_sees_alive(server, other) && server_sees_alive(other, server);
 
 	if (!is_member && own->datacenter && its->datacenter && !str_equal(own->datacenter, its->datacenter))
-		return xasprintf("%s is in datacenter %s, and %s in %s", server->name, own->datacenter, other->name,
-		                 its->datacenter);
+		return xasprintf("%s is in datacenter %s, but %s is in datacenter %s", server->name, own->datacenter,
+		                 other->name, its->datacenter);
 	if (!is_member && own->gossip_known && its->gossip_known && own->gossip_encrypted != its->gossip_encrypted)
 		return xasprintf("%s has a gossip key, and %s has none",
 		                 own->gossip_encrypted ? server->name : other->name,

@@ -18,8 +18,8 @@ static void add_other_number(struct diagnosis *diagnosis)
 
 	if (owner->replicas_known)
 		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
-		                        "the StatefulSet has replicas: %" PRId64 ", but %s has %" PRId64, replicas,
-		                        owner->title, owner->replicas);
+		                        "the StatefulSet has replicas: %" PRId64 ", but %s specifies %" PRId64,
+		                        replicas, owner->title, owner->replicas);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
 		                        "%s has set replicas: %" PRId64 ", and the replica count of %s cannot be read",
@@ -40,8 +40,9 @@ static void check_replicas(struct diagnosis *diagnosis)
 	}
 	if (owner->kind != OWNER_HELM || !owner->applies || !owner->scaled_by)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_OWNER_FIELD_TAKEN, NULL, "%s has set the replicas of %s",
-	                        owner->scaled_by, owner->title);
+	finding = diagnosis_add(diagnosis, FINDING_OWNER_FIELD_TAKEN, NULL,
+	                        "%s has set spec.replicas of the StatefulSet, which belongs to %s", owner->scaled_by,
+	                        owner->title);
 	finding_set_cause(
 	    finding,
 	    "the replica counts match, but Helm no longer owns spec.replicas, so a `helm upgrade` to a different count "
@@ -89,8 +90,8 @@ static void check_unfinished(struct diagnosis *diagnosis)
 	finding = diagnosis_add(
 	    diagnosis, FINDING_RESTART_UNFINISHED, NULL, "a restart is in progress, or was interrupted%s%s",
 	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");
-	finding_set_cause(finding,
-	                  "the restart has overridden the StatefulSet's partition, and restores it when it finishes");
+	finding_set_cause(finding, "the restart command temporarily set the StatefulSet's updateStrategy to OnDelete "
+	                           "to override the partition, and restores the original strategy when it finishes");
 	remedy_plugin(diagnosis, "restart", finding);
 }
 

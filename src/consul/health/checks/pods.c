@@ -78,9 +78,8 @@ static void check_missing(struct diagnosis *diagnosis)
 		finding_set_cause(finding, "the StatefulSet was changed a moment ago, and its controller has not seen "
 		                           "the change yet");
 	else
-		finding_guess(
-		    finding,
-		    "the pod was just deleted; or Kubernetes cannot create it (quota, admission, Pod Security)");
+		finding_guess(finding, "the pod was just deleted, or Kubernetes cannot create it because of a quota, "
+		                       "admission control or Pod Security");
 	remedy_describe_set(diagnosis, finding);
 }
 
@@ -98,8 +97,9 @@ static void check_waiting(struct diagnosis *diagnosis)
 	}
 	if (!first)
 		return;
-	finding = diagnosis_add(diagnosis, FINDING_PODS_WAITING, NULL, "no pod for %s until %s is ready",
-	                        group_names(&group), server_name(first));
+	finding = diagnosis_add(diagnosis, FINDING_PODS_WAITING, NULL,
+	                        "Kubernetes will not create a pod for %s until %s is ready", group_names(&group),
+	                        server_name(first));
 	group_mark(&group, finding, true);
 	if (first->running && !diagnosis->leader_address && server_has_settled(diagnosis, first)) {
 		finding_set_cause(
@@ -153,7 +153,8 @@ static bool check_terminating(struct diagnosis *diagnosis, struct server_info *i
 		return false;
 	finding = diagnosis_add(diagnosis, FINDING_POD_TERMINATING, info, "pod %s is being deleted", server_name(info));
 	finding_guess(finding,
-	              "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
+	              "a rollout, a drain of node %s, or kubectl delete is deleting the pod, which has up to %" PRId64
+	              " s to stop",
 	              pod->node ? pod->node : "(none)", diagnosis->state->set.grace_seconds);
 	remedy_health("--wait", finding);
 	return true;
@@ -170,7 +171,7 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 	finding = diagnosis_add(diagnosis, FINDING_POD_ENDED, info, "pod %s has terminated (%s)%s", server_name(info),
 	                        pod->phase, reason);
 	finding_guess(finding, str_equal(pod->status_reason, "Evicted")
-	                           ? "its node ran out of memory or disk, and evicted it"
+	                           ? "its node ran out of memory or disk space, and evicted the pod"
 	                           : "its node rejected it or shut down; Kubernetes should replace it");
 	remedy_describe_pod(info, finding);
 	return true;
@@ -179,7 +180,8 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 static const char *unscheduled_cause(const char *message)
 {
 	if (strstr(message, "existing pods anti-affinity"))
-		return "a running pod has a required anti-affinity rule that keeps this pod off its node";
+		return "a running pod has a required anti-affinity rule that prevents this pod from running on the "
+		       "same node";
 	if (strstr(message, "anti-affinity") || strstr(message, "topology spread"))
 		return "too few nodes: anti-affinity or topology spread allows only one server per node";
 	if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim"))
@@ -246,7 +248,8 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 	} else if (claim && is_cordoned(claim, info)) {
 		_cleanup_free_ char *node = shell_quote(claim->node);
 
-		finding_set_cause(finding, "its volume is on node %s, which is cordoned (kubectl drain does that)",
+		finding_set_cause(finding,
+		                  "its volume is on node %s, which is cordoned (for example, by kubectl drain)",
 		                  claim->node);
 		finding_set_command(finding, "kubectl uncordon %s {context}", node);
 	} else if (claim && claim->node && claim->node_state == KUBE_NODE_THERE) {
@@ -443,7 +446,7 @@ static void explain_end(const struct diagnosis *diagnosis, const struct server_i
 		if (limit)
 			finding_set_cause(finding, "its memory limit is too low: %s", limit);
 		else
-			finding_guess(finding, "its node ran out of memory: the container has no limit");
+			finding_guess(finding, "its node ran out of memory (the container has no memory limit)");
 		remedy_memory(diagnosis, info, finding);
 		return;
 	}
@@ -459,8 +462,10 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 	struct finding *finding =
 	    diagnosis_add(diagnosis, FINDING_VERSION_TOO_OLD, info, "%s does not start: %s", server_name(info), text);
 
-	finding_set_cause(finding, "keep the data, and run the image that wrote it; Consul reports: %s",
-	                  server->exit_message);
+	finding_set_cause(
+	    finding,
+	    "do not delete the data; run the server with the Consul image that wrote the data; Consul reports: %s",
+	    server->exit_message);
 	remedy_newer_image(diagnosis, info, finding);
 	info->explained = true;
 }

@@ -39,10 +39,11 @@ static void check_servers(struct diagnosis *diagnosis)
 		return;
 	witness = traffic_find_witness(state, policies->items, &denied);
 	if (witness)
-		finding_add_evidence(finding, EVIDENCE_STATE,
-		                     "%s started after the policies last changed, and has joined: either the policies "
-		                     "are not enforced, or a policy that allowed the traffic has since been deleted",
-		                     witness->name);
+		finding_add_evidence(
+		    finding, EVIDENCE_STATE,
+		    "%s joined the cluster although it started after the last change to these NetworkPolicies. Either "
+		    "the policies are not enforced, or another policy allowed the traffic and has since been deleted",
+		    witness->name);
 }
 
 /* --------------------------------------------------------------------------------------- client agents */

@@ -107,12 +107,12 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	FOR_EACH_SERVER (info, diagnosis)
 		if (!err && info->answered && err_is_set(&info->server->view.peers_err))
 			err = &info->server->view.peers_err;
-	finding = diagnosis_add(
-	    diagnosis, FINDING_RAFT_UNKNOWN, NULL, "%s%s%s",
-	    diagnosis_has_only_status(diagnosis)
-	        ? "the servers report only their leader and their peers, so all peers are assumed to be voters"
-	        : "no server reports the voters",
-	    err ? ": " : "", err ? err->message : "");
+	finding = diagnosis_add(diagnosis, FINDING_RAFT_UNKNOWN, NULL, "%s%s%s",
+	                        diagnosis_has_only_status(diagnosis)
+	                            ? "the servers report the leader and the Raft peers, but not which peers are "
+	                              "voters, so all peers are assumed to be voters"
+	                            : "no server reports which Raft peers are voters",
+	                        err ? ": " : "", err ? err->message : "");
 	finding_guess(finding, err && permission_error_is_acl(err)
 	                           ? "there is no token, or the token does not have operator = \"read\""
 	                           : "this Consul version may be too old to report the voters");
@@ -176,7 +176,7 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 			                  "this is the old address of %s; the leader removes it within a minute",
 			                  server_name(former));
 		else
-			finding_guess(finding, "a server was removed without leaving the cluster");
+			finding_guess(finding, "a server was deleted before it had left the Consul cluster");
 		if (!diagnosis->leader_address)
 			continue;
 		if (former)
@@ -210,8 +210,8 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 	else if (running_for(diagnosis, info) < STABILIZATION_S)
 		finding_set_cause(finding, "it started a moment ago; the leader adds it within a minute");
 	else
-		finding_guess(finding,
-		              "the leader does not add it because of its datacenter, Raft protocol version or node ID");
+		finding_guess(finding, "the leader does not add this server because its datacenter, Raft protocol "
+		                       "version or node ID conflicts with the cluster");
 	if (running_for(diagnosis, info) < STABILIZATION_S)
 		remedy_health("--wait", finding);
 	else
@@ -232,7 +232,7 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct server_info *inf
 		finding_set_cause(finding,
 		                  "it started %" PRId64
 		                  " s ago, and becomes a voter after 10 s of stability (server_stabilization_time)%s",
-		                  running_s, running_s > 20 ? ", counted from the last election" : "");
+		                  running_s, running_s > 20 ? "; this period starts again after each election" : "");
 		remedy_health("--wait", finding);
 	} else {
 		finding_guess(
@@ -266,8 +266,9 @@ static bool check_old_address(struct diagnosis *diagnosis, struct server_info *i
 
 	if (!info->answered || !info->peer || info->live || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, info, "Raft lists %s at %s, but its pod has %s",
-	                        server_name(info), info->peer->address, ip ? ip : "no address");
+	finding =
+	    diagnosis_add(diagnosis, FINDING_DEAD_PEER, info, "Raft lists %s at the address %s, but its pod now has %s",
+	                  server_name(info), info->peer->address, ip ? ip : "no address");
 	finding_guess(finding, "its pod was recreated; the leader replaces the address within a minute");
 	remedy_health("--wait", finding);
 	return true;
@@ -290,7 +291,8 @@ static bool check_lag(struct diagnosis *diagnosis, struct server_info *info)
 		finding =
 		    diagnosis_add(diagnosis, FINDING_LAG, info, "%s has not heard from the leader for %" PRId64 " s",
 		                  server_name(info), self->last_contact_ms / 1000);
-	finding_guess(finding, "it is catching up after a start, or its disk, CPU or network is too slow");
+	finding_guess(finding,
+	              "the server is still catching up after it started, or its disk, CPU or network is too slow");
 	remedy_health("--deep", finding);
 	return false;
 }
@@ -305,10 +307,11 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct server_info *inf
 
 	if (!info->unhealthy || info->worst >= SEVERITY_WARNING)
 		return false;
-	finding = diagnosis_add(
-	    diagnosis, FINDING_VOTER_UNHEALTHY, info, "autopilot currently reports %s as unhealthy%s",
-	    server_name(info),
-	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
+	finding = diagnosis_add(diagnosis, FINDING_VOTER_UNHEALTHY, info,
+	                        "autopilot currently reports %s as unhealthy%s", server_name(info),
+	                        diagnosis->assessment->quorum.tolerance == 0
+	                            ? "; while this server is unhealthy, the cluster cannot tolerate another failure"
+	                            : "");
 	finding_guess(
 	    finding, "its last contact with the leader is too old (last_contact_threshold), or its Raft log is behind");
 	remedy_health("--deep", finding);
@@ -332,18 +335,19 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	if (!quorum->known || !diagnosis_works(diagnosis) || quorum->live_voters > quorum->quorum ||
 	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
 		return;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_REDUNDANCY_LOST, NULL,
-	                  "%" PRId64 " voter%s alive and %" PRId64 " %s needed: the next failure stops the cluster",
-	                  quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum,
-	                  quorum->quorum == 1 ? "is" : "are");
+	finding = diagnosis_add(diagnosis, FINDING_REDUNDANCY_LOST, NULL,
+	                        "%" PRId64 " voter%s alive, and %" PRId64
+	                        " %s needed for quorum: if one more voter fails, the cluster stops",
+	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum,
+	                        quorum->quorum == 1 ? "is" : "are");
 	for (size_t i = 0; view && i < view->peer_count; i++)
 		if (view->peers[i].voter && !diagnosis->peer_taken[i])
 			strv_add(&names, view->peers[i].name ? view->peers[i].name : view->peers[i].address);
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding_set_cause(finding, "voters that are not among these pods are treated as dead: %s", list);
+	finding_set_cause(finding, "these voters do not match any of the checked pods, so they are counted as dead: %s",
+	                  list);
 }
 
 static void check_even_voters(struct diagnosis *diagnosis)
@@ -358,7 +362,7 @@ static void check_even_voters(struct diagnosis *diagnosis)
 	                        "%" PRId64 " voters tolerate no more failures than %" PRId64 " would", quorum->voters,
 	                        quorum->voters - 1);
 	if (diagnosis->state->other_count > 0)
-		finding_set_cause(finding, "the cluster's StatefulSets have %" PRId64 " replicas together",
+		finding_set_cause(finding, "the cluster's StatefulSets have %" PRId64 " replicas in total",
 		                  cluster_state_size(diagnosis->state));
 	else
 		finding_set_cause(finding, "the %s has %" PRId64 " replica%s",

@@ -152,11 +152,14 @@ static void explain_not_registered(const struct diagnosis *diagnosis, const stru
 		finding_set_cause(finding, "the requests of one client reach several servers, but a service or check "
 		                           "is known only to the agent where it was registered");
 	else
-		finding_guess(finding, "the service or check was registered with another agent or under another ID; or "
-		                       "this agent lost it in a restart, or removed it after a critical check");
+		finding_guess(
+		    finding,
+		    "the service or check was registered with another agent or under another ID. Alternatively, this "
+		    "agent lost the registration in a restart, or removed it because a health check stayed critical");
 	if (instances->doubtful > 0)
 		finding_add_evidence(finding, EVIDENCE_STATE,
-		                     "%zu service instance%s may be dead, with a failing check or no pod: %s",
+		                     "%zu service instance%s may be dead, because a health check is failing or the pod "
+		                     "was not found; affected services: %s",
 		                     instances->doubtful, PLURAL(instances->doubtful), services);
 }
 
@@ -177,9 +180,10 @@ static void advise(const struct diagnosis *diagnosis, const struct failure *fail
 	    !strstr(failure->request->error_pattern, "ACL not found"))
 		return;
 	finding_set_workload(finding, component->namespace_name, component->name);
-	finding_set_cause(finding,
-	                  "Consul does not recognize the ACL token of %s, which gets a token only when it starts",
-	                  component->name);
+	finding_set_cause(
+	    finding,
+	    "Consul does not recognize the ACL token of %s; that component gets a new token only when it restarts",
+	    component->name);
 	remedy_restart_workload(diagnosis, component, finding);
 }
 

@@ -26,9 +26,8 @@ static void check_objects(struct diagnosis *diagnosis)
 			continue;
 		finding = diagnosis_add(diagnosis, FINDING_OBJECT_MISSING, NULL, "%s: no server can start in a new pod",
 		                        blocker->text);
-		finding_set_cause(
-		    finding,
-		    "the pod template refers to this object; running pods keep the copy that they have already read");
+		finding_set_cause(finding, "the pod template refers to this missing object; running pods keep any copy "
+		                           "that they have already read");
 		if (statefulset_is_ours(&diagnosis->state->set) &&
 		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
@@ -53,15 +52,18 @@ static void check_rotations(struct diagnosis *diagnosis)
 	 * never starts a new rotation of the CA.
 	 */
 	if (diagnosis->state->pauses_authority)
-		add_rotation(diagnosis, "the CA",
-		             "the rotation was paused; finish it only when all clients have both CAs", "rotate ca");
+		add_rotation(
+		    diagnosis, "the CA",
+		    "the rotation was paused; finish it only when all clients trust both the old CA and the new CA",
+		    "rotate ca");
 	else if (diagnosis->state->rotates_certs)
 		add_rotation(diagnosis, "the certificates",
 		             "until the rotation finishes, the old certificate or CA may still be in use",
 		             "rotate certs");
 	if (diagnosis->state->rotates_gossip_key)
 		add_rotation(diagnosis, "the gossip key",
-		             "until the rotation finishes, the agents may have two keys, and accept the old key",
+		             "until the rotation finishes, the agents may have both gossip keys, and may still accept "
+		             "the old one",
 		             "rotate gossip-key");
 }
 
@@ -79,9 +81,10 @@ static void check_injector(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_INJECTOR_BLOCKS_SERVERS, NULL,
 	                        "webhook \"%s\" rejects new server pods whenever HashiCorp's connect injector is down",
 	                        webhook);
-	finding_set_cause(finding, "the injector cannot start without the servers, so both can stay down permanently; "
-	                           "upgrade the Helm release with the connectInject.namespaceSelector that `client "
-	                           "helm` prints. That upgrade restarts no server");
+	finding_set_cause(
+	    finding, "the injector cannot start without the servers, so if both are down, they can block each other "
+	             "permanently. To prevent this, upgrade the Helm release with the connectInject.namespaceSelector "
+	             "that `client helm` prints. That upgrade does not restart any server");
 	remedy_plugin(diagnosis, "client helm", finding);
 }
 

@@ -47,8 +47,8 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 	                        "pod %s is not ready, although its Consul server responds", server_name(info));
 	if (server->pod.node_lost) {
 		finding_set_cause(finding,
-		                  "Kubernetes reports its node %s as NotReady: the node has just returned, or its "
-		                  "kubelet has stopped",
+		                  "Kubernetes reports the pod's node %s as NotReady: either the node has only just "
+		                  "come back online, or its kubelet has stopped",
 		                  server->pod.node);
 		remedy_describe_node(info, finding);
 		return true;
@@ -231,12 +231,13 @@ static void check_acls(struct diagnosis *diagnosis)
 	}
 	if (!off && !allow)
 		return;
-	finding = off ? diagnosis_add(
-	                    diagnosis, FINDING_ACLS_OFF, NULL,
-	                    "every program that reaches the servers may read and write everything: ACLs are disabled")
-	              : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
-	                              "every program that reaches the servers may read and write everything: the "
-	                              "default ACL policy is allow");
+	finding =
+	    off ? diagnosis_add(
+	              diagnosis, FINDING_ACLS_OFF, NULL,
+	              "any program that can reach the servers can read and write everything, because ACLs are disabled")
+	        : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
+	                        "any program that can reach the servers can read and write everything: the default ACL "
+	                        "policy is \"allow\"");
 	if (statefulset_is_ours(&diagnosis->state->set))
 		finding_set_command(finding, "kubectl consul deploy %s {set}",
 		                    off ? "--acls" : "--acl-default-policy deny");

@@ -39,8 +39,8 @@ static char *schedule_message(const struct schedule_state *schedule, const char 
 		return xasprintf("the last scheduled snapshot was saved %s ago", age);
 	return xasprintf("the last scheduled snapshot was saved %s ago; %s %s", age,
 	                 schedule->jobs_known
-	                     ? "found no job that has copied a snapshot to"
-	                     : "the jobs could not be listed, so the plugin did not check that it was copied to",
+	                     ? "the plugin found no job that copied a snapshot to"
+	                     : "the jobs could not be listed, so it is unknown whether the snapshot was copied to",
 	                 schedule->remote);
 }
 
@@ -97,9 +97,10 @@ static void check_schedule(struct diagnosis *diagnosis)
 static void check_removed(struct diagnosis *diagnosis)
 {
 	if (diagnosis->state->schedule.was_removed)
-		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
-		                                  "no snapshots are saved: `uninstall` has removed the schedule"),
-		                    "kubectl consul snapshot schedule {set}");
+		finding_set_command(
+		    diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
+		                  "no snapshots are being saved, because `uninstall` removed the snapshot schedule"),
+		    "kubectl consul snapshot schedule {set}");
 }
 
 static void check_held(struct diagnosis *diagnosis)
@@ -119,9 +120,10 @@ static void check_held(struct diagnosis *diagnosis)
 static void check_scripts(struct diagnosis *diagnosis)
 {
 	if (diagnosis->state->schedule.has_old_scripts)
-		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOT_SCRIPTS, NULL,
-		                                  "the backup jobs run the scripts of an earlier release"),
-		                    "kubectl consul snapshot schedule {set}");
+		finding_set_command(
+		    diagnosis_add(diagnosis, FINDING_SNAPSHOT_SCRIPTS, NULL,
+		                  "the snapshot jobs use scripts from an earlier release of this plugin"),
+		    "kubectl consul snapshot schedule {set}");
 }
 
 const struct diagnosis_check snapshot_checks[] = { { .cluster = check_schedule },

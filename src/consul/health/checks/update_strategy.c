@@ -60,7 +60,7 @@ static void check_held_back(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_UPDATES_HELD_BACK, NULL,
-	                        "updates of the StatefulSet do not reach %s", group_names(&group));
+	                        "updates of the StatefulSet are not rolled out to %s", group_names(&group));
 	finding_set_cause(finding,
 	                  "its updateStrategy has partition %" PRId64
 	                  ", so Kubernetes does not update pods with a lower ordinal",

@@ -37,10 +37,10 @@ static void check_no_statefulset(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, FINDING_NO_STATEFULSET, NULL, "the servers run in %s %s, not in a StatefulSet",
 	                  kube_workload_kind(set->workload), set->name);
-	finding_set_cause(finding, "%s; the commands that change a cluster work with StatefulSets only",
+	finding_set_cause(finding, "%s; the plugin can change a cluster only if its servers run in a StatefulSet",
 	                  set->workload == KUBE_DAEMONSET
 	                      ? "the number of nodes determines the number of servers"
-	                      : "each new pod is a new server, and an update may replace all of them at once");
+	                      : "each new pod joins as a new server, and an update may replace all servers at once");
 	remedy_explain(finding);
 }
 
@@ -102,12 +102,14 @@ static void check_several_sets(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < state->other_count; i++)
 		strv_take(&sets, set_with_servers(diagnosis, &state->others[i], mixed));
 	list = list_names(&sets);
-	finding = diagnosis_add(diagnosis, FINDING_SEVERAL_SETS, NULL, "the cluster has its servers in %zu %s: %s",
-	                        sets.count, mixed ? "workloads" : "StatefulSets", list);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_SEVERAL_SETS, NULL, "the cluster's servers are spread across %zu %s: %s",
+	                  sets.count, mixed ? "workloads" : "StatefulSets", list);
 	if (state->set.workload == KUBE_STATEFULSET)
-		finding_set_cause(
-		    finding, "their voters form one quorum, but the plugin's scale command changes only StatefulSet %s",
-		    state->set.name);
+		finding_set_cause(finding,
+		                  "the voters in all these workloads count toward the same quorum, but `kubectl consul "
+		                  "scale` changes only StatefulSet %s",
+		                  state->set.name);
 }
 
 const struct diagnosis_check workload_checks[] = {

@@ -99,7 +99,7 @@ static char *missing_token(const struct diagnosis *diagnosis)
 	if (!err_is_set(err))
 		return xstrdup("");
 	if (err->kind == ERR_FORBIDDEN)
-		return xasprintf(", and you have no permission to get secret/%s, which contains one", secret);
+		return xasprintf(", and you do not have permission to get secret/%s, which contains a token", secret);
 	return xasprintf(", and none could be read from Kubernetes: %s", err->message);
 }
 
@@ -112,14 +112,14 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 	_cleanup_free_ char *rules = list_rules(diagnosis), *token = name_token(diagnosis), *missing = NULL;
 
 	if (acl_denial_lacks_leader(diagnosis))
-		return xasprintf("there is no leader; a server that has had no leader since it started recognizes no "
-		                 "token, including %s",
+		return xasprintf("there is no leader, and after a server starts, it cannot verify %s or any other "
+		                 "token until it has had a leader",
 		                 token);
 	if (diagnosis->state->token.source == TOKEN_FOUND)
 		return xasprintf(
-		    "Consul does not recognize %s: the ACL setup is incomplete, or the ACLs were reset%s; the servers "
-		    "deny queries that need %s",
-		    token, !diagnosis->leader_address ? "; or the servers have had no leader since they started" : "",
+		    "Consul does not recognize %s: the ACL setup is incomplete, or the ACLs were reset%s; the denied "
+		    "queries need a token with %s",
+		    token, !diagnosis->leader_address ? ", or the servers have had no leader since they started" : "",
 		    rules);
 	/*
 	 * Until a leader has created the anonymous token, Consul also responds with "ACL not found" to a request
@@ -135,9 +135,9 @@ char *acl_denial_cause(const struct diagnosis *diagnosis)
 		return xasprintf("%s is missing %s", token, rules);
 	missing = missing_token(diagnosis);
 	return xasprintf(
-	    "no token was specified%s; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s%s",
+	    "no token was specified%s; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; the token needs %s%s",
 	    missing, rules,
 	    !*missing && diagnosis_has_only_status(diagnosis)
-	        ? "; if all tokens are lost, the leader can issue a new one"
+	        ? "; if all management tokens are lost, you can reset the ACL bootstrap on the leader to get a new one"
 	        : "");
 }

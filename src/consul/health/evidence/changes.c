@@ -241,7 +241,7 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 
 	if (sound->count > 0)
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
-		                     "only %s %s the pod template that was changed%s: %s",
+		                     "only %s %s the new pod template, which was changed%s: %s",
 		                     group_names(&comparison->broken), comparison->broken.count == 1 ? "has" : "have",
 		                     made, differences);
 	else
@@ -249,7 +249,7 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		                     differences);
 	if (sound->count > 0 && count_if(comparison, sound, is_held) == 0)
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
-		                     "%s would get that template in a new pod, and may then also fail",
+		                     "%s would also get that template after a pod replacement, and may then fail too",
 		                     group_names(sound));
 	if (fell_apart_later(comparison))
 		return;
@@ -317,7 +317,7 @@ static void compare_templates(struct comparison *comparison)
 	if (broken > 0 || (sound == 0 && comparison->sound.count > 0))
 		return;
 	finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
-	                     "the last change to the pod template%s has not reached %s: %s", made,
+	                     "the last change to the pod template%s has not been rolled out to %s: %s", made,
 	                     group_names(&comparison->broken), differences);
 	if (!finding_has_cure(comparison->finding))
 		remedy_renew_pods(diagnosis, &comparison->broken, comparison->finding);

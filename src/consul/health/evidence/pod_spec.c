@@ -94,7 +94,7 @@ static void describe_items(const struct kube_mount *mount, const struct kube_vol
 	if (mount->sub_path)
 		buf_addf(fact, ", with the subPath %s", mount->sub_path);
 	else if (!str_is_empty(files))
-		buf_addf(fact, ", and its items select only %s", files);
+		buf_addf(fact, ", but the volume's \"items\" list includes only %s", files);
 }
 
 static void look_up_mount(const struct search *search, const struct kube_mount *mount, const struct kube_volume *volume)
@@ -238,7 +238,7 @@ static void look_up_skipped_entry_point(const struct search *search)
 		                      "the image's entry point, which reads that variable");
 	else if (says(search, "data_dir cannot be empty") && search->lookup->fix == SPEC_FIX_NONE)
 		strv_add(&search->lookup->facts,
-		         "the container's command replaces the image's entry point, which would add -data-dir");
+		         "the container's command replaces the image's entry point, which normally adds -data-dir");
 	else
 		return;
 	propose(search, SPEC_FIX_TEMPLATE);

@@ -249,11 +249,12 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
 	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
 
 	if (replicas != running && syncs_our_render(diagnosis->state)) {
-		replace_string(&finding->cause,
-		               xasprintf("%s%spause %s, run deploy with replicas: %" PRId64
-		                         " in the values file, and then commit the newly rendered manifests",
-		                         finding->cause ? finding->cause : "", finding->cause ? "; " : "",
-		                         diagnosis->state->owner.title, replicas));
+		replace_string(
+		    &finding->cause,
+		    xasprintf("%s%spause the sync of %s, set replicas: %" PRId64
+		              " in the values file, run deploy, and then commit the newly rendered manifests",
+		              finding->cause ? finding->cause : "", finding->cause ? "; " : "",
+		              diagnosis->state->owner.title, replicas));
 		finding_set_command(finding, "kubectl consul explain gitops");
 		return;
 	}

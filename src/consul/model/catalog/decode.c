@@ -194,7 +194,8 @@ int catalog_take_node(void *context, const cJSON *json, struct err *err)
 
 	if (str_is_empty(name) || (is_imported && catalog->pending > 0))
 		return err_set(err, ERR_PROTOCOL,
-		               "a catalog node has no name, or was imported from a peer but has local instances");
+		               "Consul returned an invalid catalog node: either the node has no name, or it was "
+		               "imported from a cluster peer but has local service instances");
 	if (is_imported)
 		return 0;
 	node = xcalloc(1, sizeof(*node));

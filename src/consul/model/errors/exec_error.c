@@ -40,8 +40,8 @@ static int fail_as_missing(struct command_target target, const struct server *se
 	err_set(err, ERR_FAILED, "pod %s: the container has no shell, which is required for %s", pod->name, what);
 	return printed_hint(err, target,
 	                    "to do this manually, start a debug container: kubectl debug {namespace} %s -it "
-	                    "--image=busybox --target=%s -- sh (Consul is process 1 there, its files are below "
-	                    "/proc/1/root); or use a shell on its node, %s",
+	                    "--image=busybox --target=%s -- sh (in that container, Consul has PID 1 and its files are "
+	                    "under /proc/1/root); or use a shell on the pod's node (%s)",
 	                    pod->name, server->container->name, pod->node ? pod->node : "where it runs");
 }
 

@@ -130,8 +130,8 @@ static void add_machines(const struct ca_holders *holders, struct restart_steps 
 		if (holders->goal != CA_GOAL_FUTURE && (!needed || machine_trusts(machine, needed)))
 			continue;
 		if (!step)
-			step = add_step(steps, "regenerate each machine's directory, copy the files to the machine, "
-			                       "and send SIGHUP to its agent");
+			step = add_step(steps, "regenerate each machine's configuration directory, copy the files to "
+			                       "the machine, and send SIGHUP to its Consul agent");
 		strv_take(&step->commands, machine_renew_command(machine, cluster_state_target(holders->state)));
 	}
 }
@@ -162,8 +162,8 @@ static void add_other_agents(const struct ca_holders *holders, struct restart_st
 		ca_holders_machines(state, &machines);
 	if (names.count + machines.count == 0)
 		return;
-	step = add_step(steps, "the plugin cannot renew these client agents; give them the new CA and, unless they use "
-	                       "auto_encrypt, a certificate signed by it");
+	step = add_step(steps, "the plugin cannot update these client agents, so give them the new CA yourself; agents "
+	                       "that do not use auto_encrypt also need a certificate signed by the new CA");
 	strv_add_all(&step->notes, &names);
 	for (size_t i = 0; i < machines.count && i < NAMED_AGENTS_MAX; i++)
 		strv_addf(&step->notes, "%s (no pod found; restart or reload this agent yourself)", machines.items[i]);

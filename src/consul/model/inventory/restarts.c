@@ -66,8 +66,8 @@ static void add_note(struct restart_step *step, const struct group *group)
 		return;
 	if (step->component == COMPONENT_MESH && group->others.count > NAMED_PODS_MAX) {
 		strv_addf(&step->notes,
-		          "recreate %zu workloads in namespace %s yourself; to list the pods:", group->others.count,
-		          group->target.namespace_name);
+		          "recreate %zu workloads in namespace %s manually; to list all mesh pods in that namespace:",
+		          group->others.count, group->target.namespace_name);
 		strv_take(&step->notes,
 		          printed_text(group->target, "kubectl get pods -l %s {namespace}", INJECTOR_MESH_PODS));
 		return;

@@ -19,10 +19,12 @@ char *data_too_new_text(const struct server *server, enum startup_error startup_
 	_cleanup_free_ char *named = image ? xasprintf(" (%s)", image) : xstrdup("");
 
 	if (startup_error == STARTUP_ENTERPRISE)
-		return xasprintf("this Consul%s cannot read the server's data, because Consul Enterprise wrote it; the "
-		                 "data is intact",
-		                 named);
-	return xasprintf("this Consul%s is too old for its data, which is intact: a newer version wrote it", named);
+		return xasprintf(
+		    "the server's Consul image%s cannot read data that Consul Enterprise wrote; the data is intact",
+		    named);
+	return xasprintf(
+	    "the server's Consul image%s is too old to read data that a newer version wrote; the data is intact",
+	    named);
 }
 
 /*

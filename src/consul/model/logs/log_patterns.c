@@ -22,9 +22,11 @@
 
 #define UNKNOWN_TOKEN "Consul does not recognize the agent's own ACL token"
 #define WEAK_TOKEN    "the agent has no ACL token with write permission for its own node"
-#define VOID_REVIEWER "Kubernetes rejects the auth method's own ServiceAccountJWT, so Consul cannot verify any login"
-#define NO_SEGMENT    "its write-ahead log could not create the next segment file, which happens when the volume is full"
-#define HALF_WRITTEN  "its write-ahead log has not recovered from a failed write, for example on a full volume"
+#define VOID_REVIEWER                                                                                                  \
+	"Kubernetes rejects the ServiceAccountJWT that is configured in the auth method, so Consul cannot verify any " \
+	"login"
+#define NO_SEGMENT   "its write-ahead log could not create the next segment file, which happens when the volume is full"
+#define HALF_WRITTEN "its write-ahead log has not recovered from a failed write, for example on a full volume"
 
 static const struct log_pattern signs[] = {
 	/* Each of these lines proves why a server does not start. */
@@ -99,7 +101,7 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is not encrypted",
 	           "an agent without a gossip key is contacting this server", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "emote state is encrypted and encryption is not configured",
-	           "a server has no gossip key, and another agent has one"),
+	           "this server has no gossip key, but another agent uses gossip encryption"),
 	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
 
 	ROUTINE(LOG_TEST_LOGIN_PATH, ""),

@@ -61,7 +61,7 @@ char *owner_advice_message(const struct cluster_state *state, const char *values
 
 	if (owner->is_chart && values)
 		return xasprintf("set %s in the values of %s", values, owner->title);
-	return xasprintf("set %s in the source of %s", field, owner->title);
+	return xasprintf("set %s in the chart or manifests of %s", field, owner->title);
 }
 
 char *owner_advice(const struct cluster_state *state, const char *values, const char *field)
@@ -91,7 +91,7 @@ int owner_hint_pause(const struct owner *owner, struct err *err)
 
 	owner_advice_pause(owner, &lines);
 	return err_hint(err, "%s",
-	                lines.count > 0 ? lines.items[0] : "run `helm upgrade` only before or after this command");
+	                lines.count > 0 ? lines.items[0] : "do not run `helm upgrade` while this command is running");
 }
 
 int owner_fail_reverted(const struct owner *owner, const char *set_name, const char *field, struct err *err)
@@ -128,9 +128,11 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 
 	buf_adds(&text, habits[owner->kind].undoing);
 	if (owner->kind == OWNER_HELM && owner->applies)
-		buf_adds(&text, " fails halfway with a conflict or, with --force-conflicts,");
+		buf_adds(&text,
+		         " fails partway through because of a field conflict; with --force-conflicts, it instead");
 	if (!owner->replicas_known)
-		buf_adds(&text, " restores its own replica count in a single step");
+		buf_adds(&text,
+		         " resets the replica count to the configured value, adding or removing servers all at once");
 	else if (more > 1)
 		buf_addf(&text, " removes %" PRId64 " servers at once, which can cause a loss of quorum", more);
 	else
@@ -166,8 +168,8 @@ char *owner_agents_warning(const struct cluster_state *state)
 		if (workload->component != COMPONENT_AGENT || !workload->release || !joins_each_server(workload))
 			continue;
 		return xasprintf(
-		    "changing server.replicas also replaces all client agents of %s, unless its updateStrategy is "
-		    "OnDelete; the applications on each node lose their sessions and locks%s",
+		    "changing server.replicas also replaces all client agent pods of %s (unless that workload's "
+		    "updateStrategy is OnDelete); the applications on each node then lose their sessions and locks%s",
 		    workload->name,
 		    keeps_data_on_node(workload) ? "" : ", and must register their services and checks again");
 	}
@@ -184,18 +186,20 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 	if (owner->replicas_known && owner->replicas == replicas)
 		return;
 	if (owner->replicas_known)
-		strv_addf(lines, "%s owns the StatefulSet, and has replicas: %" PRId64 "; %s", owner->title,
+		strv_addf(lines, "%s owns the StatefulSet and specifies replicas: %" PRId64 "; %s", owner->title,
 		          owner->replicas, warning);
 	else
 		strv_addf(lines, "%s owns the StatefulSet; %s", owner->title, warning);
 	owner_advice_pause(owner, lines);
 	if (agents)
 		strv_add(lines, agents);
-	add_way(lines, "to make the new number permanent, do this after the current command:", state, values, field);
+	add_way(lines,
+	        "to make the new number of servers permanent, do the following after this command finishes:", state,
+	        values, field);
 	if (owner->is_chart)
 		strv_take(lines, printed_text(cluster_state_target(state),
-		                              "the new number also changes the chart's pod template; to roll it out: "
-		                              "kubectl consul restart {set}"));
+		                              "the new replica count also changes the chart's pod template; to roll "
+		                              "out that change: kubectl consul restart {set}"));
 }
 
 /* ------------------------------------------------------------------------------------------ updates */
@@ -204,8 +208,8 @@ void owner_advice_restart(const struct cluster_state *state, struct strv *lines)
 {
 	const struct owner *owner = &state->owner;
 
-	strv_add(lines, "a partition is holding back an update: the updateStrategy is set to OnDelete during this run, "
-	                "and restored afterwards");
+	strv_add(lines, "the StatefulSet's rollingUpdate.partition is holding back an update; this command sets the "
+	                "updateStrategy to OnDelete while it runs, and restores it afterward");
 	if (owner->kind == OWNER_NONE)
 		return;
 	strv_addf(lines, "%s owns the StatefulSet; make sure that %s does not start until this run has finished",
@@ -220,8 +224,9 @@ void owner_advice_after_restart(const struct cluster_state *state, struct strv *
 	for (size_t i = 0; i < state->server_count; i++) {
 		if (state->servers[i].other || !cluster_state_has_old_pod(state, &state->servers[i]))
 			continue;
-		strv_add(lines, "the partition was restored, and is holding back the update again: correct the pod "
-		                "template, and keep the partition until the restart command has updated all servers");
+		strv_add(lines, "the StatefulSet's update partition was set back to its previous value, and blocks the "
+		                "update again: correct the pod template, and do not change the partition until the "
+		                "restart command has updated all servers");
 		return;
 	}
 	if (owner->kind != OWNER_NONE &&
@@ -304,8 +309,9 @@ static void add_client_steps(const struct cluster_state *state, struct strv *lin
 	_cleanup_strv_ struct strv steps = STRV_INIT;
 
 	ca_steps_lines(&holders, false, &steps);
-	strv_add(lines, steps.count > 0 ? "3. give the clients both CAs, in this order:"
-	                                : "3. give all clients both CAs (the plugin has found no clients)");
+	strv_add(lines, steps.count > 0
+	                    ? "3. make the clients trust both the old and the new CA, with these steps in order:"
+	                    : "3. give all clients both CAs (the plugin has found no clients)");
 	ARRAY_FOR_EACH (step, steps.items, steps.count)
 		strv_addf(lines, RESTART_COMMAND_INDENT "%s", *step);
 }
@@ -324,7 +330,10 @@ static void rotate_authority(const struct cluster_state *state, struct strv *lin
 	if (owner->is_chart)
 		strv_add(lines, "1. append the new CA to the chart's CA Secret (the value global.tls.caCert)");
 	else
-		strv_addf(lines, "1. append the new CA to the servers' CA file, in the source of %s", owner->title);
+		strv_addf(lines,
+		          "1. append the new CA to the servers' CA file; make this change in the source files from "
+		          "which %s is deployed",
+		          owner->title);
 	strv_addf(lines, "2. %s", restart);
 	add_client_steps(state, lines);
 	if (owner->is_chart)
@@ -357,10 +366,10 @@ void owner_advice_rotate(const struct cluster_state *state, enum owner_secret se
 	}
 	if (state->owner.is_chart)
 		strv_addf(lines,
-		          "1. upgrade the release, which issues a new certificate unless the value server.serverCert "
-		          "specifies your own Secret%s%s",
+		          "1. upgrade the Helm release to issue a new certificate (the chart issues none if "
+		          "server.serverCert names your own Secret)%s%s",
 		          upgrade ? ": " : "", upgrade ? upgrade : "");
 	else
-		strv_addf(lines, "1. replace the certificates in the source of %s", state->owner.title);
+		strv_addf(lines, "1. replace the certificates in the chart or manifests of %s", state->owner.title);
 	strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart {set}"));
 }

@@ -64,7 +64,7 @@ static void add_lost(const struct strv *words, size_t first, const char *reason,
 static void describe_operand(const struct strv *flags, size_t index, const char *previous, struct strv *sentences)
 {
 	_cleanup_free_ char *reason =
-	    xasprintf("Consul stops parsing flags at the argument after %s, which %s", previous ? previous : "`agent`",
+	    xasprintf("Consul stops parsing flags because an argument after %s %s", previous ? previous : "`agent`",
 	              flags->items[index][0] == ' ' ? "begins with a space; check the backslashes in the script"
 	                                            : "is not a flag");
 
@@ -89,16 +89,18 @@ static void describe_arguments(const struct strv *flags, struct strv *sentences)
 		}
 		replace_string(&previous, flag_name(word));
 		if (previous && word[strcspn(word, "= ")] == ' ' && !agent_command_is_open(word)) {
-			strv_addf(
-			    sentences,
-			    "%s and the text after it are one argument: join a flag and its value with =", previous);
+			strv_addf(sentences,
+			          "%s and the text after it are passed as a single argument; write the flag and its "
+			          "value as -flag=value",
+			          previous);
 			continue;
 		}
 		if (strchr(word, '=') || (previous && str_is_one_of(previous, switches)))
 			continue;
 		if (previous && next_name && str_is_one_of(previous, with_value))
 			strv_addf(sentences,
-			          "%s does not reach Consul: it becomes the value of %s, whose own value is missing",
+			          "Consul does not see the flag %s: it is read as the value of the preceding flag %s, "
+			          "which was given no value",
 			          next_name, previous);
 		else if (next_name)
 			continue;
@@ -111,7 +113,8 @@ void lost_flags_describe(const struct agent_command *command, struct strv *sente
 	add_lost(&command->after_script, 0,
 	         "`sh -c` does not pass the arguments after its script to the script's commands", sentences);
 	add_lost(&command->after_command, 0,
-	         "the agent's command ends on an earlier line of the script; end that line with a backslash",
+	         "in the container's script, the `consul agent` command ends on an earlier line; add a backslash to "
+	         "the end of that line",
 	         sentences);
 	describe_arguments(&command->flags, sentences);
 }

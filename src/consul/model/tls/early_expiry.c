@@ -72,7 +72,7 @@ char *early_expiry_text(const struct early_expiry *expiry, int64_t now_s)
 	_cleanup_free_ char *expires = clock_format_rfc3339(expiry->authority.not_after);
 	_cleanup_free_ char *renewal = clock_format_rfc3339(expiry->renewal_s);
 
-	return xasprintf("the CA \"%s\" %s on %.10s, but the certificate in secret/%s is %s renewed until %.10s",
+	return xasprintf("the CA \"%s\" %s on %.10s, but the certificate in secret/%s will %s be renewed until %.10s",
 	                 expiry->authority.subject, expiry->authority.not_after < now_s ? "expired" : "expires",
 	                 expires, expiry->secret_name, expiry->is_scheduled ? "not" : "probably not", renewal);
 }

@@ -90,7 +90,7 @@ int server_tls_check(const struct server_tls *tls, int64_t now_s, struct err *er
 	if (!tls->authorities)
 		return 0;
 	if (certificate_verify(tls->certificate, tls->authorities, CERTIFICATE_ANY_TIME, err) < 0)
-		return err_wrap(err, "its CA does not verify its certificate");
+		return err_wrap(err, "its certificate cannot be verified with its CA certificate");
 	if (check_usage(chain, XKU_SSL_SERVER, "serverAuth", err) < 0 ||
 	    (tls->needs_client_auth && check_usage(chain, XKU_SSL_CLIENT, "clientAuth", err) < 0))
 		return -1;

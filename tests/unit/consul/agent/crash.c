@@ -263,7 +263,8 @@ Test(crash, an_existing_peers_file_is_not_used)
 	shell_scene_process(&scene, "1", "consul", "consul|agent|", NULL);
 	shell_scene_write(&scene, "data/raft/peers.json", "[]");
 	order.data_dir = scene.data_dir;
-	expect_failure(crash_within(SCENE_LONG_MS), ERR_FAILED, "has a raft/peers.json", "kubectl consul recover -n ");
+	expect_failure(crash_within(SCENE_LONG_MS), ERR_FAILED, "contains a raft/peers.json file",
+	               "kubectl consul recover -n ");
 	expect_killed("");
 	cr_assert_eq(crash_remove_peers(scene.reality.client, &scene.reality.seen, &order,
 	                                clock_monotonic_ms() + SCENE_LONG_MS, &scene.reality.err),

@@ -202,7 +202,7 @@ Test(decode_text, invalid_answers)
 	             "cannot parse a row");
 	expect_error(decode_members_text, "Node  Address   Status\n      a:1       alive\n", ERR_INVALID,
 	             "without a name");
-	expect_error(decode_raft_text, "", ERR_INVALID, "no table of raft peers: the output is empty");
+	expect_error(decode_raft_text, "", ERR_INVALID, "expected a table of raft peers, but the output is empty");
 	expect_error(decode_raft_text, "Node  ID  Address  State  Voter\n", ERR_INVALID, "raft peers is empty");
 	expect_error(decode_raft_text, "Node  ID  Address  State   Voter\na     b   c:1      leader  maybe\n",
 	             ERR_INVALID, "invalid Voter value \"maybe\"");

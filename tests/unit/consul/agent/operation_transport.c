@@ -343,7 +343,7 @@ Test(autopilot_read, errors_with_min_quorum)
 	static const struct http_answer yes = { .body = "true\n" }, no = { .body = "false\n" }, odd = { .body = "{}" };
 
 	expect_min_quorum_fails(&good, &no, ERR_CONFLICT, "another user changed the settings");
-	expect_min_quorum_fails(&good, &odd, ERR_PROTOCOL, "neither true nor false");
+	expect_min_quorum_fails(&good, &odd, ERR_PROTOCOL, "neither \"true\" nor \"false\"");
 	expect_min_quorum_fails(&good, &denied, ERR_FORBIDDEN, "operator:write");
 	expect_min_quorum_fails(&good, &no_leader, ERR_UNAVAILABLE, "No cluster leader");
 	expect_min_quorum_fails(&good, &garbage, ERR_PROTOCOL, "consul-0");

@@ -165,7 +165,7 @@ Test(deploy, what_a_deploy_never_changes_is_refused)
 	cr_expect_str_eq(first_claim(&fixture).size, "10Gi");
 	cr_assert_eq(fixture_plan(&fixture, &class), 0);
 	cr_expect_null(first_claim(&fixture).class);
-	expect_refused(&fixture, &datacenter, "--datacenter \"dc1\"");
+	expect_refused(&fixture, &datacenter, "datacenter name \"dc1\"");
 	cr_assert_eq(fixture_plan(&fixture, &same), 0, "%s", fixture.err.message);
 	fixture_stop(&fixture);
 }
@@ -243,7 +243,7 @@ Test(deploy, a_lost_gossip_key_is_not_replaced)
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	json_set(fixture.store.objects, SECRET_PATH, NULL);
-	expect_refused(&fixture, &usual, "secret/consul-gossip does not");
+	expect_refused(&fixture, &usual, "secret/consul-gossip is missing");
 	fixture_stop(&fixture);
 }
 

@@ -41,7 +41,7 @@ Test(exposure, warns_while_exposed_servers_accept_requests_without_a_token)
 		{ PORT, MANIFEST_ACLS_OFF, DEPLOY_NEW, "ACLs are disabled" },
 		{ INGRESS, MANIFEST_ACLS_ALLOW, DEPLOY_NEW, "the default ACL policy is allow" },
 		{ "service: {type: LoadBalancer}", MANIFEST_ACLS_OFF, DEPLOY_NEW, "service.type" },
-		{ PORT, MANIFEST_ACLS_DENY, DEPLOY_LIVE, "only after they have restarted" },
+		{ PORT, MANIFEST_ACLS_DENY, DEPLOY_LIVE, "without a token until they restart" },
 		{ PORT, MANIFEST_ACLS_DENY, DEPLOY_NEW, NULL },
 		{ "service: {type: ClusterIP}", MANIFEST_ACLS_OFF, DEPLOY_NEW, NULL },
 	};
@@ -85,7 +85,8 @@ Test(exposure, describes_the_address_of_the_api_for_each_type_of_service)
 		{ SERVICE "spec: {type: NodePort, " PORTS "}",
 		  "https://[fd00::4]:30002 (service/consul-client, on any node)", "Not checked" },
 		{ SERVICE "spec: {type: LoadBalancer, externalTrafficPolicy: Local, " PORTS "}",
-		  "https://[fd00::4]:30002 (service/consul-client, on nodes with a server)", "has no address yet" },
+		  "https://[fd00::4]:30002 (service/consul-client, on any node that runs a server)",
+		  "has no address yet" },
 		{ SERVICE "spec: {type: LoadBalancer, " PORTS
 		          "}\nstatus: {loadBalancer: {ingress: [{hostname: lb.example}]}}",
 		  "https://lb.example:8501 (service/consul-client, load balancer)", "not valid for lb.example" },

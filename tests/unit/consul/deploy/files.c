@@ -174,7 +174,7 @@ Test(deploy_files, other_replicas_than_the_live_ones_are_refused)
 	store_scale_up(&fixture.store, SET_PATH);
 	cr_assert_eq(locate(&fixture, FILE_SET), -1);
 	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.message, "has 4 replicas, not 3"));
+	cr_expect_not_null(strstr(fixture.err.message, "has 4 replicas, but the files specify 3"));
 	cr_assert_eq(locate(&fixture, "kind: StatefulSet\napiVersion: apps/v1\nmetadata: {name: consul}\nspec: {}\n"),
 	             0);
 	cr_expect_eq(json_int_at(fixture.objects->items[0].json, "spec.replicas", 0), 4);

@@ -156,12 +156,12 @@ Test(upgrade_path, warnings)
 		{ "1.12.0", "1.13.1", NULL },
 		{ "1.15.0", "1.16.1", "1.16.6 does not" },
 		{ "1.16.2", "1.16.1", "1.16.6 does not" },
-		{ "1.21.0", "1.22.4", "after 30 s" },
-		{ "1.22.0", "1.22.4", "after 30 s" },
+		{ "1.21.0", "1.22.4", "longer than 30 s" },
+		{ "1.22.0", "1.22.4", "longer than 30 s" },
 		{ "1.22.0", "1.22.5", NULL },
-		{ "1.9.3", "1.10.11", "1.10.12 only" },
+		{ "1.9.3", "1.10.11", "1.10.12, but not to an earlier" },
 		{ "1.10.3", "1.10.11", NULL },
-		{ "2.1.0", "2.2.0", "newer than this plugin knows" },
+		{ "2.1.0", "2.2.0", "newer than any Consul version that this plugin knows" },
 		{ "2.2.0", "2.2.1", NULL },
 	};
 

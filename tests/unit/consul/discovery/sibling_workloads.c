@@ -33,8 +33,8 @@ Test(several_sets, all_voters_count)
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(assessment.summary, "3/3 voters · leader consul-0 · tolerates 1 failure");
 	finding = sample_finding(&assessment, "several-sets");
-	cr_expect_str_eq(finding->message, "the cluster has its servers in 3 StatefulSets: consul (consul-0), consul-b "
-	                                   "(consul-b-0) and consul-c (consul-c-0)");
+	cr_expect_str_eq(finding->message, "the cluster's servers are spread across 3 StatefulSets: consul (consul-0), "
+	                                   "consul-b (consul-b-0) and consul-c (consul-c-0)");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "HEALTHY several-sets");
 }
@@ -114,8 +114,9 @@ Test(several_sets, the_size_is_that_of_the_cluster)
 		const char *expected;
 	} cases[] = {
 		{ 1, "done" },
-		{ 2, "refuse -: 4 servers tolerate no more failures than 3 would (*); the other StatefulSets have "
-		     "2 of these servers: choose an odd number here, or add --force" },
+		{ 2, "refuse -: 4 servers tolerate the same number of failures as 3 servers (*); this total includes "
+		     "the servers of the cluster's other StatefulSets (2): choose an odd number of servers for this "
+		     "StatefulSet, or add --force" },
 		{ 3, "step replicas 2: replicas 1 -> 2: consul-1 joins; 3/3 -> 4/4" },
 	};
 

@@ -86,8 +86,8 @@ Test(drill, no_crash_without_a_leader_or_before_all_vote)
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
 	check(&snapshot, NULL,
-	      "refuse -: there is no leader that all servers agree on (no change without a leader that all servers "
-	      "agree on) (may pass); the servers must agree first" HEALTH);
+	      "refuse -: there is no leader that all servers agree on (changes require a leader that all servers agree "
+	      "on) (may pass); the servers must agree on a leader first" HEALTH);
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
 	check(&snapshot, "consul-3",
@@ -122,8 +122,8 @@ Test(drill, no_crash_while_servers_disagree)
 	sample_init(&snapshot, 3);
 	sample_forget_member(&snapshot, 2, "consul-1");
 	check(&snapshot, NULL,
-	      "refuse consul-1: not all servers list consul-1 as alive (no change without a leader that all servers "
-	      "agree on) (may pass); the servers must agree first" HEALTH);
+	      "refuse consul-1: not all servers list consul-1 as alive (changes require a leader that all servers "
+	      "agree on) (may pass); all servers must list each other as alive first" HEALTH);
 }
 
 /* ------------------------------------------------------------------------------------------------ drill_take */

@@ -194,8 +194,9 @@ Test(drill_run, time_that_is_up_names_what_is_missing)
 	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(nobody_leads, 500), SCENE(second_leads, FOREVER)));
 
 	run(&script, "consul-0",
-	    "timeout: timed out after the crash of consul-0; not seen yet: consul-0 is running again; all servers see "
-	    "consul-0 as alive; all servers list consul-0 as a voter; consul-0 is ready, verdict HEALTHY",
+	    "timeout: timed out after the crash of consul-0; these events have not been observed yet: consul-0 is "
+	    "running again; all servers see consul-0 as alive; all servers list consul-0 as a voter; consul-0 is "
+	    "ready, verdict HEALTHY",
 	    true);
 	cr_expect_eq(script.now_ms, DEADLINE_MS);
 	buf_release(&script.log);

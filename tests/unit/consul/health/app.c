@@ -359,7 +359,7 @@ Test(app, takes_the_address_from_the_log_and_names_the_services_of_the_servers)
 	follow(scene, &app->route, NULL);
 	app->server_pod = parse(server_pod);
 	expect_step(scene, APP_ADDRESS, APP_FAILED,
-	            "service/consul leads to the servers. Change the address to consul.consul.svc:8500");
+	            "service/consul points to the Consul servers. Change the address to consul.consul.svc:8500");
 }
 
 /* ------------------------------------------------------------------------------------------------- pod */
@@ -527,7 +527,7 @@ Test(app, judges_the_token_and_its_age)
 		  "acl policy read -name p" },
 		{ WRITTEN("me", "11:00:00"), TOKEN("11:00:00"), "", 200, APP_FAILED,
 		  "kubectl rollout restart deployment/shop -n shop" },
-		{ WRITTEN("me", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_WARNING, "may still use" },
+		{ WRITTEN("me", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_WARNING, "may still be using" },
 		{ WRITTEN("kubectl-consul", "11:00:00"), TOKEN("09:00:00"), "", 200, APP_OK, "is valid" },
 		{ "{data: {token: dAo=}}", TOKEN("09:00:00"), "", 200, APP_FAILED, "line break" },
 	};
@@ -602,7 +602,7 @@ Test(app, explains_a_rejected_login_with_the_binding_rules)
 	respond(&app->binding_rules, 200, RULE(""));
 	expect_step(scene, APP_TOKEN, APP_FAILED, "default is not named after the service web");
 	respond(&app->binding_rules, 200, RULE("a in serviceaccount.name"));
-	expect_step(scene, APP_TOKEN, APP_FAILED, "select `a in serviceaccount.name`");
+	expect_step(scene, APP_TOKEN, APP_FAILED, "have these selectors: `a in serviceaccount.name`");
 }
 
 static void log_denials(struct scene *scene, const char *address)
@@ -644,7 +644,7 @@ Test(app, sends_the_token_only_to_identified_servers)
 
 		scene->server.view.self.acls_enabled = 1;
 		cr_expect_not(app_may_send_token(&scene->app, &scene->state));
-		expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "The token was not sent");
+		expect_step(scene, APP_TOKEN, APP_NOT_CHECKED, "The token was not checked");
 		scene->app.has_named_servers = true;
 		cr_expect(app_may_send_token(&scene->app, &scene->state));
 	}

@@ -191,9 +191,9 @@ static void expect_too_old(struct cluster_state *snapshot, const char *command)
 	assess(snapshot, &assessment);
 	finding = sample_finding(&assessment, "version-too-old");
 	cr_expect(str_equal(finding->command, command), "%s", finding->command);
-	cr_expect(
-	    strstr(finding->message, "consul-2 does not start: this Consul (consul:1.8.7) is too old for its data"),
-	    "%s", finding->message);
+	cr_expect(strstr(finding->message,
+	                 "consul-2 does not start: the server's Consul image (consul:1.8.7) is too old to read data"),
+	          "%s", finding->message);
 	assessment_release(&assessment);
 }
 
@@ -554,9 +554,8 @@ Test(assess, failed_leftovers_lead_to_reap)
 	sample_add_peer(&snapshot, "consul-3", "10.0.0.13", true);
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "leftover-failed");
-	cr_expect_str_eq(
-	    finding->message,
-	    "failed and without a pod: consul-3 (10.0.0.13) and consul-4 (10.0.0.14); 1 of them still votes in Raft");
+	cr_expect_str_eq(finding->message, "failed servers that have no pod: consul-3 (10.0.0.13) and consul-4 "
+	                                   "(10.0.0.14); 1 of them still votes in Raft");
 	cr_expect_str_eq(finding->command, "kubectl consul reap -n ns");
 	cr_expect_str_eq(assessment.summary, "3/4 voters \xc2\xb7 leader consul-0 \xc2\xb7 tolerates no failure");
 	assessment_release(&assessment);

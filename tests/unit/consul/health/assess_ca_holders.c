@@ -219,9 +219,9 @@ Test(ca_holders, restarts_the_injector_before_the_mesh_pods)
 	add(COMPONENT_MESH, "shop", "deployment/fixed", AFTER, new_ca.certificate);
 	add(COMPONENT_MESH, "shop", "deployment/web", AFTER, old_ca.certificate);
 	expect_findings(
-	    "CON642 the CA in the pods of deployment/web in namespace shop does not verify the servers' certificate"
-	    " -> kubectl rollout restart deployment/injector -n ns && kubectl rollout status deployment/injector"
-	    " -n ns && kubectl rollout restart deployment/web -n shop\n"
+	    "CON642 the pods of deployment/web in namespace shop have a CA certificate that cannot verify the servers' "
+	    "certificate -> kubectl rollout restart deployment/injector -n ns && kubectl rollout status "
+	    "deployment/injector -n ns && kubectl rollout restart deployment/web -n shop\n"
 	    "CON643 the pods of deployment/injector started before the servers' CA was replaced -> kubectl rollout "
 	    "restart deployment/injector -n ns && kubectl rollout status deployment/injector -n ns\n");
 }
@@ -292,9 +292,8 @@ Test(ca_holders, names_machines_as_not_checked_after_a_change)
 	sample_add_member(&state, "vm1", "192.0.2.1", MEMBER_ALIVE, false);
 	expect_findings("");
 	record_change(HOUR_S);
-	expect_findings(
-	    "CON644 did not check whether the client agents without a pod have the current CA: vm1 -> kubectl "
-	    "consul explain ca-holders-unchecked\n");
+	expect_findings("CON644 did not check whether these client agents, for which no pod was found, have the "
+	                "current CA: vm1 -> kubectl consul explain ca-holders-unchecked\n");
 }
 
 /* ----------------------------------------------------------------------------------------------- steps */
@@ -312,8 +311,8 @@ Test(ca_holders, a_rotation_names_everything_in_order)
 	add(COMPONENT_MESH, "shop", "pod/c", AFTER, new_ca.certificate);
 	mounts(add(COMPONENT_APPLICATION, "ns", "deployment/app", AFTER, NULL), "consul-tls", new_ca.certificate);
 	expect_steps(CA_GOAL_FUTURE,
-	             "1. the plugin cannot renew these client agents; give them the new CA and, unless they use "
-	             "auto_encrypt, a certificate signed by it:\n"
+	             "1. the plugin cannot update these client agents, so give them the new CA yourself; agents that "
+	             "do not use auto_encrypt also need a certificate signed by the new CA:\n"
 	             "   daemonset/agent\n"
 	             "   vm1 (no pod found; restart or reload this agent yourself)\n"
 	             "2. restart the client agents (daemonset/agent):\n"
@@ -415,7 +414,7 @@ Test(ca_holders, the_steps_for_helm_restart_the_clients_before_the_servers_chang
 		at = strstr(at, *part);
 		cr_assert(at, "\"%s\" is missing or too early in:\n%s", *part, text);
 	}
-	cr_expect(!strstr(text, "cannot renew"), "%s", text);
+	cr_expect(!strstr(text, "cannot update"), "%s", text);
 }
 
 Test(ca_holders, scale_warns_only_of_agents_that_join_each_server)
@@ -427,7 +426,7 @@ Test(ca_holders, scale_warns_only_of_agents_that_join_each_server)
 	own_by_helm();
 	owner_advice_scale(&state, 5, &lines);
 	text = strv_join(&lines, "\n", "\n");
-	cr_expect(strstr(text, "replaces all client agents of daemonset/agent") &&
+	cr_expect(strstr(text, "replaces all client agent pods of daemonset/agent") &&
 	              strstr(text, "register their services"),
 	          "%s", text);
 	container =

@@ -179,8 +179,8 @@ static void renew_secret(struct cluster_state *snapshot, int64_t days)
 
 Test(assess_encryption, a_secret_that_is_newer_than_what_servers_present)
 {
-	static const char cause[] =
-	    "tls.crt of secret/consul-tls is newer, and valid until 2024-11-12, but has not been loaded";
+	static const char cause[] = "tls.crt of secret/consul-tls contains a newer certificate (valid until "
+	                            "2024-11-12), which has not been loaded yet";
 	static const char command[] = "kubectl consul rotate certs -n ns";
 	struct cluster_state snapshot;
 
@@ -457,10 +457,10 @@ Test(assess_encryption, a_refusal_names_the_token)
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
-	expect_finding(
-	    &snapshot, "acl-denied", NULL,
-	    "no token was specified; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
-	    "kubectl consul health --via exec -n ns", "UNKNOWN acl-denied");
+	expect_finding(&snapshot, "acl-denied", NULL,
+	               "no token was specified; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; the token "
+	               "needs " ALL_RULES,
+	               "kubectl consul health --via exec -n ns", "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
 	snapshot.token.source = TOKEN_GIVEN;
@@ -475,12 +475,11 @@ Test(assess_encryption, a_refusal_names_the_token)
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
 	snapshot.token.source = TOKEN_FOUND;
-	expect_finding(
-	    &snapshot, "acl-denied", NULL,
-	    "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is incomplete, or "
-	    "the ACLs were reset; or the servers have had no leader since they started; the servers deny "
-	    "queries that need " ALL_RULES,
-	    "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
+	expect_finding(&snapshot, "acl-denied", NULL,
+	               "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is "
+	               "incomplete, or the ACLs were reset, or the servers have had no leader since they started; the "
+	               "denied queries need a token with " ALL_RULES,
+	               "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
 }
 
 /* Until its first leader, Consul does not recognize the anonymous token. */
@@ -528,11 +527,10 @@ Test(assess_encryption, a_token_that_the_leader_does_not_know_is_unknown)
 	snapshot.token.source = TOKEN_FOUND;
 	for (size_t i = 0; i < 3; i++)
 		get_round(&snapshot.servers[i].view);
-	expect_finding(
-	    &snapshot, "acl-limited", NULL,
-	    "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is incomplete, or "
-	    "the ACLs were reset; the servers deny queries that need operator = \"read\"",
-	    "kubectl consul deploy -n ns", "HEALTHY acl-limited");
+	expect_finding(&snapshot, "acl-limited", NULL,
+	               "Consul does not recognize the token in secret/consul-acl-bootstrap: the ACL setup is "
+	               "incomplete, or the ACLs were reset; the denied queries need a token with operator = \"read\"",
+	               "kubectl consul deploy -n ns", "HEALTHY acl-limited");
 }
 
 /* Deployed without a recovery token. */
@@ -546,12 +544,10 @@ Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 		snapshot.token.source = given ? TOKEN_GIVEN : TOKEN_FOUND;
 		sample_silence(&snapshot, 2, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
 		expect_finding(&snapshot, "acl-denied", NULL,
-		               given ? "there is no leader; a server that has had no leader since it started "
-		                       "recognizes no token, including "
-		                       "the specified token"
-		                     : "there is no leader; a server that has had no leader since it started "
-		                       "recognizes no token, including "
-		                       "the token in secret/consul-acl-bootstrap",
+		               given ? "there is no leader, and after a server starts, it cannot verify the specified "
+		                       "token or any other token until it has had a leader"
+		                     : "there is no leader, and after a server starts, it cannot verify the token in "
+		                       "secret/consul-acl-bootstrap or any other token until it has had a leader",
 		               "kubectl consul logs --errors -n ns", "CRITICAL no-leader acl-denied(consul-2)");
 	}
 }
@@ -583,19 +579,20 @@ Test(assess_encryption, names_the_secret_that_could_not_be_read)
 	err_set(&snapshot.token.err, ERR_FORBIDDEN,
 	        "secrets \"consul-acl-bootstrap\" is forbidden: User \"jane d\" cannot get "
 	        "resource \"secrets\"");
-	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was specified, and you have no permission to get secret/consul-acl-bootstrap, which "
-	               "contains one; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
-	               "kubectl create role consul-token -n ns --verb=get --resource=secrets "
-	               "--resource-name=consul-acl-bootstrap && kubectl create rolebinding consul-token -n ns "
-	               "--role=consul-token --user='jane d'",
-	               "UNKNOWN acl-denied");
+	expect_finding(
+	    &snapshot, "acl-denied", NULL,
+	    "no token was specified, and you do not have permission to get secret/consul-acl-bootstrap, which contains "
+	    "a token; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; the token needs " ALL_RULES,
+	    "kubectl create role consul-token -n ns --verb=get --resource=secrets "
+	    "--resource-name=consul-acl-bootstrap && kubectl create rolebinding consul-token -n ns "
+	    "--role=consul-token --user='jane d'",
+	    "UNKNOWN acl-denied");
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
 	err_set(&snapshot.token.err, ERR_NOT_FOUND, "secret/consul-acl-bootstrap has no token yet");
 	expect_finding(
 	    &snapshot, "acl-denied", NULL,
-	    "no token was specified, and none could be read from Kubernetes: secret/consul-acl-bootstrap has no "
-	    "token yet; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; it needs " ALL_RULES,
+	    "no token was specified, and none could be read from Kubernetes: secret/consul-acl-bootstrap has no token "
+	    "yet; pass a token with --token-file FILE or CONSUL_HTTP_TOKEN; the token needs " ALL_RULES,
 	    "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
 }

@@ -98,9 +98,9 @@ Test(assess_enterprise, an_unhealthy_voter_lowers_the_tolerance)
 	set_unhealthy(&snapshot, "id-2", 60);
 	assess(&snapshot, &assessment);
 	cr_expect_eq(assessment.quorum.tolerance, 0);
-	cr_expect_str_eq(
-	    sample_finding(&assessment, "voter-unhealthy")->message,
-	    "autopilot currently reports consul-2 as unhealthy, and without it the cluster tolerates no failure");
+	cr_expect_str_eq(sample_finding(&assessment, "voter-unhealthy")->message,
+	                 "autopilot currently reports consul-2 as unhealthy; while this server is unhealthy, the "
+	                 "cluster cannot tolerate another failure");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "HEALTHY voter-unhealthy(consul-2)");
 }

@@ -43,7 +43,7 @@ Test(assess_lost, a_majority_without_data_is_one_finding)
 	cr_expect_str_eq(finding->message,
 	                 "1 voter is alive, 2 are needed; dead or not responding: 10.0.0.11:8300 and 10.0.0.12:8300");
 	cr_expect_str_eq(finding->cause,
-	                 "consul-1 and consul-2 run without data, on new volumes, in place of lost voters");
+	                 "consul-1 and consul-2 run without Raft data and cannot replace the lost voters");
 	cr_expect_str_eq(finding->command, "kubectl consul recover -n ns");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL quorum-lost");
@@ -76,10 +76,10 @@ Test(assess_lost, a_downgrade_of_the_majority_goes_back_to_the_newer_image)
 	sample_no_leader(&snapshot);
 	stop_too_old(&snapshot, 1);
 	stop_too_old(&snapshot, 2);
-	expect_lost(
-	    &snapshot,
-	    "this Consul version cannot read the servers' data; the data is intact, so run the image that wrote it",
-	    "kubectl rollout undo statefulset/consul -n ns");
+	expect_lost(&snapshot,
+	            "this Consul version cannot read the servers' data; the data is intact, so use the image of the "
+	            "Consul version that wrote the data",
+	            "kubectl rollout undo statefulset/consul -n ns");
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
 	lose_data(&snapshot, 1);
@@ -87,7 +87,7 @@ Test(assess_lost, a_downgrade_of_the_majority_goes_back_to_the_newer_image)
 	lose_data(&snapshot, 3);
 	stop_too_old(&snapshot, 4);
 	expect_lost(&snapshot,
-	            "consul-1, consul-2 and consul-3 run without data, on new volumes, in place of lost voters",
+	            "consul-1, consul-2 and consul-3 run without Raft data and cannot replace the lost voters",
 	            "kubectl consul recover -n ns");
 }
 
@@ -100,7 +100,7 @@ Test(assess_lost, an_empty_server_with_a_voters_address_is_not_that_voter)
 	sample_no_leader(&snapshot);
 	lose_data(&snapshot, 1);
 	lose_data(&snapshot, 2);
-	expect_lost(&snapshot, "consul-1 and consul-2 run without data, on new volumes, in place of lost voters",
+	expect_lost(&snapshot, "consul-1 and consul-2 run without Raft data and cannot replace the lost voters",
 	            "kubectl consul recover -n ns");
 }
 
@@ -116,7 +116,8 @@ Test(assess_lost, waits_if_enough_voters_can_return)
 	sample_add_claim(&snapshot, "data-consul-3", 5000);
 	sample_add_claim(&snapshot, "data-consul-4", 5000);
 	expect_lost(&snapshot,
-	            "consul-3 and consul-4 can return with data, which is enough for the cluster to recover by itself",
+	            "consul-3 and consul-4 may still have data; if so, that is enough for a quorum, and the cluster "
+	            "recovers by itself when the servers with data return",
 	            "kubectl get pods -n ns -o wide");
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
@@ -125,7 +126,7 @@ Test(assess_lost, waits_if_enough_voters_can_return)
 	sample_stop(&snapshot, 4, "ContainerCreating");
 	sample_add_claim(&snapshot, "data-consul-4", 5000);
 	expect_lost(&snapshot,
-	            "consul-1, consul-2 and consul-3 run without data, on new volumes, in place of lost voters; "
+	            "consul-1, consul-2 and consul-3 run without Raft data and cannot replace the lost voters; "
 	            "consul-4 can return, but that is not enough for a quorum",
 	            "kubectl consul recover -n ns");
 }

@@ -64,8 +64,9 @@ Test(assess_owner, another_number_names_what_undoes_it)
 	snapshot.owner.replicas_known = false;
 	snapshot.owner.scaled_by = xstrdup("kubectl");
 	expect_advice(&snapshot, "owner-replicas",
-	              "if they differ, its next sync restores its own replica count in a single step; set "
-	              "server.replicas=5,server.updatePartition=5 in the values of Argo CD application shop",
+	              "if they differ, its next sync resets the replica count to the configured value, adding or "
+	              "removing servers all at once; set server.replicas=5,server.updatePartition=5 in the values of "
+	              "Argo CD application shop",
 	              "kubectl consul explain helm");
 }
 
@@ -94,7 +95,8 @@ Test(assess_owner, advice_names_the_charts_value)
 	init_helm(&snapshot, 3);
 	snapshot.owner.is_chart = false;
 	replace_string(&snapshot.set.update_strategy, xstrdup("Recreate"));
-	expect_advice(&snapshot, "updates-at-once", "in the source of Helm release m", "kubectl consul explain helm");
+	expect_advice(&snapshot, "updates-at-once", "in the chart or manifests of Helm release m",
+	              "kubectl consul explain helm");
 }
 
 Test(assess_owner, more_memory_is_rolled_out_by_restart)
@@ -125,7 +127,8 @@ Test(assess_owner, the_partition_goes_only_after_restart)
 	init_helm(&snapshot, 3);
 	sample_new_template(&snapshot);
 	snapshot.owner.is_rolling = true;
-	expect_advice(&snapshot, "restart-unfinished", "overridden the StatefulSet's partition",
+	expect_advice(&snapshot, "restart-unfinished",
+	              "set the StatefulSet's updateStrategy to OnDelete to override the partition",
 	              "kubectl consul restart -n ns");
 }
 
@@ -185,11 +188,12 @@ Test(assess_owner, lost_data_is_seen_without_a_token)
 
 	for (int has_restarted = 0; has_restarted < 2; has_restarted++) {
 		lose_two(&snapshot, has_restarted);
-		expect_advice(&snapshot, "quorum-lost", "consul-1 and consul-2 run without data",
+		expect_advice(&snapshot, "quorum-lost", "consul-1 and consul-2 run without Raft data",
 		              "kubectl consul recover -n ns");
 		lose_two(&snapshot, has_restarted);
 		expect_advice(&snapshot, "acl-denied",
-		              "a server that has had no leader since it started recognizes no token",
+		              "after a server starts, it cannot verify the specified token or any other token until it "
+		              "has had a leader",
 		              "kubectl consul logs --errors -n ns");
 	}
 }

@@ -310,8 +310,9 @@ Test(assess_raft, a_cluster_that_was_never_bootstrapped)
 			snapshot.servers[i].view.members[k].expect = k == 1 ? 5 : 3;
 	}
 	assess(&snapshot, &assessment);
-	cr_expect_str_eq(sample_finding(&assessment, "no-leader")->cause,
-	                 "never bootstrapped: bootstrap_expect differs among the servers (3 and 5)");
+	cr_expect_str_eq(
+	    sample_finding(&assessment, "no-leader")->cause,
+	    "the cluster was never bootstrapped, because the servers have different bootstrap_expect values (3 and 5)");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL no-leader");
 }

@@ -113,7 +113,7 @@ Test(assess_real, waiting_for_the_others_to_bootstrap)
 	take_view(&snapshot, 0, "bootstrapping", false);
 	assess(&snapshot, &assessment);
 	cr_expect_str_eq(sample_finding(&assessment, "no-leader")->cause,
-	                 "never bootstrapped: bootstrap_expect is 3, and 1 server responds");
+	                 "the cluster was never bootstrapped: bootstrap_expect is 3, but only 1 server responds");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL no-leader pod-not-starting" REAL_DEFAULTS);
 }

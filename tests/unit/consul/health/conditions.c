@@ -106,7 +106,7 @@ Test(conditions, a_full_server_may_be_replaced_but_not_one_that_the_quorum_needs
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
 	say(&snapshot, 1, NO_ROOM, 1, 5);
-	plan_expect(&snapshot, ROLLOUT, "refuse -: without consul-2, writes could not be committed*consul-1*");
+	plan_expect(&snapshot, ROLLOUT, "refuse -: if consul-2 stops, too few voters can commit writes*consul-1*");
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);

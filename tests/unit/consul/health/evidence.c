@@ -183,10 +183,10 @@ Test(evidence, a_server_that_goes_on_trying_is_not_said_to_have_stopped)
 	sample_forget_member(&state, -1, "consul-2");
 	sample_forget_member(&state, 2, "consul-0");
 	sample_forget_member(&state, 2, "consul-1");
-	cr_expect(strstr(find("member-missing")->cause, "no longer tries to join"));
+	cr_expect(strstr(find("member-missing")->cause, "has stopped trying to join"));
 	cr_expect_eq(find("member-missing")->basis, CAUSE_GUESS);
 	say(2, "[WARN]  agent: Join cluster failed, will retry: error=\"lookup consul.svc: i/o timeout\"");
-	cr_expect_null(strstr(find("member-missing")->cause, "no longer tries to join"));
+	cr_expect_null(strstr(find("member-missing")->cause, "has stopped trying to join"));
 	cr_expect(has_seen(find("member-missing"), "lookup consul.svc: i/o timeout"));
 }
 
@@ -241,9 +241,9 @@ Test(evidence, a_template_that_only_the_broken_server_has_is_named_with_the_way_
 {
 	change_template(2);
 	crash(2, "permission denied");
-	cr_expect(has_seen(find("pod-crashing"), "only consul-2 has the pod template that was changed 50s ago by "
+	cr_expect(has_seen(find("pod-crashing"), "only consul-2 has the new pod template, which was changed 50s ago by "
 	                                         "kubectl-patch: securityContext.runAsUser 0 -> 100"));
-	cr_expect(has_seen(find("pod-crashing"), "consul-0 and consul-1 would get that template"));
+	cr_expect(has_seen(find("pod-crashing"), "consul-0 and consul-1 would also get that template"));
 	cr_expect(str_starts_with(find("pod-crashing")->command,
 	                          "kubectl rollout undo statefulset/consul --to-revision=4 -n "));
 	cr_expect(str_ends_with(find("pod-crashing")->command, "pod consul-2 -n ns --ignore-not-found --wait=false"));
@@ -350,7 +350,7 @@ Test(evidence, a_server_that_is_cut_off_has_that_as_the_cause_of_the_rest)
 	cr_expect_str_eq(find("cannot-connect")->message,
 	                 "consul-2 is cut off: TCP connections with the other servers currently fail on port 8300");
 	cr_expect(has_seen(find("cannot-connect"), "from consul-2 (on node-2) to consul-0 (on node-0) and consul-1"));
-	cr_expect(has_seen(find("cannot-connect"), "but is Ready"));
+	cr_expect(has_seen(find("cannot-connect"), "but its pod is Ready"));
 	cr_expect_str_eq(cause_of("member-failed"), "cannot-connect");
 	cr_expect_null(find("member-failed")->cause);
 	state.diagnostics.policies.servers = cJSON_CreateObject();
@@ -374,7 +374,8 @@ Test(evidence, another_datacenter_keeps_a_server_out)
 	sample_forget_member(&state, -1, "consul-2");
 	replace_string(&state.servers[0].view.self.datacenter, xstrdup("dc1"));
 	replace_string(&state.servers[2].view.self.datacenter, xstrdup("dc2"));
-	cr_expect_str_eq(find("settings-differ")->message, "consul-2 is in datacenter dc2, and consul-0 in dc1");
+	cr_expect_str_eq(find("settings-differ")->message,
+	                 "consul-2 is in datacenter dc2, but consul-0 is in datacenter dc1");
 	cr_expect_str_eq(cause_of("member-missing"), "settings-differ");
 }
 
@@ -388,7 +389,7 @@ Test(evidence, throttling_counts_if_it_lasts_through_the_sample)
 	state.servers[2].diagnostics.cpu.throttled = 19;
 	state.servers[2].pod.containers[0].cpu_limit = xstrdup("100m");
 	cr_expect_str_eq(find("cpu-throttled")->cause,
-	                 "consul-2 has reached its CPU limit of 100m in 19 of the last 20 periods");
+	                 "consul-2 has reached its CPU limit of 100m in 19 of the last 20 CPU scheduling periods");
 	cr_expect(strstr(find("cpu-throttled")->command, "--limits=cpu=1"), "%s", find("cpu-throttled")->command);
 }
 
@@ -527,7 +528,7 @@ Test(evidence, a_client_agent_is_quoted_while_the_servers_work)
 	expect_judgement("HEALTHY");
 	log_lines(&pod->log, "[WARN]  agent.router.manager: No servers available");
 	cr_expect(has_seen(find("agent-errors"), "No servers available"));
-	cr_expect(has_seen(find("agent-errors"), "lists no alive member"));
+	cr_expect(has_seen(find("agent-errors"), "has no alive member"));
 	sample_no_leader(&state);
 	expect_judgement("CRITICAL no-leader");
 }

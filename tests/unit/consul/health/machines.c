@@ -100,7 +100,7 @@ Test(machines, healthy_machines_cause_no_finding_and_are_tested_only_in_a_deep_c
 Test(machines, failed_udp_probes_are_a_fault_of_the_machine_and_not_of_the_servers)
 {
 	log_lines(UDP_LINE("vm10"), 12, 1);
-	expect_finding("machine-udp-blocked", "machine vm10 works", "UDP to 192.0.2.10 port 8301");
+	expect_finding("machine-udp-blocked", "machine vm10 works", "UDP packets to 192.0.2.10 port 8301");
 }
 
 Test(machines, a_few_or_past_udp_failures_are_not_reported)

@@ -86,7 +86,8 @@ Test(pod_spec, names_the_volume_at_a_path)
 	       "volumes: [{name: v, hostPath: {path: /srv}}]", "open \"/data/node-id\": permission denied",
 	       "runs as user 100, and fsGroup does not apply to a hostPath volume", SPEC_FIX_NONE);
 	expect(AGENT ", " AT_CONFIG, "volumes: [{name: v, configMap: {name: s, items: [{key: a, path: b.json}]}}]",
-	       "open /consul/config/a.json: no such file or directory", "its items select only b.json", SPEC_FIX_NONE);
+	       "open /consul/config/a.json: no such file or directory",
+	       "the volume's \"items\" list includes only b.json", SPEC_FIX_NONE);
 }
 
 Test(pod_spec, says_that_a_path_is_on_no_volume)
@@ -114,7 +115,8 @@ Test(pod_spec, finds_arguments_that_sh_c_ignores)
 Test(pod_spec, finds_flags_after_a_missing_backslash)
 {
 	expect(SCRIPT("exec consul agent \\\\\\n -server\\n -retry-join=a \\\\\\n -ui"), "", "",
-	       "-retry-join and -ui do not reach Consul: the agent's command ends on an earlier line",
+	       "-retry-join and -ui do not reach Consul: in the container's script, the `consul agent` command ends on "
+	       "an earlier line",
 	       SPEC_FIX_TEMPLATE);
 	expect(SCRIPT("consul agent \\\\ -server"), "", "", "begins with a space", SPEC_FIX_TEMPLATE);
 	expect(SCRIPT("flags=(\\n-server\\n)\\nconsul agent ${flags[@]} -ui"), "", "", "", SPEC_FIX_NONE);
@@ -123,10 +125,12 @@ Test(pod_spec, finds_flags_after_a_missing_backslash)
 Test(pod_spec, finds_flags_that_consul_does_not_parse)
 {
 	expect("args: [agent, -server, hunter2, -bootstrap-expect=3]", "", "",
-	       "-bootstrap-expect does not reach Consul: Consul stops parsing flags at the argument after -server",
+	       "-bootstrap-expect does not reach Consul: Consul stops parsing flags because an argument after -server",
 	       SPEC_FIX_TEMPLATE);
-	expect("args: [agent, -advertise, -server]", "", "", "it becomes the value of -advertise", SPEC_FIX_TEMPLATE);
-	expect("args: [agent, -encrypt hunter2]", "", "", "-encrypt and the text after it are one", SPEC_FIX_TEMPLATE);
+	expect("args: [agent, -advertise, -server]", "", "", "it is read as the value of the preceding flag -advertise",
+	       SPEC_FIX_TEMPLATE);
+	expect("args: [agent, -encrypt hunter2]", "", "", "-encrypt and the text after it are passed as a single",
+	       SPEC_FIX_TEMPLATE);
 	expect("args: [agent, -old=1]", "", "flag provided but not defined: -old", "Consul receives -old",
 	       SPEC_FIX_TEMPLATE);
 	expect("args: [agent, -hcl, 'a = 1', -hcl=b = 2, -future, -server, -node, $(NAME), -ui]", "", "", "",

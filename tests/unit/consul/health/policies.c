@@ -136,7 +136,7 @@ Test(policies, a_server_is_stopped_only_if_one_has_joined_under_the_policy)
 {
 	cr_expect(refuses("[" CLOSED(NEW) "]", "{}", "server"));
 	cr_expect_not(refuses("[" CLOSED(OLD) "]", "{}", "server"));
-	cr_expect(strstr(state.blockers.items[0].text, "consul-0 started after the last change to these policies"));
+	cr_expect(strstr(state.blockers.items[0].text, "consul-0 started after they were last changed"));
 	cr_expect_not(refuses("[" CLOSED(NEW) "," ALLOW(SERVERS) "]", "{}", "server"));
 	cr_expect_eq(state.blockers.count, 0);
 }

@@ -289,8 +289,9 @@ Test(remedy, refusals_of_kubernetes_are_short)
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "portforward-denied");
 	cr_expect_str_eq(finding->message, "permission denied for port forwarding to consul-0, consul-1 and consul-2");
-	cr_expect_str_eq(finding->cause,
-	                 "user \"jane\" has neither get on pods/portforward nor get on pods/exec in namespace ns");
+	cr_expect_str_eq(
+	    finding->cause,
+	    "user \"jane\" is missing the permissions get on pods/portforward and get on pods/exec in namespace ns");
 	cr_expect(strstr(finding->command, "--resource=pods/portforward --resource-name=consul-0 --resource-name="));
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "UNKNOWN portforward-denied");
@@ -321,9 +322,11 @@ Test(remedy, a_former_address_explains_why_a_server_failed_or_left)
 		const char *finding, *cause;
 	} cases[] = {
 		{ MEMBER_FAILED, "member-failed",
-		  "10.0.0.11 is its old address; it has not yet joined with its new address, 10.0.0.71" },
+		  "the member list still has the server's old address, 10.0.0.11; the server has not yet joined with "
+		  "its new address, 10.0.0.71" },
 		{ MEMBER_LEFT, "member-left",
-		  "10.0.0.11 is its old address; it has not yet joined with its new address, 10.0.0.71" },
+		  "the member list still has the server's old address, 10.0.0.11; the server has not yet joined with "
+		  "its new address, 10.0.0.71" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -354,8 +357,8 @@ Test(remedy, a_server_that_never_left_joins_again_by_scale)
 		sample_see(&snapshot, viewer, "consul-2", MEMBER_LEAVING);
 		assess(&snapshot, &assessment);
 		finding = sample_finding(&assessment, viewer == 0 ? "member-left" : "views-disagree");
-		cr_expect_not_null(strstr(finding->cause, viewer == 0 ? "leave; consul-0" : "leave; consul-1"), "%s",
-		                   finding->cause);
+		cr_expect_not_null(strstr(finding->cause, viewer == 0 ? "leave, but consul-0" : "leave, but consul-1"),
+		                   "%s", finding->cause);
 		cr_expect_str_eq(finding->command, "kubectl consul scale 3 -n ns");
 		assessment_release(&assessment);
 		cluster_state_release(&snapshot);
@@ -408,7 +411,7 @@ Test(remedy, a_server_that_was_just_scaled_away_is_not_foreign)
 	cr_expect_str_eq(sample_finding(&assessment, "member-elsewhere")->command,
 	                 "kubectl get pods -A -o wide --field-selector=status.podIP=10.0.0.13");
 	cr_expect_str_eq(sample_finding(&assessment, "redundancy-lost")->cause,
-	                 "voters that are not among these pods are treated as dead: consul-3");
+	                 "these voters do not match any of the checked pods, so they are counted as dead: consul-3");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "DEGRADED redundancy-lost member-elsewhere");
 }

@@ -156,3 +156,15 @@ Test(extra, a_volume_has_room_for_the_write_ahead_log)
 		cr_expect_eq(manifest_check_volume(&settings, &err), rows[i].status, "row %zu", i);
 	}
 }
+
+Test(extra, the_suggested_volume_size_has_room_for_large_wal_segments)
+{
+	_cleanup_json_ cJSON *extra = extra_of("raft_logstore { wal { segment_size_mb = 512 } }");
+	struct manifest_settings settings = { .image = "consul:2.1.0", .storage_size = "1Gi", .extra = extra };
+	_cleanup_err_ struct err too_small = ERR_INIT, err = ERR_INIT;
+
+	cr_assert_eq(manifest_check_volume(&settings, &too_small), -1);
+	cr_expect_not_null(strstr(too_small.message, "use 2Gi or more"), "%s", too_small.message);
+	settings.storage_size = "2Gi";
+	cr_expect_eq(manifest_check_volume(&settings, &err), 0);
+}

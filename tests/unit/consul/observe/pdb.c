@@ -71,9 +71,9 @@ Test(budget, two_for_one_pod)
 	finding = sample_finding(&assessment, "budgets-overlap");
 	cr_expect_str_eq(finding->message,
 	                 "2 PodDisruptionBudgets select consul-0, consul-1 and consul-2: consul and all");
-	cr_expect_str_eq(finding->cause, "Kubernetes does not evict a pod that two budgets select, so every drain of "
-	                                 "their nodes fails; budget all also selects other pods: "
-	                                 "exclude the servers in its selector");
+	cr_expect_str_eq(finding->cause,
+	                 "Kubernetes does not evict a pod that two budgets select, so every drain of their nodes "
+	                 "fails; budget all also selects other pods, so edit its selector to exclude the servers");
 	cr_expect_str_eq(finding->command, "kubectl edit poddisruptionbudget all -n ns");
 	assessment_release(&assessment);
 	cluster_state_release(&snapshot);

@@ -248,7 +248,7 @@ Test(agents_plan, an_agent_is_back_when_its_new_pod_is_a_member)
 	replace_pod(0);
 	replace_string(&pod(0)->ip, xstrdup("10.1.0.99"));
 	expect_wait(agents_step_wait(&state, &plan.steps[0]),
-	            "agent-0 on worker-0 is not an alive member of the cluster");
+	            "gossip does not report the agent in agent-0 on worker-0 as alive");
 	sample_add_member(&state, "worker-0", "10.1.0.99", MEMBER_ALIVE, false);
 	expect_wait(agents_step_wait(&state, &plan.steps[0]), NULL);
 }

@@ -51,7 +51,7 @@ Test(applications, each_goal_names_the_servers_that_it_stops)
 {
 	cr_expect(says(&restart, "consul-0 has the service stays: missing from lookups until the server is back"));
 	cr_expect(promises(&restart, "web on consul-4"));
-	cr_expect(says(&shrink, "consul-4 has the service web, and the check disk: lost"));
+	cr_expect(says(&shrink, "consul-4 has the service web, and the check disk; these registrations will be lost"));
 	cr_expect(says(&shrink, "consul-4 has 2 sessions (\"cron\"): lost"));
 	cr_expect(says(&shrink, "client agent"));
 	cr_expect_not(says(&shrink, "stays") || promises(&shrink, "web on consul-4"));
@@ -70,12 +70,13 @@ Test(applications, a_copy_is_announced_only_if_the_files_were_read)
 {
 	struct registrations *own = &state.servers[4].registrations;
 
-	cr_expect_not(says(&replace, "copied"));
+	cr_expect_not(says(&replace, "copies"));
 	own->can_copy = true;
-	cr_expect(says(&replace, "until copied to the server's new volume") && promises(&replace, "web on consul-4"));
+	cr_expect(says(&replace, "until the plugin copies the registrations to the server's new volume") &&
+	          promises(&replace, "web on consul-4"));
 	own->can_copy = false;
 	err_set(&own->copy_err, ERR_FORBIDDEN, "no exec");
-	cr_expect(says(&replace, "lost until registered again, because no copy can be made: no exec"));
+	cr_expect(says(&replace, "cannot be copied, so they are lost until registered again (no exec)"));
 	cr_expect_not(promises(&replace, "web on consul-4"));
 }
 

@@ -56,7 +56,8 @@ Test(plan_predict, one_to_three_of_servers_that_would_bootstrap_alone)
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
 	CHECK_FORWARD(&snapshot, SCALE(3),
-	              "step expect 3: bootstrap_expect 1 -> 3, so that no server starts a separate cluster; 1/1 -> 1/1",
+	              "step expect 3: change bootstrap_expect from 1 to 3, so that no joining server starts a separate "
+	              "cluster; 1/1 -> 1/1",
 	              "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
 	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
 	cr_expect_eq(snapshot.expect.expect, 3);

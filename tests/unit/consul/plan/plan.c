@@ -6,7 +6,7 @@
 #include "util/str.h"
 
 #define HEALTH       "; details: kubectl consul health -n ns"
-#define AGREE_FIRST  "; the servers must agree first" HEALTH
+#define AGREE_FIRST  "; the servers must agree on a leader first" HEALTH
 #define QUORUM_FIRST "; a quorum of the voters must be alive first" HEALTH
 
 static const struct peer other_peer = { .voter = true };
@@ -57,8 +57,8 @@ Test(plan, nothing_is_changed_without_a_leader)
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
-	expect_both(&snapshot, "refuse -: there is no leader that all servers agree on (no change without a leader "
-	                       "that all servers agree on) (may pass)" AGREE_FIRST);
+	expect_both(&snapshot, "refuse -: there is no leader that all servers agree on (changes require a leader that "
+	                       "all servers agree on) (may pass)" AGREE_FIRST);
 }
 
 Test(plan, nothing_is_changed_where_leaders_disagree)
@@ -98,8 +98,9 @@ Test(plan, a_leader_that_no_follower_hears_does_not_count)
 Test(plan, nothing_is_changed_where_peer_sets_disagree)
 {
 	struct cluster_state snapshot;
-	const char *expected = "refuse consul-2: consul-2 and consul-0 do not have the same Raft peers (no change "
-	                       "without a leader that all servers agree on) (may pass)" AGREE_FIRST;
+	const char *expected = "refuse consul-2: consul-2 and consul-0 do not have the same Raft peers (changes "
+	                       "require a leader that all servers agree on) (may pass)"
+	                       "; the servers must first agree on the list of Raft peers" HEALTH;
 
 	sample_init(&snapshot, 3);
 	sample_forget_peer(&snapshot, 2, "consul-1");
@@ -149,7 +150,7 @@ Test(plan, a_server_of_another_cluster_stops_everything_for_good)
 	set_peers(&snapshot, 2, "10.0.0.77");
 	expect_both(&snapshot,
 	            "refuse consul-2: consul-2 belongs to another cluster: it has no Raft peer in common with consul-0 "
-	            "(no change without a leader that all servers agree on); if you do not need its data, run this "
+	            "(changes require a leader that all servers agree on); if you do not need its data, run this "
 	            "command and then delete its PVC: kubectl scale statefulset consul -n ns --replicas=2");
 	sample_init_from(&snapshot, 5, 4);
 	set_peers(&snapshot, 3, "10.0.0.77");
@@ -373,16 +374,17 @@ Test(plan, a_server_that_is_listed_as_left_joins_again)
 	struct cluster_state snapshot;
 
 	for (int viewer = 0; viewer < 3; viewer += 2) {
-		_cleanup_free_ char *line = xasprintf("step join 10.0.0.10 via consul-1: consul-1 rejoins, because "
-		                                      "consul-%d lists it as left; 5/5 -> 5/5",
-		                                      viewer);
+		_cleanup_free_ char *line =
+		    xasprintf("step join 10.0.0.10 via consul-1: rejoin consul-1 to the cluster: consul-%d lists it "
+		              "with the status \"left\"; 5/5 -> 5/5",
+		              viewer);
 
 		for (int status = MEMBER_LEAVING; status <= MEMBER_LEFT; status++) {
 			const struct goal *deaf = SCALE(5, .cannot_join = true);
 			_cleanup_free_ char *young =
 			    xasprintf("wait consul-1: consul-1: consul-%d lists it as left", viewer);
 			const char *otherwise =
-			    viewer ? "done" : "wait consul-1: consul-1: a Raft voter, but gossip reports it as *";
+			    viewer ? "done" : "wait consul-1: consul-1 is a Raft voter, but gossip reports it as *";
 
 			sample_init(&snapshot, 5);
 			sample_see(&snapshot, viewer, "consul-1", status);
@@ -404,10 +406,10 @@ Test(plan, a_survivor_that_is_not_stable_is_waited_for)
 
 	sample_init(&snapshot, 5);
 	sample_see(&snapshot, -1, "consul-1", MEMBER_LEAVING);
-	expect_wait(&snapshot, "a Raft voter, but gossip reports it as leaving");
+	expect_refused(&snapshot, "wait consul-1: consul-1 is a Raft voter, but gossip reports it as leaving");
 	sample_init(&snapshot, 5);
 	sample_forget_member(&snapshot, -1, "consul-1");
-	expect_wait(&snapshot, "a Raft voter, but gossip reports it as *");
+	expect_refused(&snapshot, "wait consul-1: consul-1 is a Raft voter, but gossip reports it as *");
 	sample_init(&snapshot, 5);
 	snapshot.servers[1].view.self.last_log_index = 749;
 	expect_wait(&snapshot, "a Raft voter, 251 log entries behind");

@@ -16,13 +16,12 @@ Test(plan_claims, leftover_data_is_used_if_it_is_young)
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 7 * DAY);
 	sample_add_claim(&snapshot, "data-consul-4", DAY);
-	plan_check_notes(
-	    &snapshot, SCALE(5),
-	    "consul-3 will use the data on PVC data-consul-3 (7d old); to start it without that data, add "
-	    "--delete-claims\nconsul-4 "
-	    "will use the data on PVC data-consul-4 (24h old); to start it without that data, add --delete-claims\n"
-	    "a server with old data cannot join if the gossip key has since been changed manually; "
-	    "this was not checked");
+	plan_check_notes(&snapshot, SCALE(5),
+	                 "consul-3 will use the data on PVC data-consul-3 (7d old); to start it without that data, add "
+	                 "--delete-claims\nconsul-4 will use the data on PVC data-consul-4 (24h old); to start it "
+	                 "without that data, add --delete-claims\n"
+	                 "a server that reuses old data cannot join if the gossip key was changed manually after that "
+	                 "server stopped; the plugin did not check for such a change");
 	plan_expect(&snapshot, SCALE(5), "step replicas 4: *");
 }
 
@@ -36,9 +35,10 @@ Test(plan_claims, data_that_is_too_old_is_refused)
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
 	sample_add_claim(&snapshot, "data-consul-4", 7 * DAY + 1);
 	plan_check(&snapshot, SCALE(5),
-	           "refuse -: PVC data-consul-4 is 7d old, and Consul no longer knows consul-4: a server that was down "
-	           "for more than 168 hours might not start with its old data (no server starts with data that "
-	           "is too old); --delete-claims starts the server without the old data; --force uses the data");
+	           "refuse -: PVC data-consul-4 is 7d old, and consul-4 is not in Consul's member list, so that server "
+	           "may have been down for more than 168 hours; after such a downtime, Consul can refuse to start with "
+	           "the old data (no server starts with data that is too old); add --delete-claims to delete the old "
+	           "data before the server starts, or --force to start the server with the old data");
 	plan_check(&snapshot, SCALE(4, .force = true), "step replicas 4: *");
 	plan_check(&snapshot, SCALE(5, .force = true), "step replicas 4: *");
 	plan_check(&snapshot, SCALE(5, .delete_claims = true),
@@ -79,9 +79,10 @@ Test(plan_claims, a_claim_that_a_pod_may_mount_is_not_deleted)
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
 	snapshot.mounts_unknown = true;
 	plan_check(&snapshot, SCALE(5), "step replicas 4: *");
-	plan_expect(&snapshot, SCALE(3, .delete_claims = true),
-	            "refuse -: cannot determine whether a pod mounts PVC data-consul-3: *; kubectl describe "
-	            "persistentvolumeclaim data-consul-3 -n *");
+	plan_expect(
+	    &snapshot, SCALE(3, .delete_claims = true),
+	    "refuse -: cannot determine whether a pod mounts PVC data-consul-3: *; if no pod mounts the PVC, delete it "
+	    "with kubectl; to see which pods mount it: kubectl describe persistentvolumeclaim data-consul-3 -n *");
 }
 
 /* From Kubernetes 1.23 on the StatefulSet can say so: only for servers that it scales away from then on. */
@@ -181,17 +182,17 @@ Test(plan_claims, notes_on_what_is_not_known)
 
 	sample_init(&snapshot, 3);
 	snapshot.claims_known = snapshot.autopilot.known = false;
-	plan_check_notes(
-	    &snapshot, SCALE(5),
-	    "cannot check for old data, because PVCs cannot be listed: unknown reason\nmin_quorum will be updated only "
-	    "if the autopilot configuration can be read at the end of the run: unknown reason");
+	plan_check_notes(&snapshot, SCALE(5),
+	                 "cannot check for data left by earlier servers, because PVCs cannot be listed: unknown "
+	                 "reason\nmin_quorum will not be updated unless the autopilot configuration becomes readable "
+	                 "by the end of this run; it cannot be read now: unknown reason");
 	plan_check_notes(&snapshot, REAP, "");
 	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "you may not list them");
 	err_set(&snapshot.autopilot.err, ERR_FORBIDDEN, "you may not read them");
-	plan_check_notes(
-	    &snapshot, SCALE(5),
-	    "cannot check for old data, because PVCs cannot be listed: you may not list them\nmin_quorum will be "
-	    "updated only if the autopilot configuration can be read at the end of the run: you may not read them");
+	plan_check_notes(&snapshot, SCALE(5),
+	                 "cannot check for data left by earlier servers, because PVCs cannot be listed: you may not "
+	                 "list them\nmin_quorum will not be updated unless the autopilot configuration becomes "
+	                 "readable by the end of this run; it cannot be read now: you may not read them");
 	plan_expect(&snapshot, SCALE(3), "done");
 }
 
@@ -205,7 +206,7 @@ Test(plan_claims, notes_on_claims_that_are_neither_used_nor_kept)
 	sample_add_claim(&snapshot, "data-consul-1", 3600);
 	sample_add_claim(&snapshot, "data-consul-2", 3600);
 	plan_check_notes(&snapshot, SCALE(4, .force = true),
-	                 "4 servers tolerate no more failures than 3 would\n"
+	                 "4 servers tolerate only as many failures as 3 servers\n"
 	                 "PVC kept: data-consul-1; delete it with --delete-claims");
 	plan_expect(&snapshot, SCALE(3, .delete_claims = true), "wait -: PVC data-consul-5: being deleted");
 }
@@ -241,7 +242,7 @@ Test(plan_claims, notes_on_the_size)
 	sample_init(&snapshot, 3);
 	plan_check_notes(&snapshot, SCALE(1, .force = true), "a cluster of 1 server tolerates no failure");
 	plan_check_notes(&snapshot, SCALE(2, .force = true), "a cluster of 2 servers tolerates no failure");
-	plan_check_notes(&snapshot, SCALE(4, .force = true), "4 servers tolerate no more failures than 3 would");
+	plan_check_notes(&snapshot, SCALE(4, .force = true), "4 servers tolerate only as many failures as 3 servers");
 	plan_check_notes(&snapshot, SCALE(5), "");
 	cluster_state_release(&snapshot);
 }

@@ -62,8 +62,8 @@ Test(plan_living, an_address_alone_removes_no_live_server)
 	reuse_address(&snapshot, MEMBER_LEFT);
 	set_member_id(&snapshot, "consul-4", NULL);
 	plan_check(&snapshot, REAP,
-	           "refuse -: Raft peer 10.0.0.50:8300 belongs to other-0, which is alive (a server that could return "
-	           "is never removed) (may pass)");
+	           "refuse -: Raft peer 10.0.0.50:8300 belongs to other-0, which is alive (a server that could rejoin "
+	           "the cluster is never removed) (may pass)");
 	plan_expect_reap(&snapshot, "consul-4", "refuse -: Raft peer 10.0.0.50:8300 belongs to other-0, *");
 	/* With raft protocol 2 the address is the id. */
 	reuse_address(&snapshot, MEMBER_LEFT);
@@ -82,9 +82,9 @@ Test(plan_living, a_former_name_of_a_server_that_lives_may_be_named)
 		sample_add_member(&snapshot, "old-name", "10.0.0.77", gone[i], true);
 		set_member_id(&snapshot, "old-name", "id-1");
 		plan_check(&snapshot, REAP, "done");
-		plan_expect_reap(
-		    &snapshot, "old-name",
-		    "refuse consul-1: the removed server old-name has the same node ID as consul-1, which is "
-		    "alive: removing one would remove both (a server that could return is never removed)");
+		plan_expect_reap(&snapshot, "old-name",
+		                 "refuse consul-1: old-name cannot be removed, because it has the same node ID as the "
+		                 "live server consul-1: Consul would also remove the live server from Raft (a server "
+		                 "that could rejoin the cluster is never removed)");
 	}
 }

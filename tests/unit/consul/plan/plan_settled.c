@@ -146,7 +146,7 @@ Test(plan_settled, a_voter_that_is_not_stable_yet)
 	expect_end(&snapshot, SCALE(5), 5);
 	sample_init(&snapshot, 4);
 	sample_see(&snapshot, -1, "consul-3", MEMBER_FAILED);
-	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: a Raft voter, but gossip reports it as failed",
+	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3 is a Raft voter, but gossip reports it as failed",
 	              JOINS_5TH, "done");
 	expect_end(&snapshot, SCALE(5), 5);
 	/* The leader sees it, another server does not yet; a stopping server does not count. */
@@ -300,7 +300,8 @@ Test(plan_settled, servers_that_would_bootstrap_alone)
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
 	CHECK_FORWARD(&snapshot, SCALE(3),
-	              "step expect 3: bootstrap_expect 1 -> 3, so that no server starts a separate cluster; 1/1 -> 1/1",
+	              "step expect 3: change bootstrap_expect from 1 to 3, so that no joining server starts a separate "
+	              "cluster; 1/1 -> 1/1",
 	              "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
 	              "step replicas 3: replicas 2 -> 3: consul-2 joins; 2/2 -> 3/3", "done");
 	cr_expect_eq(snapshot.expect.expect, 3);

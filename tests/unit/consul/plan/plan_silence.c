@@ -132,8 +132,7 @@ Test(plan_silence, nothing_is_changed_while_the_members_are_unknown)
 
 #define NOBODYS                                                                                                        \
 	"refuse -: Raft voter server-b (10.0.1.1:8300) is dead and has no pod (every step must preserve the quorum) "  \
-	"(may "                                                                                                        \
-	"pass); if it will not return: kubectl consul reap "
+	"(may pass); if that server will not return, remove it: kubectl consul reap "
 
 /* It weakens the quorum, and only the user knows whether it will return. */
 Test(plan_silence, a_dead_voter_without_a_pod_is_for_the_user_to_name)
@@ -217,15 +216,15 @@ Test(plan_silence, strangers_count)
 	           "refuse -: this step would leave 1 of 2 voters alive, fewer than the quorum of 2: consul-1 leaves "
 	           "Consul (every step must preserve the quorum) (may pass); dead voters must be removed first" HEALTH);
 	plan_expect(&snapshot, SCALE(3),
-	            "refuse -: with consul-2 there would be 4 voters: only 2 are known to be alive, fewer than the "
-	            "quorum of 3 (*) (may pass); dead voters must be removed first" HEALTH);
+	            "refuse -: adding consul-2 would make 4 voters, but only 2 are known to be alive, which is fewer "
+	            "than the new quorum of 3 (*) (may pass); dead voters must be removed first" HEALTH);
 	sample_init(&snapshot, 4);
 	add_elsewhere(&snapshot, 3);
 	plan_check(&snapshot, SCALE(3),
 	           "refuse -: this step would leave 3 of 6 voters alive, fewer than the quorum of 4: *");
 	plan_expect(&snapshot, SCALE(5),
-	            "refuse -: with consul-4 there would be 8 voters: only 4 are known to be alive, fewer than the "
-	            "quorum of 5*");
+	            "refuse -: adding consul-4 would make 8 voters, but only 4 are known to be alive, which is fewer "
+	            "than the new quorum of 5*");
 	sample_init(&snapshot, 4);
 	add_elsewhere(&snapshot, 2);
 	plan_expect(&snapshot, SCALE(5), "step replicas 5: replicas 4 -> 5: consul-4 joins; 4/6 -> 5/7");
@@ -289,7 +288,8 @@ Test(plan_silence, a_leaving_server_knows_it_first)
 
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 1, "consul-1", MEMBER_LEAVING);
-	plan_check(&snapshot, SCALE(5), "wait consul-1: consul-1: a Raft voter, but it reports itself as leaving");
+	plan_check(&snapshot, SCALE(5),
+	           "wait consul-1: consul-1 is a Raft voter, but reports its own gossip status as leaving");
 	sample_see(&snapshot, -1, "consul-1", MEMBER_LEAVING);
-	plan_expect(&snapshot, SCALE(5), "wait consul-1: consul-1: a Raft voter, but gossip reports it as leaving");
+	plan_expect(&snapshot, SCALE(5), "wait consul-1: consul-1 is a Raft voter, but gossip reports it as leaving");
 }

@@ -98,9 +98,11 @@ Test(plan_clean, all_servers_must_see_it_as_left)
 	sample_forget_member(&snapshot, 0, "consul-3");
 	plan_check(&snapshot, SCALE(3), first);
 	sample_see(&snapshot, 1, "consul-3", MEMBER_ALIVE);
-	plan_check(&snapshot, SCALE(3), "wait -: consul-3: removed, but consul-1 still sees it as alive");
+	plan_check(&snapshot, SCALE(3),
+	           "wait -: consul-3 was removed from the cluster, but consul-1 still sees it as alive");
 	sample_see(&snapshot, 1, "consul-3", MEMBER_LEAVING);
-	plan_check(&snapshot, REAP, "wait -: consul-3: removed, but consul-1 still sees it as leaving");
+	plan_check(&snapshot, REAP,
+	           "wait -: consul-3 was removed from the cluster, but consul-1 still sees it as leaving");
 	sample_forget_member(&snapshot, 1, "consul-3");
 	plan_check(&snapshot, SCALE(3), "done");
 	sample_see(&snapshot, 2, "consul-4", MEMBER_FAILED);
@@ -111,7 +113,8 @@ Test(plan_clean, all_servers_must_see_it_as_left)
 Test(plan_clean, all_servers_must_have_pruned_it)
 {
 	struct cluster_state snapshot;
-	const char *named = "step prune consul-4 via consul-2: prune consul-4 on consul-2, which still lists it; *";
+	const char *named = "step prune consul-4 via consul-2: prune consul-4 from the member list of consul-2, which "
+	                    "still lists that member; *";
 	struct strv servers = STRV_INIT;
 
 	scaled_barely(&snapshot, MEMBER_LEFT, false);
@@ -171,9 +174,10 @@ Test(plan_clean, an_ordinal_below_the_first_is_a_leftover)
 Test(plan_clean, a_live_member_without_a_pod_is_not_reaped)
 {
 	struct cluster_state snapshot;
-	const char *expected = "refuse -: consul-3 has no pod here, but gossip reports it as alive (10.0.0.13) (a "
-	                       "server that could return is never removed) (may pass); find the pod with this address: "
-	                       "kubectl get pods -A -o wide --field-selector=status.podIP=10.0.0.13";
+	const char *expected =
+	    "refuse -: consul-3 matches none of the server pods that were checked, but gossip reports it as alive "
+	    "(10.0.0.13) (a server that could rejoin the cluster is never removed) (may pass); find the pod with this "
+	    "address: kubectl get pods -A -o wide --field-selector=status.podIP=10.0.0.13";
 
 	scaled_barely(&snapshot, MEMBER_ALIVE, true);
 	plan_check(&snapshot, REAP, expected);
@@ -189,9 +193,9 @@ Test(plan_clean, a_live_member_without_a_pod_is_not_reaped)
 	}
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	sample_see(&snapshot, -1, "consul-4", MEMBER_ALIVE);
-	plan_check(&snapshot, REAP, "refuse -: consul-4 has no pod here, *");
+	plan_check(&snapshot, REAP, "refuse -: consul-4 matches none of the server pods that were checked, *");
 	sample_forget_member(&snapshot, -1, "consul-3");
-	plan_check(&snapshot, REAP, "refuse -: consul-4 has no pod here, *");
+	plan_check(&snapshot, REAP, "refuse -: consul-4 matches none of the server pods that were checked, *");
 	/* A client with this name is not a server. */
 	sample_forget_member(&snapshot, -1, "consul-4");
 	sample_add_member(&snapshot, "consul-4", "10.0.0.99", MEMBER_ALIVE, false);
@@ -323,9 +327,10 @@ Test(plan_clean, an_unknown_stale_peer_is_removed)
 Test(plan_clean, a_stale_peer_may_be_a_server_that_is_missing)
 {
 	struct cluster_state snapshot;
-	const char *expected = "refuse consul-1: peer 10.0.0.77:8300 (unknown) may belong to consul-1, which does not "
-	                       "respond or is not in Raft (a server that could return is never removed) (may pass); if "
-	                       "you are sure that no server uses it: kubectl consul reap 10.0.0.77:8300 -n ns";
+	const char *expected =
+	    "refuse consul-1: the unnamed Raft peer 10.0.0.77:8300 may belong to consul-1, which does not respond or "
+	    "has no known Raft peer (a server that could rejoin the cluster is never removed) (may pass); if you are "
+	    "sure that no server uses it: kubectl consul reap 10.0.0.77:8300 -n ns";
 
 	sample_init(&snapshot, 3);
 	sample_add_peer(&snapshot, NULL, "10.0.0.77", true);
@@ -350,7 +355,7 @@ Test(plan_clean, a_stale_peer_may_be_an_unwanted_server_whose_pod_exists)
 	sample_forget_member(&snapshot, -1, "consul-3");
 	sample_forget_peer(&snapshot, -1, "consul-3");
 	sample_add_peer(&snapshot, NULL, "10.0.0.77", true);
-	plan_check(&snapshot, REAP, "refuse consul-3: peer 10.0.0.77:8300 (unknown) may belong to consul-3*");
+	plan_check(&snapshot, REAP, "refuse consul-3: the unnamed Raft peer 10.0.0.77:8300 may belong to consul-3*");
 	sample_lose_pod(&snapshot, 3);
 	plan_expect(&snapshot, REAP, "step remove-peer 10.0.0.77:8300 *");
 }
@@ -395,7 +400,8 @@ Test(plan_clean, a_server_of_another_name_is_a_leftover_for_the_run_that_scaled_
 	plan_check(&snapshot, SCALE(3), "refuse -: Raft voter node-d (10.0.1.1:8300) is dead and *reap node-d -n ns");
 	plan_check(&snapshot, SCALE(3, .gone = &gone), "step force-leave node-d *; 3/4 -> 3/3");
 	sample_see(&snapshot, -1, "node-d", MEMBER_ALIVE);
-	plan_check(&snapshot, SCALE(3, .gone = &gone), "refuse -: node-d has no pod here, *(may pass)*");
+	plan_check(&snapshot, SCALE(3, .gone = &gone),
+	           "refuse -: node-d matches none of the server pods that were checked, *(may pass)*");
 	sample_forget_member(&snapshot, -1, "node-d");
 	plan_expect(&snapshot, SCALE(3, .gone = &gone), "step remove-peer 10.0.1.1:8300 *; 3/4 -> 3/3");
 	/* Another server has this name now. */
@@ -434,7 +440,8 @@ Test(plan_clean, a_former_name_does_not_take_the_peer_of_a_server_with_it)
 	for (size_t i = 0; i < 3; i++)
 		replace_string(&snapshot.servers[i].view.members[3].id, xstrdup("id-1"));
 	plan_expect(&snapshot, REAP,
-	            "refuse consul-1: the removed server consul-3 has the same node ID as consul-1, which is alive: *");
+	            "refuse consul-1: consul-3 cannot be removed, because it has the same node ID as the live server "
+	            "consul-1: *");
 }
 
 /* ------------------------------------------------------------------------------------- with names */
@@ -551,8 +558,8 @@ Test(plan_clean, a_live_server_is_not_reaped_even_if_named)
 
 	sample_init(&snapshot, 3);
 	plan_expect_reap(&snapshot, "consul-1",
-	                 "refuse consul-1: consul-1 is alive: reap removes only dead servers (a server that "
-	                 "could return is never removed)");
+	                 "refuse consul-1: consul-1 is alive: reap removes only dead servers (a server that could "
+	                 "rejoin the cluster is never removed)");
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, -1, "consul-1", MEMBER_FAILED);
 	plan_expect_reap(&snapshot, "consul-1", "refuse consul-1: consul-1 is alive*");

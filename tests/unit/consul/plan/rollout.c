@@ -619,7 +619,8 @@ Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_ar
 	snapshot.servers[1].pod.ready = false;
 	plan_check(&snapshot, ROLLOUT, "step restart consul-1: replace consul-1: it is not running; *");
 	plan_check(&snapshot, SCALE(3),
-	           "wait consul-1: consul-3: Kubernetes will stop it when consul-1 is ready (OrderedReady)");
+	           "wait consul-1: consul-3: Kubernetes will stop this pod only after consul-1 is ready "
+	           "(podManagementPolicy: OrderedReady)");
 	snapshot.servers[4].pod.deleting = true;
 	plan_check(&snapshot, ROLLOUT, "wait consul-4: consul-4: stopping (events)");
 	snapshot.servers[4].pod.deleting = false;
@@ -627,7 +628,8 @@ Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_ar
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	snapshot.servers[1].pod.ready = false;
 	plan_check(&snapshot, ROLLOUT,
-	           "wait consul-1: consul-3: Kubernetes will stop it when consul-1 is ready (OrderedReady)");
+	           "wait consul-1: consul-3: Kubernetes will stop this pod only after consul-1 is ready "
+	           "(podManagementPolicy: OrderedReady)");
 	cluster_state_release(&snapshot);
 	/* One that votes may be ready in a moment. */
 	init(&snapshot, 5);
@@ -635,7 +637,8 @@ Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_ar
 	sample_set_replicas(&snapshot, 3);
 	snapshot.servers[1].pod.ready = false;
 	plan_expect(&snapshot, ROLLOUT,
-	            "wait consul-1: consul-3: Kubernetes will stop it when consul-1 is ready (OrderedReady)");
+	            "wait consul-1: consul-3: Kubernetes will stop this pod only after consul-1 is ready "
+	            "(podManagementPolicy: OrderedReady)");
 }
 
 /* ------------------------------------------------------------------------------------ other goals */

@@ -22,10 +22,10 @@ Test(plan_scale, even_and_small_sizes_need_force)
 		  "refuse -: a cluster of 2 servers stops working when one server fails (*); choose 3, or add "
 		  "--force" },
 		{ 3, 4,
-		  "refuse -: 4 servers tolerate no more failures than 3 would (*); "
-		  "choose an odd number, or add --force" },
-		{ 5, 4, "refuse -: 4 servers tolerate no more failures than 3 would (*)*" },
-		{ 7, 6, "refuse -: 6 servers tolerate no more failures than 5 would (*)*" },
+		  "refuse -: 4 servers tolerate the same number of failures as 3 servers (*); choose an odd number, or "
+		  "add --force" },
+		{ 5, 4, "refuse -: 4 servers tolerate the same number of failures as 3 servers (*)*" },
+		{ 7, 6, "refuse -: 6 servers tolerate the same number of failures as 5 servers (*)*" },
 		{ 1, 2, "refuse -: a cluster of 2 servers stops *" },
 		{ 4, 4, "done" },
 		{ 2, 2, "done" },
@@ -76,7 +76,8 @@ Test(plan_scale, a_server_that_would_bootstrap_alone_does_not_join)
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
 	plan_check(&snapshot, SCALE(3),
-	           "step expect 3: bootstrap_expect 1 -> 3, so that no server starts a separate cluster; 1/1 -> 1/1");
+	           "step expect 3: change bootstrap_expect from 1 to 3, so that no joining server starts a separate "
+	           "cluster; 1/1 -> 1/1");
 	sample_add_claim(&snapshot, "data-consul-1", 60);
 	plan_check(&snapshot, SCALE(3, .delete_claims = true), "step expect 3: *");
 	plan_check(&snapshot, SCALE(1), "done");
@@ -84,7 +85,7 @@ Test(plan_scale, a_server_that_would_bootstrap_alone_does_not_join)
 	sample_set_expect(&snapshot, 1, false);
 	plan_check(&snapshot, SCALE(3, .force = true),
 	           "refuse -: consul-1 would start with bootstrap_expect 1 (a joining server never starts a separate "
-	           "cluster); bootstrap_expect is in *");
+	           "cluster); bootstrap_expect is set in *");
 	plan_check(&snapshot, SCALE(1), "done");
 	for (int64_t expect = 0; expect <= 5; expect++) {
 		sample_set_expect(&snapshot, expect, false);
@@ -250,11 +251,10 @@ Test(plan_scale, two_become_one_by_a_graceful_leave_only)
 
 	sample_init(&snapshot, 2);
 	plan_check(&snapshot, SCALE(1, .force = true), "step leave via consul-1: consul-1 leaves Consul; 2/2 -> 1/1");
-	plan_check(
-	    &snapshot, SCALE(1, .force = true, .cannot_leave = "consul-1"),
-	    "refuse consul-1: consul-1 cannot leave, and stopping it would leave 1 of 2 voters, fewer than the "
-	    "quorum of 2 (every step must preserve the quorum); the server must be running and able to leave; details: "
-	    "kubectl consul health -n ns");
+	plan_check(&snapshot, SCALE(1, .force = true, .cannot_leave = "consul-1"),
+	           "refuse consul-1: consul-1 cannot leave, and stopping it would leave 1 of 2 voters, fewer than the "
+	           "quorum of 2 (every step must preserve the quorum); the server can be stopped safely only if it is "
+	           "running and can leave the cluster gracefully; details: kubectl consul health -n ns");
 	snapshot.servers[1].pod.deleting = true;
 	plan_expect(&snapshot, SCALE(1, .force = true),
 	            "refuse consul-1: consul-1 cannot be told to leave, and stopping it would leave 1 of 2 voters, "

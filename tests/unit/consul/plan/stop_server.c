@@ -17,5 +17,6 @@ Test(plan_victim, a_moved_server_that_answers_in_part_is_not_dead)
 	self_release(&view->self);
 	view->self_known = false;
 	err_set(&view->self_err, ERR_UNREACHABLE, "the connection ended");
-	plan_expect(&snapshot, ROLLOUT, "wait *consul-1 did not report its own state*");
+	plan_expect(&snapshot, ROLLOUT,
+	            "wait *consul-1 responded, but its own report of its Raft state could not be read*");
 }

@@ -27,7 +27,8 @@ Test(preflight_host_ports, reports_conflicts_too_few_nodes_and_pod_security)
 		{ "used on a node that is needed",
 		  { .values = ON, .pods = POD("b", "8301", "UDP", "Running", "") },
 		  { "host ports", PREFLIGHT_PROBLEM,
-		    "on node b, pod ns/p uses host port 8301/UDP, which leaves 2 nodes", "hostPorts", NULL } },
+		    "on node b, pod ns/p uses host port 8301/UDP; this leaves only 2 usable nodes", "hostPorts",
+		    NULL } },
 		{ "used on a spare node",
 		  { .values = ON, .set = "{'spec':{'replicas':1}}", .pods = POD("b", "8300", "TCP", "Running", "") },
 		  { "host ports", PREFLIGHT_NOTE, "no server can run there", "hostPorts", NULL } },
@@ -54,13 +55,15 @@ Test(preflight_host_ports, reports_conflicts_too_few_nodes_and_pod_security)
 		  { "nodes", PREFLIGHT_PROBLEM, "host ports: 5 servers need one node each", "add nodes", NULL } },
 		{ "Pod Security refuses the test pod",
 		  { .values = ON, .trial = "violates PodSecurity baseline:latest: hostPort" },
-		  { "pod security", PREFLIGHT_PROBLEM, "hostPort", "level privileged", "enforce=privileged" } },
+		  { "pod security", PREFLIGHT_PROBLEM, "hostPort", "level \"privileged\"", "enforce=privileged" } },
 		{ "the level is known, but pods may not be tested",
 		  { .values = ON, .trial = "403", .namespace_json = LEVEL("restricted") },
-		  { "pod security", PREFLIGHT_PROBLEM, "level restricted", "level privileged", "enforce=privileged" } },
+		  { "pod security", PREFLIGHT_PROBLEM, "level restricted", "level \"privileged\"",
+		    "enforce=privileged" } },
 		{ "no level is known, and pods may not be tested",
 		  { .values = ON, .trial = "403" },
-		  { "pod security", PREFLIGHT_UNKNOWN, "did not test", NULL, NULL } },
+		  { "pod security", PREFLIGHT_UNKNOWN, "could not check whether the API server would accept", NULL,
+		    NULL } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)

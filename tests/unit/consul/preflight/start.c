@@ -18,7 +18,7 @@ Test(preflight_start, what_was_not_read_is_neither_fine_nor_a_problem)
 	} rows[] = {
 		{ "a manual class, and its volumes are unreadable",
 		  { .storage_class = "local", .classes = MANUAL_CLASS, .volumes = "403" },
-		  { "storage class", PREFLIGHT_UNKNOWN, "no permission to read them", NULL, NULL } },
+		  { "storage class", PREFLIGHT_UNKNOWN, "no permission to check whether enough exist", NULL, NULL } },
 		{ "volumes fail for another reason",
 		  { .storage_class = "", .volumes = "404" },
 		  { "storage class", PREFLIGHT_UNKNOWN, "cannot read PersistentVolumes", NULL, NULL } },
@@ -33,7 +33,9 @@ Test(preflight_start, what_was_not_read_is_neither_fine_nor_a_problem)
 		  { "nodes", PREFLIGHT_UNKNOWN, "too many nodes", NULL, NULL } },
 		{ "the built-in pods were not tested",
 		  { .trial = "403" },
-		  { "pod security", PREFLIGHT_FINE, "restricted; the API server did not test them", NULL, NULL } },
+		  { "pod security", PREFLIGHT_FINE,
+		    "\"restricted\" Pod Security level; the pods could not be tested with a dry run on the API server",
+		    NULL, NULL } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)

@@ -151,7 +151,7 @@ static void fake_tell(void *context, const struct reconcile_event *event)
 
 	cr_expect_not_null(event->text);
 	if (!event->again)
-		buf_addf(&fake->log, "%lld %s: %.60s\n", (long long)fake->now_ms, words[event->kind], event->text);
+		buf_addf(&fake->log, "%lld %s: %s\n", (long long)fake->now_ms, words[event->kind], event->text);
 }
 
 #define FAKE(...)                                                                                                      \
@@ -203,7 +203,7 @@ static void expect(struct fake *fake, const char *log)
 }
 
 #define CRASH "crash consul-0 /consul/data [{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false}]\n"
-#define STEP  "step: write raft/peers.json on consul-0, and kill its process\n"
+#define STEP  "step: write raft/peers.json on consul-0, and kill its Consul process\n"
 
 Test(recovery_apply, one_server_gets_its_peers_and_leads)
 {
@@ -227,7 +227,8 @@ Test(recovery_apply, each_remaining_server_must_be_a_peer)
 
 	cr_assert_eq(run(&fake, LOST, &begun, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
-	cr_expect_str_eq(err.message, "timed out; last status: consul-0 is not a raft peer of consul-0 yet");
+	cr_expect_str_eq(err.message,
+	                 "timed out; last status: consul-0 is not yet listed as a Raft peer by the leader, consul-0");
 	cr_expect(begun);
 	cr_expect_eq(fake.now_ms, 421000, "the first check after 7 minutes and the time to load 4 KiB");
 	buf_release(&fake.log);
@@ -326,7 +327,7 @@ Test(recovery_apply, a_file_that_a_lost_exec_has_left_behind_is_removed)
 	"crash consul-2 /consul/data [{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"           \
 	"{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":false},"                                        \
 	"{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":false}]\n"
-#define STEP_2 "step: write raft/peers.json on consul-2, and kill its process\n"
+#define STEP_2 "step: write raft/peers.json on consul-2, and kill its Consul process\n"
 
 /* It gets the leader's; where that was lost, too, again. */
 Test(recovery_apply, a_server_without_the_leaders_peers_gets_them)
@@ -339,7 +340,7 @@ Test(recovery_apply, a_server_without_the_leaders_peers_gets_them)
 	script(&fake, looks, MISSED, MISSED, HEALED);
 	cr_assert_eq(run(&fake, MISSED, &begun, &err), 0, "%s", err.message);
 	cr_expect(begun);
-	expect(&fake, "0 " STEP_2 "0 " CRASH_2 "0 wait: consul-2 does not have the raft peers of consul-0 yet\n"
+	expect(&fake, "0 " STEP_2 "0 " CRASH_2 "0 wait: consul-2 does not have the same Raft peers as consul-0 yet\n"
 	              "20000 " STEP_2 "20000 " CRASH_2 "21000 done: the cluster has a leader\n");
 }
 
@@ -356,9 +357,10 @@ Test(recovery_apply, a_difference_that_passes_is_not_mended)
 	looks[0] = looks[22] = MISSED;
 	looks[23] = HEALED;
 	cr_assert_eq(run(&fake, MISSED, &begun, &err), 0, "%s", err.message);
-	expect(&fake, "0 " STEP_2 "0 " CRASH_2 "0 wait: consul-2 is not a raft peer of consul-0 yet\n"
-	              "21000 wait: consul-2 does not have the raft peers of consul-0 yet\n"
-	              "22000 done: the cluster has a leader\n");
+	expect(&fake,
+	       "0 " STEP_2 "0 " CRASH_2 "0 wait: consul-2 is not yet listed as a Raft peer by the leader, consul-0\n"
+	       "21000 wait: consul-2 does not have the same Raft peers as consul-0 yet\n"
+	       "22000 done: the cluster has a leader\n");
 }
 
 /* ------------------------------------------------------------------------------------------- observing */

@@ -44,8 +44,8 @@ Test(recovery_led, a_server_without_the_leaders_peers_gets_them)
 		                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"
 		                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":false},"
 		                 "{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":false}]");
-		cr_expect(
-		    recovery_scene_is_noted(&scene, "consul-2 did not get the raft peers of the leader consul-0"));
+		cr_expect(recovery_scene_is_noted(
+		    &scene, "the list of Raft peers on consul-2 differs from the list on the leader consul-0"));
 		for (size_t i = 0; i < 3; i++) {
 			const struct recovery_server *row = &scene.recovery.servers[i];
 
@@ -111,7 +111,7 @@ Test(recovery_led, the_others_must_be_a_quorum_meanwhile)
 	begin(&scene);
 	recovery_scene_silence(&scene, 1);
 	recovery_scene_expect(&scene, "FORCE");
-	recovery_scene_text(&scene, "consul-2 did not get the raft peers of the leader consul-0 and must restart*");
+	recovery_scene_text(&scene, "consul-2 must restart to load the same raft peers as the leader consul-0*");
 	cr_expect(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint,
 	                 "use --force to restart consul-2; there will be no leader for a few seconds");

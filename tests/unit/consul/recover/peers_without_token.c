@@ -65,8 +65,9 @@ Test(recovery_status, two_logs_cannot_be_compared)
 	recovery_take_status(&scene.snapshot, scene.remains);
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene,
-	                    "cannot determine how recent the data of consul-1 is: consul-0 may have older data");
+	recovery_scene_text(
+	    &scene,
+	    "cannot determine how recent the data of consul-1 is, so it may be newer than the data of consul-0");
 	recovery_scene_end(&scene);
 }
 

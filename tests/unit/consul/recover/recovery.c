@@ -28,7 +28,8 @@ Test(recovery, one_of_three_remains)
 	cr_expect_eq(scene.recovery.quorum.live_voters, 1);
 	cr_expect_eq(scene.recovery.quorum.quorum, 2);
 	cr_expect_eq(scene.recovery.remaining, 1);
-	cr_expect(recovery_scene_is_noted(&scene, "data that only the lost voters had (2 of 3) is lost"));
+	cr_expect(
+	    recovery_scene_is_noted(&scene, "any data that exists only on the lost voters (2 of 3) will be lost"));
 	cr_expect(recovery_scene_is_noted(
 	    &scene, "these servers have no data, and will join automatically: consul-1 and consul-2"));
 	recovery_scene_end(&scene);
@@ -150,8 +151,9 @@ Test(recovery, a_data_directory_tells_what_an_agent_does_not)
 	recovery_scene_silence(&scene, 1);
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene,
-	                    "cannot determine how recent the data of consul-1 is: consul-0 may have older data");
+	recovery_scene_text(
+	    &scene,
+	    "cannot determine how recent the data of consul-1 is, so it may be newer than the data of consul-0");
 	cr_expect_eq(scene.recovery.servers[1].role, ROLE_REMAINS);
 	cr_expect_eq(scene.recovery.servers[2].role, ROLE_EMPTY);
 	scene.options.force = true;
@@ -212,7 +214,8 @@ Test(recovery, two_clusters)
 	recovery_scene_expect(&scene, "NO");
 	recovery_scene_text(&scene, "there are two clusters: the raft peers of consul-0 have nothing in common with "
 	                            "the raft peers of consul-1 and consul-2");
-	cr_expect_str_eq(scene.recovery.hint, "how to choose one: kubectl consul explain CON403");
+	cr_expect_str_eq(scene.recovery.hint,
+	                 "to learn how to choose which cluster to keep: kubectl consul explain CON403");
 	recovery_scene_end(&scene);
 }
 
@@ -286,7 +289,8 @@ Test(recovery, what_cannot_be_written)
 	scene.remains[0].writable = false;
 	free(recovery_scene_judge(&scene));
 	cr_expect_str_eq(scene.recovery.hint, "the container must run as the same user as Consul's process");
-	recovery_scene_text(&scene, "cannot write raft/peers.json on consul-0 using exec");
+	recovery_scene_text(&scene, "cannot write raft/peers.json on consul-0: a command run with exec has no write "
+	                            "access to the raft directory");
 	cr_expect_not(scene.recovery.forceable);
 	scene.remains[0].known = false;
 	err_set(&scene.remains[0].err, ERR_FAILED, "no shell");
@@ -343,7 +347,7 @@ Test(recovery, enough_voters_live)
 	cr_expect(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint,
 	                 "wait until the cluster is healthy: kubectl consul health --wait -n ns\nuse --force to "
-	                 "recover anyway; data that only these servers have will be lost");
+	                 "recover anyway; any data that the new leader does not have will be lost");
 	recovery_scene_end(&scene);
 }
 
@@ -397,7 +401,8 @@ Test(recovery, force_does_not_replace_a_quorum_that_restarts)
 		scene.snapshot.servers[i].pod.deleting = true;
 	}
 	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return consul-2:may return");
-	recovery_scene_text(&scene, "Kubernetes is restarting enough voters for a quorum (consul-1 and consul-2): *");
+	recovery_scene_text(
+	    &scene, "Kubernetes is restarting enough voters (consul-1 and consul-2) to elect their own leader, *");
 	cr_expect(scene.recovery.is_transient);
 
 	scene.snapshot.servers[2].pod.node_lost = true; /* its pod stays until the user acts */
@@ -416,7 +421,7 @@ Test(recovery, force_does_not_replace_the_only_voter_while_its_claim_exists)
 	scene.snapshot.servers[0].view.peers[0].voter = false;
 	recovery_scene_lose(&scene, 1, 86400);
 	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return");
-	cr_expect(strstr(scene.recovery.hint, "delete its PVC first"));
+	cr_expect(strstr(scene.recovery.hint, "first delete that server's PVC"));
 	recovery_scene_lose(&scene, 1, 0);
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:gone");
 	recovery_scene_end(&scene);
@@ -528,7 +533,7 @@ Test(recovery, peer_sets_that_differ)
 		free(recovery_scene_judge(&scene));
 		cr_expect_eq(scene.recovery.kind == RECOVERY_GO, cases[i].goes, "%zu: %s", i, scene.recovery.text);
 		if (cases[i].goes)
-			cr_expect(recovery_scene_is_noted(&scene, "is missing the last change to the raft peers"));
+			cr_expect(recovery_scene_is_noted(&scene, "has an older list of Raft peers"));
 		else
 			recovery_scene_text(&scene, "consul-? and consul-? do not have the same raft peers");
 		recovery_scene_end(&scene);

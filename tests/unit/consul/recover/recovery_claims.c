@@ -39,7 +39,7 @@ Test(recovery_claims, a_server_that_kubernetes_will_stop_is_not_enough)
 		sample_set_replicas(&scene.snapshot, 1);
 		scene.options.force = forced;
 		free(recovery_scene_judge(&scene));
-		recovery_scene_text(&scene, "Kubernetes will stop consul-1, whose data is needed*");
+		recovery_scene_text(&scene, "the recovery needs the data of consul-1, which Kubernetes will stop*");
 		cr_expect_not(scene.recovery.forceable);
 		cr_expect(strstr(scene.recovery.hint, "kubectl scale statefulset/consul --replicas=2 -n ns"), "%s",
 		          scene.recovery.hint);
@@ -60,8 +60,8 @@ Test(recovery_claims, old_claims_do_not_count)
 	sample_add_claim(&scene.snapshot, "data-consul-4", 8640000);
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
-	cr_expect(
-	    recovery_scene_is_noted(&scene, "consul-4 was removed by a scale-down, but its PVC data-consul-4 exists"));
+	cr_expect(recovery_scene_is_noted(
+	    &scene, "consul-4 was removed by a scale-down, but its PVC data-consul-4 still exists"));
 	recovery_scene_end(&scene);
 }
 
@@ -273,7 +273,7 @@ Test(recovery_claims, pods_that_hold_their_data)
 	recovery_scene_empty(&scene, 1);
 	recovery_scene_stop(&scene, 2, STARTUP_OTHER);
 	free(recovery_scene_judge(&scene));
-	recovery_scene_text(&scene, "consul-2 may return*its data may be in its pod*");
+	recovery_scene_text(&scene, "consul-2 may return*its pod may still contain its data*");
 	scene.snapshot.servers[2].pod.created_at = SAMPLE_NOW - 5;
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:empty consul-2:gone consul-1:gone");
 	recovery_scene_lose(&scene, 2, 0);
@@ -355,7 +355,8 @@ Test(recovery_claims, a_server_that_has_left_is_not_gone)
 	sample_see(&scene.snapshot, -1, "vm-7", MEMBER_LEFT);
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
-	recovery_scene_text(&scene, "vm-7 may return with its data (no pod has its name and it has left: *");
+	recovery_scene_text(&scene,
+	                    "vm-7 may return with its data (none of the checked pods has its name and it has left, *");
 	recovery_scene_end(&scene);
 }
 

@@ -83,8 +83,8 @@ Test(world_expect, a_config_map_with_another_owner_is_refused)
 	expect_config_fails(&answer, ERR_REFUSED,
 	                    "cannot change bootstrap_expect in configmap/consul-server: Apply failed with 1 conflict: "
 	                    "conflict with \"kubectl-edit\" using v1",
-	                    "another user or program owns this field; set bootstrap_expect to 3 at its source, or "
-	                    "else: kubectl edit configmap consul-server -n ns");
+	                    "another user or program manages this field; set bootstrap_expect to 3 in the tool or file "
+	                    "that manages it, or edit it directly: kubectl edit configmap consul-server -n ns");
 }
 
 Test(world_expect, the_right_to_change_the_config_map_is_named)

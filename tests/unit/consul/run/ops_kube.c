@@ -109,10 +109,10 @@ Test(ops_kube, a_set_that_is_gone_is_not_found)
 		.status = 404, .body = STATUS_FAILURE(404, "NotFound", "statefulsets.apps \\\"consul\\\" not found")
 	};
 
-	expect_scale_fails(&answer, ERR_NOT_FOUND,
-	                   "cannot scale statefulset.apps/consul to 4: statefulsets.apps \"consul\" not found",
-	                   "the StatefulSet existed a moment ago, and scaling it requires \"patch\" on "
-	                   "\"statefulsets/scale\"; check: kubectl get statefulset consul -n ns");
+	expect_scale_fails(
+	    &answer, ERR_NOT_FOUND, "cannot scale statefulset.apps/consul to 4: statefulsets.apps \"consul\" not found",
+	    "the StatefulSet existed a moment ago, so it may have just been deleted, or you may lack the permission "
+	    "\"patch\" on \"statefulsets/scale\"; check: kubectl get statefulset consul -n ns");
 }
 
 Test(ops_kube, a_lost_answer_leaves_open_whether_it_was_scaled)

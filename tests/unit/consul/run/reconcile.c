@@ -78,8 +78,8 @@ Test(act, a_step_without_effect_is_not_reported_as_done)
 
 	script_expect(&script, SCALE(3), "done", 2, NULL);
 	CHECK_LOG(&script, "0 step 1: replicas 4 -> 3: consul-3 leaves and stops", "0 order 3", "0 note: *: no luck",
-	          "500 note: replicas 4 -> 3: consul-3 leaves and stops: no effect was observed, and a different step "
-	          "is needed now",
+	          "500 note: replicas 4 -> 3: consul-3 leaves and stops: this step had no visible effect, and the plan "
+	          "no longer includes it",
 	          "500 step 1: consul-3 transfers leadership", "500 order transfer-leader id-0", "500 wait: *",
 	          "2500 done 1 after 2000: consul-3 transfers leadership", "2500 step 2: replicas 4 -> 3: *",
 	          "2500 order 3", "3000 done 2 *");
@@ -93,8 +93,8 @@ Test(act, a_server_that_dies_before_it_left_has_not_left)
 
 	script_expect(&script, SCALE(3), "done", 1, NULL);
 	CHECK_LOG(&script, "0 step 1: consul-3 leaves Consul", "0 order leave consul-3", "0 note: *: no luck",
-	          "500 note: consul-3 leaves Consul: no effect was observed, *", "500 step 1: *is dead", "500 order 3",
-	          "1000 done 1 *");
+	          "500 note: consul-3 leaves Consul: this step had no visible effect, *", "500 step 1: *is dead",
+	          "500 order 3", "1000 done 1 *");
 }
 
 /* An object that changes all the time is tried at every look, told of once, and given up like a step without effect. */
@@ -107,10 +107,10 @@ Test(act, endless_conflicts_end_the_run)
 		conflicts[i] = (struct answer){ .kind = ERR_CONFLICT };
 	script.answers = conflicts;
 	script.answer_count = ARRAY_SIZE(conflicts);
-	script_expect(
-	    &script, SCALE(5),
-	    "conflict: replicas 3 -> 4: consul-3 joins: another user or program has kept changing the object for 3m*",
-	    0, "replicas 3 -> 4: *");
+	script_expect(&script, SCALE(5),
+	              "conflict: replicas 3 -> 4: consul-3 joins: the change could not be applied, because another "
+	              "user or program kept modifying the object for 3m*",
+	              0, "replicas 3 -> 4: *");
 	cr_expect_eq(script.now_ms, RECONCILE_STEP_MS);
 	cr_expect_eq(script.orders, RECONCILE_STEP_MS / RECONCILE_INTERVAL_MS);
 	cr_assert_not_null(strstr(buf_text(&script.log), "\n2000 note: replicas 3 -> 4: consul-3 joins: no luck"));
@@ -336,7 +336,7 @@ Test(act, min_quorum_without_effect_is_given_up)
 	script_expect(&script, SCALE(3), "done", 0, NULL);
 	CHECK_LOG(&script, "0 step 1: *", "0 order min-quorum 2", "0 wait: *", "4000 order min-quorum 2",
 	          "8000 order min-quorum 2", "12000 order min-quorum 2",
-	          "15000 note: *no effect, continuing without it");
+	          "15000 note: *this step had no effect; continuing without it");
 }
 
 /* Told, and told again, and gone on without. */
@@ -349,7 +349,8 @@ Test(act, a_leave_without_effect_is_given_up)
 	script_expect(&script, SCALE(3), "done", 1, NULL);
 	CHECK_LOG(&script, "0 step 1: consul-3 leaves Consul", "0 order leave consul-3", "0 note: *: no luck",
 	          "500 wait: the step has not taken effect yet: consul-3 leaves Consul", "20000 order leave consul-3",
-	          "40000 order leave consul-3", "60000 note: consul-3 leaves Consul: no effect, continuing without it",
+	          "40000 order leave consul-3",
+	          "60000 note: consul-3 leaves Consul: this step had no effect; continuing without it",
 	          "60500 step 1: replicas 4 -> 3: consul-3 stops (it cannot leave)", "60500 order 3",
 	          "61000 done 1 after 500: *");
 }
@@ -376,7 +377,7 @@ Test(act, a_transfer_without_effect_is_given_up)
 	CHECK_LOG(&script, "0 step 1: consul-3 transfers leadership", "0 order transfer-leader id-0",
 	          "0 wait: the step has not taken effect yet: consul-3 transfers leadership",
 	          "5000 order transfer-leader id-0", "10000 order transfer-leader id-0",
-	          "15000 note: *: no effect, continuing without it",
+	          "15000 note: *: this step had no effect; continuing without it",
 	          "15500 step 1: replicas 4 -> 3: consul-3 leaves and stops", "15500 order 3",
 	          "16000 done 1 after 500: *");
 }

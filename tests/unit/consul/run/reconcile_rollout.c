@@ -113,6 +113,7 @@ Test(act_rollout, only_one_server_leaves_at_a_time)
 	script_expect(&in_vain, ROLLOUT, "done", 0, NULL);
 	CHECK_LOG(&in_vain, "0 step 1: consul-2 leaves Consul", "0 order leave consul-2",
 	          "0 wait: the step has not taken effect yet: consul-2 leaves Consul",
-	          "20000 note: consul-2 leaves Consul: no effect *", "20000 step 1: consul-1 leaves Consul",
-	          "20000 order leave consul-1", "20000 note: *no effect was observed*");
+	          "20000 note: consul-2 leaves Consul: this step had no visible effect, *",
+	          "20000 step 1: consul-1 leaves Consul", "20000 order leave consul-1",
+	          "20000 note: *this step had no visible effect*");
 }

@@ -15,8 +15,8 @@ Test(act_time, a_refusal_that_may_pass_is_looked_at_again)
 	script_expect(&script, REAP, "done", 0, NULL);
 	CHECK_LOG(&script, "0 wait: there is no leader that all servers agree on");
 	script_expect(&longer, REAP,
-	              "refused: there is no leader that all servers agree on (rule: no change without a leader that "
-	              "all servers agree on); *details: kubectl consul health -n ns",
+	              "refused: there is no leader that all servers agree on (rule: changes require a leader that all "
+	              "servers agree on); *details: kubectl consul health -n ns",
 	              0, NULL);
 	cr_expect_eq(longer.now_ms, RECONCILE_GRACE_MS);
 	cr_expect_eq(longer.orders, 0);

@@ -217,9 +217,9 @@ Test(acl, a_reset_needs_a_lost_token_and_is_done_on_the_leader)
 	expect_hint(&fixture, "(other tokens and policies are kept): kubectl consul deploy --reset-acls -n consul");
 	cr_expect_eq(apiserver_count(fixture.scene.api, NULL, "*/exec"), 0);
 	expect_success(&fixture, true);
-	cr_expect(
-	    str_starts_with(buf_text(&fixture.told),
-	                    "ACL bootstrap reset on the leader consul-0, because the management token was lost\n"));
+	cr_expect(str_starts_with(
+	    buf_text(&fixture.told),
+	    "The ACL bootstrap was reset on the leader consul-0, because the management token was lost\n"));
 	stop(&fixture);
 }
 
@@ -333,8 +333,9 @@ Test(acl, a_forbidden_management_token_is_not_needed)
 
 	start(&fixture, &(struct cluster_secrets){ 0 });
 	scene_script(&fixture.scene, routes, NULL);
-	expect_failure(&fixture, ERR_FORBIDDEN,
-	               "Consul does not know the servers' tokens, and creating them needs a management token");
+	expect_failure(
+	    &fixture, ERR_FORBIDDEN,
+	    "Consul does not recognize the servers' ACL tokens, and a management token is required to create them");
 	strv_add(&fixture.secrets.tokens, AGENT);
 	strv_add(&fixture.secrets.tokens, PROBE);
 	cr_assert_eq(run(&fixture, false), 0, "%s", fixture.scene.err.message);
@@ -458,7 +459,8 @@ Test(acl, invalid_secrets)
 
 	start(&fixture, &(struct cluster_secrets){ 0 });
 	cluster_secrets_put(&fixture.secrets, "consul-acl", "probe", "Cookie: " PROBE);
-	expect_failure(&fixture, ERR_INVALID, "secret/consul-acl: the key \"probe\" contains no token");
+	expect_failure(&fixture, ERR_INVALID,
+	               "secret/consul-acl: the Secret key \"probe\" contains no valid ACL token");
 	cluster_secrets_put(&fixture.secrets, "consul-acl", "agent.json", "{\"acl\":" AGENT);
 	expect_failure(&fixture, ERR_INVALID, "secret/consul-acl: the key \"agent.json\" does not contain valid JSON");
 	cr_expect_null(strstr(fixture.scene.err.message, AGENT));

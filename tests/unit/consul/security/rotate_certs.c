@@ -97,7 +97,7 @@ Test(renew, another_authority_needs_three_restarts)
 	cr_expect_str_neq(fake.secrets.authority.certificate, fake_authority.certificate);
 	cr_expect_not_null(fake.secrets.authority.key);
 	cr_expect_eq(fake.writes, 5);
-	expect_lines(&fake, "secret/consul-ca now contains the next CA\n"
+	expect_lines(&fake, "secret/consul-ca now also contains the new CA, which is not in use yet\n"
 	                    "secret/consul-tls now trusts both the old CA and the new CA (step 1 of 3)\n"
 	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
 	                    "consul-2 presents the new certificate\n"
@@ -491,7 +491,7 @@ Test(renew, there_is_no_pause_after_the_second_turn)
 	expect_fine(&fake, &pausing);
 	fake.stuck = 1;
 	expect_refused(&fake, &another, ERR_TIMEOUT, "does not present");
-	expect_refused(&fake, &pausing, ERR_REFUSED, "it is past that step");
+	expect_refused(&fake, &pausing, ERR_REFUSED, "the servers' certificate is already signed by the new CA");
 	fake_stop(&fake);
 }
 

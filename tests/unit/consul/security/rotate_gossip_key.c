@@ -104,11 +104,13 @@ static void expect_failure(struct fixture *fixture, enum err_kind kind, const ch
 
 /* ---------------------------------------------------------------------------------------- all of it */
 
-#define TOLD_NEXT   "new gossip key written to secret/consul-gossip\n"
-#define TOLD_INST   "the new key is installed on all 3 agents\n"
-#define TOLD_USED   "the new key is used by all 3 agents\n"
-#define TOLD_KEPT   "secret/consul-gossip has the new key for servers that start without data\n"
-#define TOLD_REMOVE "an old key is removed from all 3 agents\n"
+#define TOLD_NEXT "new gossip key written to secret/consul-gossip\n"
+#define TOLD_INST "the new key is installed on all 3 agents\n"
+#define TOLD_USED "the new key is used by all 3 agents\n"
+#define TOLD_KEPT                                                                                                      \
+	"secret/consul-gossip now contains the new key; servers that start without data read the key from this "       \
+	"Secret\n"
+#define TOLD_REMOVE "an old key was removed from all 3 agents\n"
 #define TOLD_LATER                                                                                                     \
 	"this run finished an earlier rotation, and did not generate a new key: run the command again to get a new "   \
 	"key\n"
@@ -301,8 +303,8 @@ Test(keyring, all_members_are_necessary)
 	static const struct cluster_server plain[] = { { .unencrypted = true }, { 0 }, { 0 } };
 
 	expect_check(without_pod, "consul-0 does not see consul-2 as alive");
-	expect_check(failed, "consul-2 is failed in the member list of consul-0: if the key changed now, it would "
-	                     "return with only the old key");
+	expect_check(failed, "consul-2 is failed in the member list of consul-0: if the key were changed now, that "
+	                     "member would miss the new key");
 	expect_check(silent, "cannot read the member list of consul-1");
 	expect_check(apart, "consul-1 does not see consul-0 as alive");
 	expect_check(plain, "consul-0 does not encrypt gossip");

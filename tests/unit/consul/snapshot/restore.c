@@ -55,5 +55,5 @@ Test(restore, refuses_what_is_no_list)
 {
 	_cleanup_free_ char *message = taken("<html>");
 
-	cr_expect(strstr(message, "the nodes in Consul's catalog"), "%s", message);
+	cr_expect(strstr(message, "the list of nodes in Consul's catalog"), "%s", message);
 }

@@ -379,7 +379,7 @@ Test(backup, half_an_archive_through_a_tunnel)
 
 	apiserver_add(world.server, cut, exec_whole, NULL);
 	expect_failure(save(VIA_NONE), ERR_INVALID,
-	               "the snapshot of pod consul-0 is incomplete: the archive ends after");
+	               "the snapshot of pod consul-0 is incomplete: the archive is truncated: it ends after");
 	apiserver_add(world.server, further, NULL, NULL);
 	expect_failure(save(VIA_NONE), ERR_INVALID, "is incomplete: there is data after the end of the archive");
 	apiserver_add(world.server, text, NULL, NULL);
@@ -459,7 +459,7 @@ Test(backup, half_an_archive_by_exec)
 
 	apiserver_add(world.server, NULL, cut, NULL);
 	expect_failure(save(VIA_EXEC), ERR_INVALID,
-	               "the snapshot of pod consul-0 is incomplete: the archive ends after");
+	               "the snapshot of pod consul-0 is incomplete: the archive is truncated: it ends after");
 	apiserver_add(world.server, NULL, dropped, NULL);
 	expect_failure(save(VIA_EXEC), ERR_PROTOCOL, "without the command's exit status");
 	apiserver_add(world.server, NULL, failed, NULL);

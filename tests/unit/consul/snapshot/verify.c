@@ -280,7 +280,7 @@ Test(snapshot_check, cut_off_anywhere_is_not_whole)
 
 		cr_assert_eq(check(real, i, 100, &info, &err), -1, "%zu", i);
 		cr_assert_eq(err.kind, ERR_INVALID);
-		cr_assert(strstr(err.message, "the archive ends after"), "%zu: %s", i, err.message);
+		cr_assert(strstr(err.message, "the archive is truncated: it ends after"), "%zu: %s", i, err.message);
 	}
 }
 
@@ -434,10 +434,10 @@ Test(snapshot_check, what_meta_json_must_say)
 		const char *meta, *part;
 	} rows[] = {
 		{ "{", "meta.json in the archive: not JSON" },
-		{ "[]", "meta.json in the archive has no index or no term" },
-		{ "{\"Index\":23}", "has no index or no term" },
-		{ "{\"Index\":\"23\",\"Term\":2}", "has no index or no term" },
-		{ "{\"Index\":-1,\"Term\":2}", "has no index or no term" },
+		{ "[]", "meta.json in the archive is missing the Raft index or term" },
+		{ "{\"Index\":23}", "is missing the Raft index or term" },
+		{ "{\"Index\":\"23\",\"Term\":2}", "is missing the Raft index or term" },
+		{ "{\"Index\":-1,\"Term\":2}", "is missing the Raft index or term" },
 		{ "{\"Index\":23,\"Term\":2,\"Size\":701}",
 		  "state.bin in the archive has 700 bytes, but meta.json says 701" },
 	};

@@ -61,7 +61,7 @@ Test(top_source, takes_a_new_snapshot_only_on_a_follower_with_free_memory_and_di
 	follower->volume.used = 600 * MIB;
 	expect_risk(follower, "volume has too little free space");
 	server->diagnostics.memory = (struct usage){ 1025 * MIB, 0 };
-	expect_risk(follower, "no limit");
+	expect_risk(follower, "no memory limit");
 	server->diagnostics.memory = (struct usage){ 513 * MIB, 1024 * MIB };
 	expect_risk(follower, "more than half");
 	server->diagnostics.memory.used = 0;

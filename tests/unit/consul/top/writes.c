@@ -122,6 +122,8 @@ Test(top_writes, reports_the_senders_and_checks_that_it_dropped)
 	writes_take_catalog_check(&writes, check, 1);
 	writes_add_gaps(&writes, &gaps);
 	cr_assert_eq(gaps.count, 2);
-	cr_expect_str_eq(gaps.items[0], "further senders: only the first 2000 of the sample are counted");
-	cr_expect_str_eq(gaps.items[1], "further changed checks: only the first 1000 of the sample are listed");
+	cr_expect_str_eq(gaps.items[0],
+	                 "the remaining senders of writes: only the first 2000 senders in the sample are counted");
+	cr_expect_str_eq(gaps.items[1],
+	                 "additional health checks that changed during the sample (only the first 1000 are listed)");
 }

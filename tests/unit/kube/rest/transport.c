@@ -474,7 +474,7 @@ Test(transport, a_client_certificate_that_the_server_refuses)
 
 	expect_outcome(server, UNABLE, "requires a client certificate");
 	set_client(foreign->certificate, foreign->key);
-	expect_outcome(server, UNABLE, "does not accept the client certificate of user \"tester\"");
+	expect_outcome(server, UNABLE, "does not accept the client certificate of kubeconfig user \"tester\"");
 	set_client(expired->certificate, expired->key);
 	expect_outcome(server, UNABLE, "the client certificate of user \"tester\" expired at ");
 	apiserver_stop(server);

@@ -72,8 +72,8 @@ Test(portforward, refuses_garbage)
 	} rows[] = {
 		{ "\x04\x34\x21", 3, "channel 4 of a tunnel with 4" },
 		{ "\xff", 1, "channel 255" },
-		{ "\x00\x21\x34", 3, "a port other than 8500" },
-		{ "\x03\x34\x22", 3, "a port other than 8500" },
+		{ "\x00\x21\x34", 3, "a port other than the requested port 8500" },
+		{ "\x03\x34\x22", 3, "a port other than the requested port 8500" },
 		{ "\x00HTTP/1.1", 9, "a port other than" },
 	};
 
